@@ -13,9 +13,8 @@ export interface ColumnHead {
 
 export interface WidthRange {
   readonly min: number;
-  readonly max: number;
-  /** The column gets this width before any other column grows. */
-  readonly preferred?: number;
+  /** The widths to which the column grows. All columns reach their first goal before any grows towards its second. */
+  readonly goals: readonly number[];
 }
 
 export interface FittedColumn<Column> {
@@ -49,14 +48,12 @@ export function fitColumns<Column extends ColumnHead>(
     if (last <= 0) break;
     fitted = narrowest(fitted.map(({ column }) => column).filter((column) => column.dropOrder !== last));
   }
-  for (const each of fitted)
-    each.width += Math.max(0, Math.min(free(), Math.min(each.range.max, each.range.preferred ?? 0) - each.width));
-  // Columns grow in turn, one cell at a time, until each has the width that it can use.
-  for (let left = free(), hasGrown = true; left > 0 && hasGrown; ) {
-    const growing = fitted.filter((each) => each.width < each.range.max).slice(0, left);
+  // Columns grow in turn, one cell at a time, until each has reached its goal.
+  for (let goal = 0, left = free(); left > 0 && fitted.some(({ range }) => goal < range.goals.length); ) {
+    const growing = fitted.filter((each) => each.width < (each.range.goals[goal] ?? 0)).slice(0, left);
     for (const each of growing) each.width += 1;
     left -= growing.length;
-    hasGrown = growing.length > 0;
+    if (growing.length === 0) goal += 1;
   }
   return fitted;
 }

@@ -3,12 +3,14 @@
  * Pure.
  */
 
-import type { Labels, Selector } from '../../messaging/model/selector.js';
+import type { Selector } from '../../messaging/model/selector.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
 
 /** `entity` is absent if the model has no router with this id. */
-export type LabelledRouter = RouterView & { readonly entity?: Labels };
+export type LabelledRouter = RouterView & { readonly entity?: Entity };
+
+export const nameOf = ({ id, entity }: LabelledRouter): string => entity?.name ?? id;
 
 export function labelledRouters(views: readonly RouterView[], entities: readonly Entity[]): readonly LabelledRouter[] {
   if (entities.length === 0) return views;

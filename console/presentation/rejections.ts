@@ -4,7 +4,7 @@ import { worstFirst } from '../../messaging/health/judge.js';
 import { type ClusterFacts, isFresh, leaderOf } from '../../messaging/health/members.js';
 import type { Reason } from '../../messaging/health/reasons.js';
 import { formatPosition } from '../../messaging/position.js';
-import { namesText, reasonsText } from '../../messaging/rollout/reports.js';
+import { namesText, type RouterReason, reasonsText } from '../../messaging/rollout/reports.js';
 import type { Rejections } from '../../messaging/schemas/rollout.js';
 import type { RolloutSummary } from '../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
@@ -29,6 +29,8 @@ export interface RouterCommands {
   /** @param only whether the other changes of the same command must be left alone */
   readonly undo: (change: string, only: boolean) => string;
   readonly list: string;
+  /** The name that a sentence uses for a router. Default: its id. */
+  readonly nameOf?: (router: string) => string;
   /** Always names a router, because the command would otherwise replace the edits by hand on all of them. */
   readonly retry: (router: string) => string;
   /** The command that shows, continues or undoes a staged rollout. */
@@ -63,25 +65,25 @@ export function withRouterReasons(
   if (stalled !== undefined)
     add(
       'routers-stalled',
-      `${who(stalled.count, 'has', 'have')} made no progress with the model for more than a minute (${reasonsText(stalled.routers, stalled.count)}).`,
+      `${who(stalled.count, 'has', 'have')} made no progress with the model for more than a minute (${causesOf(stalled, commands)}).`,
       `Read the router's log, and check the bandwidth and the MTU of its link. See ${commands.list}.`,
     );
   if (stuck !== undefined)
     add(
       'routers-stuck',
-      `${who(stuck.count, 'has', 'have')} been pending for more than a minute (${namesText(stuck.routers, stuck.count)}).`,
+      `${who(stuck.count, 'has', 'have')} been pending for more than a minute (${namesOf(stuck, commands)}).`,
       `Read the router's log: its program has neither applied nor rejected a change. See ${commands.list}.`,
     );
   if (unhealthy !== undefined)
     add(
       'routers-unhealthy',
-      `${who(unhealthy.count, 'is', 'are')} unhealthy (${reasonsText(unhealthy.routers, unhealthy.count)}).`,
+      `${who(unhealthy.count, 'is', 'are')} unhealthy (${causesOf(unhealthy, commands)}).`,
       `Check the service that the router's health check tests. See ${commands.list}.`,
     );
   if (duplicated !== undefined)
     add(
       'routers-duplicated',
-      `${who(duplicated.count, 'has', 'have')} a second process with the same id, which is refused (${namesText(duplicated.routers, duplicated.count)}).`,
+      `${who(duplicated.count, 'has', 'have')} a second process with the same id, which is refused (${namesOf(duplicated, commands)}).`,
       'Stop one of the two. If one machine is a copy of the other, give it its own id, key and directory.',
     );
   if (missing !== undefined) found.push(missingReason(missing, commands));
@@ -94,27 +96,27 @@ export function withRouterReasons(
 
 type RouterTroubles = NodeStatus['routers'];
 
-function missingReason({ count, routers }: NonNullable<RouterTroubles['missing']>, { list }: RouterCommands): Reason {
+function missingReason({ count, routers }: NonNullable<RouterTroubles['missing']>, commands: RouterCommands): Reason {
   return {
     code: 'routers-missing',
     level: 'info',
     node: null,
-    sentence: `${plural(count, 'router')} of the model ${count === 1 ? 'is' : 'are'} missing: not heard by this cluster (${namesText(routers, count)}).`,
-    remedy: `Start them, and check their NATS addresses. Disable or delete those that are gone. See ${list}.`,
+    sentence: `${plural(count, 'router')} of the model ${count === 1 ? 'is' : 'are'} missing: not heard by this cluster (${namesOf({ routers, count }, commands)}).`,
+    remedy: `Start them, and check their NATS addresses. Disable or delete those that are gone. See ${commands.list}.`,
   };
 }
 
 function notServingReason(
   { count, routers }: NonNullable<RouterTroubles['notServing']>,
-  { list }: RouterCommands,
+  commands: RouterCommands,
 ): Reason {
   const causes = routers.map(({ router, types }) => ({ router, reason: `no config of type ${types.join(' or ')}` }));
   return {
     code: 'routers-not-serving',
     level: 'bad',
     node: null,
-    sentence: `${who(count, 'is', 'are')} not serving (${reasonsText(causes, count)}).`,
-    remedy: `Assign a config of that type again, or disable a router that should serve nothing. See ${list}.`,
+    sentence: `${who(count, 'is', 'are')} not serving (${causesOf({ routers: causes, count }, commands)}).`,
+    remedy: `Assign a config of that type again, or disable a router that should serve nothing. See ${commands.list}.`,
   };
 }
 
@@ -124,7 +126,7 @@ function driftReason({ count, routers }: NonNullable<RouterTroubles['drifted']>,
     code: 'routers-drifted',
     level: 'warn',
     node: null,
-    sentence: `${who(count, 'has', 'have')} files that were changed or deleted outside the agent (${reasonsText(causes, count)}).`,
+    sentence: `${who(count, 'has', 'have')} files that were changed or deleted outside the agent (${causesOf({ routers: causes, count }, commands)}).`,
     remedy: `Copy any edit that you need into the config, then overwrite the files with ${retryText(commands, count, routers[0]?.router)}.`,
   };
 }
@@ -155,7 +157,7 @@ const reachVerbs = { created: 'restores', updated: 'reverts', deleted: 'deletes'
 
 function rejectionReason(entity: Rejections['entities'][number], commands: RouterCommands): Reason {
   const { kind, name, routers, undo } = entity;
-  const sentence = `${who(routers, 'rejects', 'reject')} ${kind} ${name} (${reasonsText([entity], 1)})`;
+  const sentence = `${who(routers, 'rejects', 'reject')} ${kind} ${name} (${causesOf({ routers: [entity], count: 1 }, commands)})`;
   const about = { code: 'change-rejected', level: 'warn', node: null, sentence } as const;
   const retry =
     entity.final === true
@@ -172,6 +174,20 @@ function rejectionReason(entity: Rejections['entities'][number], commands: Route
 
 function retryText({ retry }: RouterCommands, count: number, first = 'ID'): string {
   return `${retry(first)}${count === 1 ? '' : ', and likewise for the other routers'}`;
+}
+
+/** The first of `count` routers. */
+type Some<Router> = { readonly routers: readonly Router[]; readonly count: number };
+
+function namesOf({ routers, count }: Some<string>, { nameOf = String }: RouterCommands): string {
+  return namesText(routers.map(nameOf), count);
+}
+
+function causesOf({ routers, count }: Some<RouterReason>, { nameOf = String }: RouterCommands): string {
+  return reasonsText(
+    routers.map((each) => ({ ...each, router: nameOf(each.router) })),
+    count,
+  );
 }
 
 function who(count: number, singular: string, several: string): string {

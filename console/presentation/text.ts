@@ -72,26 +72,52 @@ export function cut(text: string, width: number): string {
   return kept + ellipsis;
 }
 
-/** Cuts the text in the middle, because names often differ at the end. */
+/** Cuts a single name in the middle, because names often differ at the end. */
 export function cutMiddle(text: string, width: number): string {
-  const safe = clean(text);
-  if (cells(safe) <= width || width < 3) return cut(safe, width);
-  const letters = graphemes(safe);
-  const head = Math.floor((width - 1) / 2);
-  const tail = width - 1 - head;
-  return `${taken(letters, head)}${ellipsis}${taken(letters.toReversed(), tail, true)}`;
+  return cutNames([text], width)[0] ?? '';
 }
 
-/** Joins as many graphemes as fit into `width`. */
-function taken(letters: readonly string[], width: number, turned = false): string {
-  const kept: string[] = [];
-  let used = 0;
-  for (const letter of letters) {
-    used += cells(letter);
-    if (used > width) break;
-    kept.push(letter);
+/**
+ * Cuts the names of a list to `width` cells so that they stay distinguishable. Each name keeps the places at which it
+ * begins to differ from the others, then the words around those places, and then as much of both ends as fits.
+ */
+export function cutNames(names: readonly string[], width: number): readonly string[] {
+  if (width < 3 || names.every((name) => cells(name) <= width)) return names.map((name) => cut(name, width));
+  const all = names.map((name) => graphemes(clean(name)));
+  return all.map((letters) => {
+    if (cells(letters.join('')) <= width) return letters.join('');
+    const differences = new Set(all.map((other) => letters.findIndex((letter, at) => letter !== other[at])));
+    const places = [...differences].filter((at) => at >= 0).sort((a, b) => b - a);
+    const ends = letters.map((_, turn) => (turn % 2 === 0 ? letters.length - 1 - turn / 2 : (turn - 1) / 2));
+    return keptLetters(letters, [...places, ...places.flatMap((at) => wordAround(letters, at)), ...ends], width);
+  });
+}
+
+/** Maximum number of letters that are kept on each side of a difference, so that a long word leaves room for the ends. */
+const wordReachMax = 5;
+
+/** The indexes of the rest of the word that contains `place`, or that ends just before it. */
+function wordAround(letters: readonly string[], place: number): readonly number[] {
+  const isInWord = (at: number): boolean => /[\p{L}\p{N}]/u.test(letters[at] ?? '');
+  return (isInWord(place) ? [1, -1] : [-1]).flatMap((step) => {
+    const near = Array.from({ length: wordReachMax }, (_, distance) => place + step * (distance + 1));
+    const end = near.findIndex((at) => !isInWord(at));
+    return end === -1 ? near : near.slice(0, end);
+  });
+}
+
+/** Keeps the letters at the `wanted` indexes, in that order of priority, while they fit. Each gap becomes an ellipsis. */
+function keptLetters(letters: readonly string[], wanted: readonly number[], width: number): string {
+  const kept = new Set([-1, letters.length]);
+  let used = 1;
+  for (const at of wanted) {
+    // A letter splits its gap in two, shortens it, or closes it.
+    const added = cells(letters[at] ?? '') + 1 - Number(kept.has(at - 1)) - Number(kept.has(at + 1));
+    if (kept.has(at) || used + added > width) continue;
+    kept.add(at);
+    used += added;
   }
-  return (turned ? kept.reverse() : kept).join('');
+  return letters.map((letter, at) => (kept.has(at) ? letter : kept.has(at - 1) ? ellipsis : '')).join('');
 }
 
 /** Cuts or pads the text to exactly `width` cells. */

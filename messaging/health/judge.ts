@@ -390,7 +390,7 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
   // The level `bad` is reserved for a cluster that has stopped or has two leaders in one term. While a majority works, the
   // cluster is degraded.
   const level = reasons.some((reason) => reason.code === 'two-leaders-in-one-term') ? 'bad' : 'warn';
-  return serving(level, reserveOnly ? 'NO RESERVE' : 'DEGRADED');
+  return serving(level, reserveOnly ? 'AT RISK' : 'DEGRADED');
 }
 
 /** The cluster survives as many failures as both its voters and its NATS servers do. */

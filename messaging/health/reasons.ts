@@ -441,7 +441,7 @@ export function configurationReasons(configuration: ConfigurationView, rows: rea
       code: 'even-voters',
       level: voters.length === 2 ? 'warn' : 'info',
       sentence: `${voters.length} voters survive no more failures than ${voters.length - 1}, and need a larger quorum.`,
-      remedy: 'Join or remove one controller.',
+      remedy: voters.length === 2 ? 'Join a third controller.' : 'Join or remove one controller.',
       ...addHosts('a host'),
       node: null,
     });

@@ -117,7 +117,7 @@ export function asBeforeText({ unrecovered, rejecting }: Pick<ReportSummary, 'un
   );
 }
 
-interface RouterReason {
+export interface RouterReason {
   readonly router: string;
   readonly reason: string;
   readonly reverted?: boolean | undefined;

@@ -52,7 +52,7 @@ export function renderTable<Row>(
       width: width ?? Number.POSITIVE_INFINITY,
       rangeOf: ({ natural, widthMin = natural }) => ({
         min: width === null ? natural : Math.min(widthMin, natural),
-        max: natural,
+        goals: [natural],
       }),
       gapBetween: () => gap,
     },

@@ -1,10 +1,9 @@
 /** Columns of the table of backup schedules. */
 
 import { type ClusterFacts, isFresh, type MemberRow } from '../../../messaging/health/members.js';
-import { formatPosition } from '../../../messaging/position.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatBytes, formatDuration } from '../format.js';
-import { type Cell, type Column, none, numberCell, positionColumn, stateCell } from './column.js';
+import { type Cell, type Column, none, numberCell, stateCell } from './column.js';
 import { memberColumns } from './members.js';
 
 type Backup = NonNullable<NonNullable<MemberRow['record']>['status']['backup']>;
@@ -53,11 +52,6 @@ export const backupColumns: readonly Column<MemberRow, ClusterFacts>[] = [
       return last === null ? none : { text: formatAge(Math.max(0, wallTime(facts) - last.at)) };
     },
     by: (row) => backupOf(row)?.last?.at ?? 0,
-  },
-  {
-    ...positionColumn,
-    cell: (row) => ({ text: formatPosition(backupOf(row)?.last?.position ?? null) }),
-    by: (row) => backupOf(row)?.last?.position.index ?? -1,
   },
   {
     key: 'size',

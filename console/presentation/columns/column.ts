@@ -20,9 +20,9 @@ export interface ColumnLayout extends ColumnHead {
   /** Title on the command line, where scripts may rely on it. Default: `title` in capitals. */
   readonly header?: string;
   readonly width: number;
-  /** Largest width to which the column may grow; growing columns share the free space. */
+  /** The width to which the column grows if there is room left once no text is cut. */
   readonly widthMax?: number;
-  /** Whether the column identifies the row. Such a column grows first, and its text is truncated in the middle. */
+  /** Whether the column holds names, which are cut so that they stay distinguishable. */
   readonly names?: boolean;
   /** Whether the value changes constantly. Screen readers skip such a column. */
   readonly restless?: boolean;

@@ -1,6 +1,7 @@
 /** Columns of the table of controllers. */
 import { lagEntriesMax, staleAfterMs } from '../../../messaging/health/limits.js';
 import { type ClusterFacts, isFresh, lagOf, type MemberRow } from '../../../messaging/health/members.js';
+import { isFullBy, isRecovering, isStalled, lacksSpace } from '../../../messaging/health/voters.js';
 import { formatDuration } from '../format.js';
 import { type Cell, type Columns, keyedByName, none, numberCell, stateCell } from './column.js';
 
@@ -11,7 +12,8 @@ const said = (row: MemberRow, facts: ClusterFacts, cell: Cell): Cell =>
 /** The state cell of a member. It is `unknown` while the console is disconnected. */
 export function memberState(row: MemberRow, connected = true): Cell {
   if (!connected) return stateCell('info', 'unknown', 'dim');
-  const state = row.record?.status.state;
+  const status = row.record?.status;
+  const state = status?.state;
   if (row.membership !== 'none' && row.silent) return stateCell('bad', 'silent');
   if (state === 'damaged') return stateCell('bad', 'damaged');
   if (row.membership === 'none') {
@@ -20,11 +22,12 @@ export function memberState(row: MemberRow, connected = true): Cell {
     if (state === 'removed') return stateCell('info', 'removed', 'dim');
     return stateCell('warn', state ?? 'unknown');
   }
-  if (state === 'starting' || state === 'stopping') return stateCell('warn', state);
   if (state !== undefined && state !== 'member') return stateCell('warn', state);
   if (row.progress !== null && !row.progress.active) return stateCell('bad', 'no contact');
+  if ((row.progress?.full ?? isFullBy(status)) || lacksSpace(status)) return stateCell('bad', 'disk full');
   if (row.progress?.state === 'snapshot') return stateCell('warn', 'snapshot');
-  return stateCell('ok', 'up');
+  if (isRecovering(status)) return stateCell('warn', 'recovering');
+  return isStalled(row.progress) ? stateCell('warn', 'stalled') : stateCell('ok', 'up');
 }
 
 export function memberRole(row: MemberRow): Cell {
@@ -33,7 +36,12 @@ export function memberRole(row: MemberRow): Cell {
   if (row.led) return { text: 'old leader', tone: 'dim' };
   if (row.membership === 'learner') return { text: 'learner', tone: 'info' };
   if (row.membership === 'joining' || row.membership === 'leaving') return { text: row.membership, tone: 'info' };
-  return { text: row.raft?.role ?? 'voter' };
+  return { text: roleWords(row.raft?.role ?? 'voter') };
+}
+
+/** Both phases of an election look the same to an operator. */
+export function roleWords(role: string): string {
+  return role === 'pre-candidate' ? 'candidate' : role;
 }
 
 /**
@@ -43,9 +51,7 @@ function roleAsHeard(row: MemberRow, facts: ClusterFacts): Cell {
   const cell = memberRole(row);
   const stale =
     row.record !== null && row.raft !== null && row.membership !== 'none' && !row.led && !isFresh(facts, row.record);
-  // The column is too narrow for "was pre-candidate".
-  const role = row.raft?.role === 'pre-candidate' && row.membership === 'voter' ? 'candidate' : cell.text;
-  return stale ? { text: `was ${role}`, tone: 'dim' } : cell;
+  return stale ? { text: `was ${cell.text}`, tone: 'dim' } : cell;
 }
 
 /** Role and state in one cell. A controller outside the cluster shows its state instead of a role. */
@@ -66,6 +72,17 @@ function contactCell({ progress, leads, ageMs }: MemberRow): Cell {
   return leads && ageMs !== null ? { ...cell, plain: formatDuration(ageMs) } : cell;
 }
 
+/** A number of the Raft state. Only the command line lists these; the console has them in the details. */
+function raftColumn(title: string, field: 'term' | 'commit' | 'applied', dropOrder: number) {
+  return {
+    title,
+    width: 8,
+    dropOrder,
+    align: 'right',
+    cell: (row: MemberRow) => numberCell(row.raft?.[field]),
+  } as const;
+}
+
 export const memberColumns = keyedByName({
   id: {
     title: 'Controller',
@@ -84,35 +101,9 @@ export const memberColumns = keyedByName({
   },
   role: { title: 'Role', width: 13, cell: roleAsHeard, by: (row) => memberRole(row).text },
   standing: { title: 'Role', width: 13, cell: memberStanding },
-  term: {
-    title: 'Term',
-    width: 5,
-    widthMax: 8,
-    dropOrder: 1,
-    align: 'right',
-    cell: (row, facts) => said(row, facts, numberCell(row.raft?.term)),
-    by: (row) => row.raft?.term ?? -1,
-  },
-  commit: {
-    restless: true,
-    title: 'Commit',
-    width: 8,
-    widthMax: 13,
-    dropOrder: 2,
-    align: 'right',
-    cell: (row, facts) => said(row, facts, numberCell(row.raft?.commit)),
-    by: (row) => row.raft?.commit ?? -1,
-  },
-  applied: {
-    restless: true,
-    title: 'Applied',
-    width: 8,
-    widthMax: 13,
-    dropOrder: 3,
-    align: 'right',
-    cell: (row, facts) => said(row, facts, numberCell(row.raft?.applied)),
-    by: (row) => row.raft?.applied ?? -1,
-  },
+  term: raftColumn('Term', 'term', 1),
+  commit: raftColumn('Commit', 'commit', 2),
+  applied: raftColumn('Applied', 'applied', 3),
   lag: {
     title: 'Lag',
     width: 6,
@@ -125,16 +116,7 @@ export const memberColumns = keyedByName({
     },
     by: (row) => lagOf(row.progress) ?? -1,
   },
-  contact: {
-    restless: true,
-    title: 'Contact',
-    width: 7,
-    widthMax: 8,
-    align: 'right',
-    dropOrder: 6,
-    cell: contactCell,
-    by: (row) => row.progress?.lastContactMs ?? -1,
-  },
+  contact: { title: 'Contact', width: 7, align: 'right', dropOrder: 6, cell: contactCell },
   version: {
     title: 'Version',
     width: 9,
@@ -145,6 +127,7 @@ export const memberColumns = keyedByName({
   },
   name: {
     title: 'Name',
+    names: true,
     width: 14,
     widthMax: 28,
     dropOrder: 8,
@@ -173,8 +156,8 @@ export const memberColumns = keyedByName({
   },
   age: {
     restless: true,
-    title: 'Heard',
-    width: 8,
+    title: 'Last seen',
+    width: 9,
     align: 'right',
     dropOrder: 4,
     cell: (row) => heard(row.ageMs),

@@ -6,16 +6,7 @@ import { type ApplyState, applyStateOf, healthReasonOf } from '../../../messagin
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { formatAge, formatDuration } from '../format.js';
 import type { Level } from '../tones.js';
-import {
-  type Cell,
-  type Column,
-  type Columns,
-  keyedByName,
-  none,
-  numberCell,
-  positionColumn,
-  stateCell,
-} from './column.js';
+import { type Cell, type Columns, keyedByName, none, numberCell, positionColumn, stateCell } from './column.js';
 
 /** The present time, and the time at which the list of routers was read. */
 export interface RouterReading {
@@ -179,14 +170,6 @@ export const routerColumns = keyedByName({
     by: (row) => routerHealth(row).text,
   },
   position: positionColumn,
-  endpoints: {
-    title: 'List index',
-    width: 10,
-    align: 'right',
-    dropOrder: 5,
-    cell: (row) => (row.endpointsIndex === 0 ? none : numberCell(row.endpointsIndex)),
-    by: (row) => row.endpointsIndex,
-  },
   version: {
     title: 'Version',
     width: 9,
@@ -206,8 +189,9 @@ export const routerColumns = keyedByName({
   },
   contact: {
     restless: true,
-    title: 'Contact',
-    width: 8,
+    title: 'Last seen',
+    header: 'CONTACT',
+    width: 9,
     align: 'right',
     dropOrder: 1,
     cell: contactCell,
@@ -228,14 +212,3 @@ export const routerColumns = keyedByName({
     cell: (row) => ({ text: row.refused?.message ?? '' }),
   },
 } satisfies Columns<RouterView, RouterReading>);
-
-/** The only column that needs the statuses of the controllers. */
-export const behindColumn: Column<RouterView, ClusterFacts> = {
-  key: 'behind',
-  title: 'Behind',
-  width: 7,
-  align: 'right',
-  dropOrder: 3,
-  cell: (row, facts) => numberCell(routerBehind(row, newestChange(facts))),
-  by: (row) => -(row.position?.index ?? -1),
-};

@@ -45,14 +45,13 @@ export const snapshotColumns = keyedByName({
     by: (row) => row.origin ?? '',
   },
   name: {
-    title: 'Name or problem',
+    title: 'Name',
+    names: true,
     header: 'NAME',
     width: 16,
     widthMax: 80,
     cell: (row) =>
-      row.problem === null
-        ? { text: row.name }
-        : { text: `${glyphs.bad} ${row.name}: ${row.problem}`, plain: row.name, tone: 'bad' },
+      row.problem === null ? { text: row.name } : { text: `${glyphs.bad} ${row.name}`, plain: row.name, tone: 'bad' },
     by: (row) => row.name,
   },
 } satisfies Columns<ListedSnapshot>);

@@ -24,21 +24,22 @@ export function Attention({ facts, quickFixes }: { readonly facts: Facts; readon
 }
 
 /** A reason with its code and age, the remedy, and the keys for it. */
-function quickFixLines(viewport: Viewport, { reason, number }: QuickFix): readonly Spans[] {
+function quickFixLines(viewport: Viewport, { reason, hint }: QuickFix): readonly Spans[] {
   const { width } = viewport;
   const tone = reason.level === 'info' ? 'plain' : reason.level;
-  const [first = [], ...rest] = sentenceLines(glyphs[reason.level], phraseOf(reason), width - 4, tone, reason.level);
+  const [first = [], ...rest] = sentenceLines(
+    glyphs[reason.level],
+    phraseOf(reason),
+    width - hint.length - 2,
+    tone,
+    reason.level,
+  );
   const since = reason.since == null ? '' : `, raised ${formatAge(Math.max(0, wallTime(viewport) - reason.since))} ago`;
   return [
-    justify(first, quickFixSpans(viewport, number), width),
+    justify(first, [{ text: `${hint} `, tone: 'key' }], width),
     ...rest,
     ...remedyLines(reason.remedy === '' ? 'Nothing needs to be done.' : reason.remedy, width),
     [{ ...volatile(since, (age) => `   ${reason.code}${age}`), tone: 'dim' }],
     [],
   ];
-}
-
-/** The keys that run a quick fix: the key that opens the menu, followed by the fix's number. */
-export function quickFixSpans({ keyOf }: Viewport, number: number | null): Spans {
-  return number === null ? [] : [{ text: ` ${keyOf('mend')}${number} `, tone: 'key' }];
 }

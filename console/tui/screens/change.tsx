@@ -67,7 +67,7 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
             tone: 'dim',
           },
         ]),
-        ...sentenceLines(glyphs.ok, reachText(phase.reach), width, 'plain', 'ok'),
+        ...sentenceLines(glyphs.ok, reachText(viewport, phase.reach), width, 'plain', 'ok'),
         ...warningLines(phase.reach.warnings, width),
         ...(phase.reach.forbidden === undefined ? [] : overrideLines(phase.reach.forbidden, width)),
         ...(offersStages(dialog)
@@ -136,9 +136,9 @@ function retryLines({ keyOf }: Viewport, { aim }: ChangeOverlay, mayBeSaved: boo
   ];
 }
 
-function reachText({ concerned, routers }: Reach): string {
+function reachText({ routerName }: Viewport, { concerned, routers }: Reach): string {
   if (concerned.length === 0) return 'The change is valid, and concerns no router.';
-  return `The change is valid, and concerns ${formatCount(concerned.length)} of ${plural(routers, 'router')}: ${namesText(concerned, concerned.length)}.`;
+  return `The change is valid, and concerns ${formatCount(concerned.length)} of ${plural(routers, 'router')}: ${namesText(concerned.map(routerName), concerned.length)}.`;
 }
 
 export function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: number): readonly Spans[] {

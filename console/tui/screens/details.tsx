@@ -50,7 +50,7 @@ interface RouterProps {
 export function Router({ facts, routers, router }: RouterProps) {
   const viewport = useViewport();
   const view = routers.views.find((each) => each.id === router);
-  const gone = `Router ${router} is no longer in the list of routers.`;
+  const gone = `Router ${viewport.routerName(router)} is no longer in the list of routers.`;
   const lines =
     view === undefined
       ? sentenceLines(glyphs.warn, gone, viewport.width, 'warn')
@@ -63,15 +63,17 @@ export function routerLines(viewport: Viewport, facts: Facts, routers: RouterDat
   const { readAt, error } = routers;
   const { text, tone } = routerState(view);
   const age = readAt === null ? [] : ageSpans(viewport, readAt, error?.message ?? null);
-  const heading = headingSpans({ title: view.id, info: [{ text, tone }, ...age], width });
+  const heading = headingSpans({ title: viewport.routerName(view.id), info: [{ text, tone }, ...age], width });
   const missing =
     'The model has this router, but this cluster has not heard it. Check its process and its NATS addresses.';
-  if (view.missing === true) return [heading, ...sentenceLines(glyphs.warn, missing, width, 'warn')];
+  const id = fieldLines([{ name: 'Id', value: view.id }], width);
+  if (view.missing === true) return [heading, ...sentenceLines(glyphs.warn, missing, width, 'warn'), ...id];
   return [
     heading,
     ...errorLines(view.refused, width),
     ...(view.refused === null ? troubleLines(viewport, facts, view) : []),
     ...rejectionLines(view, width),
+    ...id,
     ...fieldLines(routerFields(facts, routers, view), width),
     [],
     ...section('Controllers announced to routers', width, fieldLines(toldOf(facts), width)),
@@ -185,8 +187,8 @@ function routerFields(facts: Facts, routers: RouterData, view: RouterView): read
       value: view.endpointsIndex === 0 ? 'not reported' : `at index ${formatCount(view.endpointsIndex)}`,
     },
     { name: 'Version', value: `${view.version || 'not reported'}, protocol ${view.protocolVersion ?? 'not agreed'}` },
-    { name: 'Hello answered by', value: view.connectedTo ?? '-' },
-    { name: 'Last contact', value: volatile(`${formatAge(since)} ago`) },
+    { name: 'Connected through', value: view.connectedTo ?? '-' },
+    { name: 'Last seen', value: volatile(`${formatAge(since)} ago`) },
     ...(view.keepaliveMs === undefined ? [] : [{ name: 'Keepalive', value: `every ${formatAge(view.keepaliveMs)}` }]),
   ];
 }

@@ -6,18 +6,18 @@ import { type Binding, keysIn } from '../key-bindings.js';
 import { quickFixCommands } from '../state/actions/quick-fixes.js';
 import { isRolloutTab, rolloutHere } from '../state/actions/stages.js';
 import { paletteCommands } from '../state/commands/palette.js';
+import { routerName } from '../state/data/router-entities.js';
 import { contextsOf, pressKey } from '../state/input/keys.js';
 import { listOf, screenTitles } from '../state/input/navigation.js';
 import { controllerHere } from '../state/input/selected-row.js';
 import { flashLines, headerRows } from '../state/layout.js';
 import { cursorOf, marksOf, selectedRow, shownRows } from '../state/lists/rows.js';
 import { type ListName, type Place, placeOf, type State, withView } from '../state/state.js';
-import { allTabsOf, tabsOf } from '../state/tabs.js';
+import { tabsOf } from '../state/tabs.js';
 import type { FooterProps } from './components/footer.js';
 import type { HeaderProps } from './components/header.js';
 
 export function headerOf(state: State): HeaderProps {
-  const allTabs = allTabsOf(state);
   return {
     cluster: state.cluster,
     mark: state.origin.mark,
@@ -25,8 +25,7 @@ export function headerOf(state: State): HeaderProps {
     operator: state.operator,
     restriction: state.readOnly ? 'read-only' : state.locked ? 'locked' : null,
     health: judgeHealth(state),
-    tabs: tabsOf(state, allTabs),
-    allTabs,
+    tabs: tabsOf(state),
     height: headerRows(state),
     insecurity: insecurityOf(state),
   };
@@ -62,7 +61,7 @@ function crumbOf(state: State, place: Place): string {
     case 'log':
       return `Log of ${place.node}`;
     case 'router':
-      return place.router;
+      return routerName(state, place.router);
     case 'entity':
       return `${place.kind} ${place.id}`;
     case 'operation':

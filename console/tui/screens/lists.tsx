@@ -175,13 +175,13 @@ export function Model({ pane, model, kinds }: Props<{ model: ModelData; kinds: r
   );
 }
 
-function modelInfo(viewport: Viewport, { readAt, error, position, more, entities, staleFrom }: ModelData): Spans {
+function modelInfo(viewport: Viewport, { readAt, error, more, entities, staleFrom }: ModelData): Spans {
   if (readAt === null)
     return error === null ? [] : [{ text: `${glyphs.bad} ${error.message} ${error.remedy}`, tone: 'bad' }];
   const cut = `  ${glyphs.warn} only the first ${formatCount(entities.length)}; narrow with ${viewport.keyOf('filter')}`;
   return [
     ...staleSpans(staleFrom),
-    { ...joinPhrases(['at ', positionPhrase(position)]), tone: 'dim' },
+    { text: `${formatCount(entities.length)} listed`, tone: 'dim' },
     ...(more ? [{ text: cut, tone: 'warn' as const }] : []),
     ...ageSpans(viewport, readAt, error?.message ?? null),
   ];

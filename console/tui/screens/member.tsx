@@ -9,7 +9,7 @@ import type { NodeStatus, ProgressView } from '../../../messaging/schemas/status
 import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
-import { memberRole, memberState } from '../../presentation/columns/members.js';
+import { memberRole, memberState, roleWords } from '../../presentation/columns/members.js';
 import {
   countsInWords,
   formatAge,
@@ -22,7 +22,7 @@ import {
   inOrder,
   positionPhrase,
 } from '../../presentation/format.js';
-import { fitted } from '../../presentation/text.js';
+import { cells, cutNames, fitted } from '../../presentation/text.js';
 import { glyphs, type Tone } from '../../presentation/tones.js';
 import { commandHint } from '../key-bindings.js';
 import { newest, slots } from '../state/data/series.js';
@@ -78,7 +78,7 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
     ...attention,
     ...bringBack,
     ...(raft === null ? [] : [...fieldLines(raftFields(row, raft), width), []]),
-    ...section('Followers', width, raft === null || !row.leads ? [] : progressLines(raft)),
+    ...section('Followers', width, raft === null || !row.leads ? [] : progressLines(raft, width)),
     ...section('Process', width, fieldLines(identityFields(status, wallTime(viewport)), width)),
     ...section('Rates and latency', width, [
       ...commitLines(facts, row, width),
@@ -166,7 +166,7 @@ function raftFields(row: MemberRow, raft: RaftView): readonly Field[] {
   const fields: Field[] = [
     {
       name: 'Role',
-      value: `${raft.role} in term ${formatCount(raft.term)}, ${raft.hasQuorum ? 'has a quorum' : 'has no quorum'}`,
+      value: `${roleWords(raft.role)} in term ${formatCount(raft.term)}, ${raft.hasQuorum ? 'has a quorum' : 'has no quorum'}`,
       tone: raft.hasQuorum ? undefined : 'bad',
     },
     { name: 'Leader', value: raft.leader ?? 'none known', tone: raft.leader === null ? 'bad' : undefined },
@@ -195,28 +195,33 @@ function progressField(progress: ProgressView): Field {
   };
 }
 
-function progressLines(raft: RaftView): readonly Spans[] {
+/** Width of a follower's line without its id. */
+const progressWidth = 61;
+
+function progressLines(raft: RaftView, width: number): readonly Spans[] {
   if (raft.progress.length === 0) return [];
+  const followers = raft.progress.filter((each) => each.id !== raft.leader);
+  const ids = followers.map(({ id }) => id);
+  const idWidth = Math.max(16, Math.min(width - progressWidth, Math.max(...ids.map(cells))));
+  const names = cutNames(ids, idWidth);
   const row = (id: string, state: string, ...numbers: readonly string[]): string =>
-    `  ${fitted(id, 16)} ${fitted(state, 10)} ${numbers.map((text) => fitted(text, 11, 'right')).join(' ')}`;
+    `  ${fitted(id, idWidth)} ${fitted(state, 10)} ${numbers.map((text) => fitted(text, 11, 'right')).join(' ')}`;
   return [
     [{ text: row('Controller', 'State', 'Match', 'Next', 'Behind', 'Contact'), tone: 'dim' }],
-    ...raft.progress
-      .filter((each) => each.id !== raft.leader)
-      .map((each): Spans => {
-        const tone: Tone = each.active ? 'plain' : 'bad';
-        const contact = each.lastContactMs === null ? 'none yet' : formatDuration(each.lastContactMs);
-        const state = each.active ? each.state : 'no contact';
-        const lag = lagOf(each);
-        const match = lag === null ? 'unknown' : formatCount(each.match);
-        const behind = lag === null ? '-' : formatCount(lag);
-        return [
-          {
-            ...volatile(contact, (age) => row(each.id, state, match, formatCount(each.next), behind, age)),
-            tone,
-          },
-        ];
-      }),
+    ...followers.map((each, at): Spans => {
+      const tone: Tone = each.active ? 'plain' : 'bad';
+      const contact = each.lastContactMs === null ? 'none yet' : formatDuration(each.lastContactMs);
+      const state = each.active ? each.state : 'no contact';
+      const lag = lagOf(each);
+      const match = lag === null ? 'unknown' : formatCount(each.match);
+      const behind = lag === null ? '-' : formatCount(lag);
+      return [
+        {
+          ...volatile(contact, (age) => row(names[at] ?? '', state, match, formatCount(each.next), behind, age)),
+          tone,
+        },
+      ];
+    }),
   ];
 }
 

@@ -5,7 +5,7 @@ import { configurationOf, lastLeaderOf, leaderOf, membersOf } from '../../../mes
 import { phraseOf } from '../../../messaging/health/reason.js';
 import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
 import { isNotServing } from '../../presentation/columns/routers.js';
-import { formatCount, formatDuration, formatLatency, formatRate, plural } from '../../presentation/format.js';
+import { formatCount, formatDuration, formatRate, plural } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';
 import type { QuickFix } from '../state/actions/quick-fixes.js';
 import type { LastIncident } from '../state/data/history.js';
@@ -15,16 +15,17 @@ import { type OverviewLayout, reasonTexts } from '../state/layout.js';
 import { staleAfterMs } from '../state/limits.js';
 import type { ShownList } from '../state/lists/shown-list.js';
 import type { EventData, Facts, RouterData, View } from '../state/state.js';
-import { quickFixSpans } from './attention.js';
 import { Heading, roomTaken } from './components/heading.js';
 import { cutSpans, justify, Line, type Span, type Spans, widthOf } from './components/line.js';
 import { Lines } from './components/lines.js';
-import { chartLines, scaleWidth, sparklineSpans, timeAxis } from './components/spark.js';
+import { sparklineSpans } from './components/spark.js';
 import { filterSpans, moreSpans, TableView, useRowsInSight } from './components/table.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { hostsInfo } from './hosts.js';
 
 const gapColumns = 3;
+/** From this width, the hosts are shown beside the controllers. */
+const hostsColumnsMin = 160;
 
 /** The cursor never enters the panel of hosts, which only a large terminal shows. */
 type PanelName = View['panel'] | 'hosts';
@@ -48,9 +49,7 @@ export function Overview({ facts, data }: { readonly facts: Facts; readonly data
   const { layout, lists, events } = data;
   // Hide the rates from screen readers, which would keep repeating them. They are available on the metrics screen.
   const spoken = useIsScreenReaderEnabled();
-  const ratesWidth = layout.ratesPanel ? Math.floor(columns / 3) : 0;
-  const membersWidth = layout.ratesPanel ? columns - ratesWidth - gapColumns : columns;
-  const rates = ratesOf(facts, events);
+  const hostsWidth = columns >= hostsColumnsMin && !spoken ? Math.floor(columns * 0.55) : 0;
   const infos = {
     members: membersInfo(facts),
     routers: routersInfo(facts, data.routers),
@@ -72,26 +71,12 @@ export function Overview({ facts, data }: { readonly facts: Facts; readonly data
     <Box flexDirection="column">
       <Reasons quickFixes={data.quickFixes} notes={data.notes} layout={layout} />
       <Box gap={gapColumns}>
-        <Box flexDirection="column" gap={1} height={layout.membersHeight + 2}>
-          {panel('members', membersWidth, layout.members)}
-          {layout.hosts > 0 && !spoken ? panel('hosts', membersWidth, layout.hosts) : null}
-        </Box>
-        {layout.ratesPanel && !spoken ? (
-          <RatesPanel
-            rates={rates}
-            latency={latencySpans(facts)}
-            width={ratesWidth}
-            height={layout.membersHeight + 2}
-          />
-        ) : null}
+        {panel('members', hostsWidth === 0 ? columns : columns - hostsWidth - gapColumns, layout.members)}
+        {hostsWidth === 0 ? null : panel('hosts', hostsWidth, layout.members)}
       </Box>
       <Line spans={incidentSpans(viewport, data.lastIncident)} width={columns} />
-      {layout.ratesPanel || spoken ? null : (
-        <Lines
-          lines={[ratesSpans(rates, latencySpans(facts), columns), []]}
-          width={columns}
-          height={1 + layout.spacing}
-        />
+      {spoken ? null : (
+        <Lines lines={[ratesSpans(facts, events, columns)]} width={columns} height={1 + layout.spacing} />
       )}
       {layout.beside ? (
         <Box gap={gapColumns} flexDirection={spoken ? 'column' : 'row'}>
@@ -150,7 +135,7 @@ function Reasons({ quickFixes, notes, layout }: Pick<OverviewData, 'quickFixes' 
   const width = spoken ? spokenWidth : viewport.width;
   if (layout.attentionRows === 0) return null;
   const hidden = quickFixes.length - layout.reasons;
-  const texts = quickFixes.slice(0, layout.reasons).flatMap((quickFix) => reasonLines(viewport, quickFix, width));
+  const texts = quickFixes.slice(0, layout.reasons).flatMap((quickFix) => reasonLines(quickFix, width));
   const lines = [...(spoken ? texts : texts.slice(0, layout.reasonRows)), othersSpans(viewport, hidden, notes)];
   return <Lines lines={lines} width={width} height={spoken ? lines.length : layout.attentionRows} />;
 }
@@ -169,8 +154,9 @@ function othersSpans({ width, keyOf }: Viewport, hidden: number, notes: readonly
   return [...cutSpans([{ ...summary, tone: 'dim' }], width - widthOf(hint) - 1), ...hint];
 }
 
-function reasonLines(viewport: Viewport, { reason, number }: QuickFix, width: number): readonly Spans[] {
-  const { sentence, remedy } = reasonTexts(reason, width);
+function reasonLines(quickFix: QuickFix, width: number): readonly Spans[] {
+  const { reason, hint } = quickFix;
+  const { sentence, remedy } = reasonTexts(quickFix, width);
   const tone = reason.level === 'info' ? 'plain' : reason.level;
   return [
     ...sentence.map((line, index): Spans => {
@@ -179,7 +165,7 @@ function reasonLines(viewport: Viewport, { reason, number }: QuickFix, width: nu
         { text: ` ${glyphs[reason.level]} `, tone: reason.level },
         { ...line, tone },
       ];
-      return justify(first, quickFixSpans(viewport, number), width);
+      return justify(first, [{ text: `${hint} `, tone: 'key' }], width);
     }),
     ...remedy.map((text): Spans => [{ text: `   ${text}`, tone: 'dim' }]),
   ];
@@ -269,78 +255,26 @@ function eventsInfo({ rows }: EventData): Spans {
   return rows.length === 0 ? [] : [{ text: `newest first, ${formatCount(rows.length)} kept`, tone: 'dim' }];
 }
 
-interface Rate {
-  readonly title: string;
-  readonly values: (count: number) => readonly (number | null)[];
-  readonly now: number | null;
-}
-
-function ratesOf(facts: Facts, { perSecond }: EventData): readonly Rate[] {
-  // The current second is incomplete, so show the one before as the newest.
-  const second = Math.floor(facts.now / 1_000) - 1;
-  const commits = facts.nodes.get(lastLeaderOf(facts)?.record.status.node ?? '')?.measured.series.commits ?? [];
-  return [
-    { title: 'Commits/s', values: (count) => slots(commits, second, count), now: newest(commits, second) },
-    { title: 'Events/s', values: (count) => slots(perSecond, second, count), now: newest(perSecond, second) },
-  ];
-}
-
-function latencySpans(facts: Facts): Spans {
-  const latency = leaderOf(facts)?.record.status.latency;
-  return [
-    { text: 'Commit p50 ', tone: 'dim' },
-    { text: formatLatency(latency?.commitP50Ms ?? null) },
-    { text: '  p99 ', tone: 'dim' },
-    { text: `${formatLatency(latency?.commitP99Ms ?? null)} ` },
-  ];
-}
-
-/** Width of the latencies, and of the texts around the bars of each rate. */
-const latencyWidth = 33;
+/** Width of the texts around the bars of each rate. */
 const rateTextWidth = 37;
 
 /** The rates in one row, each with its newest value and a small chart. A narrow terminal shows only the first. */
-function ratesSpans(rates: readonly Rate[], latency: Spans, width: number): Spans {
-  const shown = rates.slice(0, width < 140 ? 1 : undefined);
-  const right = width < 80 ? [] : latency;
-  const each = Math.floor((width - (right.length === 0 ? 0 : latencyWidth)) / shown.length);
-  const seconds = Math.min(60, each - rateTextWidth);
-  const left = shown.flatMap((rate) =>
-    justify(
-      [
-        { text: ` ${rate.title} `, tone: 'dim' },
-        { text: `${rate.now === null ? '-' : formatRate(rate.now)} `.padEnd(4) },
-        ...sparklineSpans(rate.values(seconds)),
-      ],
-      [],
-      each,
-    ),
-  );
-  return justify(left, right, width);
-}
-
-interface RatesProps {
-  readonly rates: readonly Rate[];
-  readonly latency: Spans;
-  readonly width: number;
-  readonly height: number;
-}
-
-function RatesPanel({ rates, latency, width, height }: RatesProps) {
-  const rows = Math.max(1, Math.floor((height - 3) / 2) - 1);
-  const seconds = 10 * Math.floor((width - scaleWidth) / 10);
-  const lines = rates.flatMap((rate): readonly Spans[] => [
-    justify(
-      [{ text: rate.title, tone: 'dim' }],
-      [{ text: rate.now === null ? '-' : formatRate(rate.now), tone: 'strong' }],
-      width,
-    ),
-    ...chartLines(rate.values(seconds), { width, height: rows }, formatRate),
-  ]);
-  return (
-    <Box flexDirection="column" width={width}>
-      <Heading title="Rates" info={[{ text: `the last ${seconds} seconds`, tone: 'dim' }]} width={width} />
-      <Lines lines={[...lines, timeAxis(seconds, width), latency]} width={width} height={height - 1} />
-    </Box>
-  );
+function ratesSpans(facts: Facts, { perSecond }: EventData, width: number): Spans {
+  // The current second is incomplete, so show the one before as the newest.
+  const second = Math.floor(facts.now / 1_000) - 1;
+  const commits = facts.nodes.get(lastLeaderOf(facts)?.record.status.node ?? '')?.measured.series.commits ?? [];
+  const rates = [
+    { title: 'Commits/s', series: commits },
+    { title: 'Events/s', series: perSecond },
+  ].slice(0, width < 140 ? 1 : undefined);
+  const each = Math.floor(width / rates.length);
+  return rates.flatMap(({ title, series }) => {
+    const now = newest(series, second);
+    const spans: Spans = [
+      { text: ` ${title} `, tone: 'dim' },
+      { text: `${now === null ? '-' : formatRate(now)} `.padEnd(4) },
+      ...sparklineSpans(slots(series, second, Math.min(60, each - rateTextWidth))),
+    ];
+    return justify(spans, [], each);
+  });
 }

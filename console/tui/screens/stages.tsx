@@ -67,7 +67,9 @@ function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: Stage
       return [
         title([{ text: 'nothing is changed yet', tone: 'dim' }]),
         ...warningLines(aim.type === 'start' ? aim.prepared?.warnings : [], width),
-        ...sentencesOf(aim, isDetached).flatMap((sentence) => sentenceLines(glyphs.info, sentence, width, 'info')),
+        ...sentencesOf(viewport, aim, isDetached).flatMap((sentence) =>
+          sentenceLines(glyphs.info, sentence, width, 'info'),
+        ),
         ...back,
         ...(aim.type === 'start' ? [[], ...changeLines(aim.edit, width)] : []),
       ];
@@ -114,14 +116,16 @@ function formLines(form: StageForm, width: number): readonly Spans[] {
   });
 }
 
-function sentencesOf(aim: StagesOverlay['aim'], isDetached: boolean): readonly string[] {
+function sentencesOf({ routerName }: Viewport, aim: StagesOverlay['aim'], isDetached: boolean): readonly string[] {
   const drives = isDetached
     ? 'The leader drives the rollout, and undoes it if a stage fails. It continues if you quit.'
     : 'This console drives the rollout, and undoes it if a stage fails. If you quit, it stands still.';
   if (aim.type === 'start') {
     if (aim.prepared === null) return [];
     const { planned, bakeMs } = aim.prepared;
-    const stages = planned.plan.stages.map((routers, at) => `stage ${at + 1}: ${namesText(routers, routers.length)}`);
+    const stages = planned.plan.stages.map(
+      (routers, at) => `stage ${at + 1}: ${namesText(routers.map(routerName), routers.length)}`,
+    );
     return [...planLines(planned, bakeMs), ...stages, drives];
   }
   const { stage, stages } = aim.rollout;

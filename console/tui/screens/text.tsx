@@ -5,7 +5,7 @@ import { createContext, useContext, useLayoutEffect } from 'react';
 import { phraseOf, type Reason } from '../../../messaging/health/reason.js';
 import type { Phrase } from '../../../messaging/util/phrase.js';
 import { formatCount } from '../../presentation/format.js';
-import { fitted, wrapPhrase } from '../../presentation/text.js';
+import { cells, cutNames, fitted, wrapPhrase } from '../../presentation/text.js';
 import { glyphs, type Tone } from '../../presentation/tones.js';
 import { countersInWords } from '../state/data/counters.js';
 import type { Message } from '../state/messages.js';
@@ -82,11 +82,13 @@ export interface Field {
 
 /** Names in one column, values in the next; a long value continues on the following lines. */
 export function fieldLines(fields: readonly Field[], width: number): readonly Spans[] {
-  const nameWidth = 20;
-  return fields.flatMap(({ name, value, tone }) =>
+  const whole = fields.map(({ name }) => name);
+  const nameWidth = Math.max(20, Math.min(Math.floor(width / 3), Math.max(...whole.map(cells))));
+  const names = cutNames(whole, nameWidth);
+  return fields.flatMap(({ value, tone }, at) =>
     wrapPhrase(value, Math.max(10, width - nameWidth - 4)).map(
       (line, index): Spans => [
-        { text: `  ${fitted(index === 0 ? name : '', nameWidth)} `, tone: 'dim' },
+        { text: `  ${fitted(index === 0 ? (names[at] ?? '') : '', nameWidth)} `, tone: 'dim' },
         { ...line, tone },
       ],
     ),

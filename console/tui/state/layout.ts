@@ -5,9 +5,11 @@ import { keepersOf, membersOf } from '../../../messaging/health/members.js';
 import { phraseOf } from '../../../messaging/health/reason.js';
 import type { Reason } from '../../../messaging/health/reasons.js';
 import type { Phrase } from '../../../messaging/util/phrase.js';
-import { wrap, wrapPhrase } from '../../presentation/text.js';
-import { reasonsOf } from './actions/quick-fixes.js';
+import { nameOf } from '../../presentation/labelled-routers.js';
+import { cells, wrap, wrapPhrase } from '../../presentation/text.js';
+import { type QuickFix, quickFixesOf } from './actions/quick-fixes.js';
 import { outcomeShown } from './data/rollout.js';
+import { routerRows } from './data/router-entities.js';
 import { columnsMin, rowsMin } from './limits.js';
 import { shownRows } from './lists/rows.js';
 import type { ListName, State } from './state.js';
@@ -152,18 +154,15 @@ function schedulesRows(state: State): number {
 
 /** A reason on the overview, wrapped like the flash message. */
 export function reasonTexts(
-  reason: Reason,
+  { reason, hint }: QuickFix,
   columns: number,
 ): { readonly sentence: readonly Phrase[]; readonly remedy: readonly string[] } {
   const { remedy } = reason;
   return {
-    sentence: wrapPhrase(phraseOf(reason), columns - flashIndent - quickFixKeyWidth),
+    sentence: wrapPhrase(phraseOf(reason), columns - flashIndent - hint.length - 2),
     remedy: wrap(remedy === '' ? 'Nothing needs to be done.' : `→ ${remedy}`, columns - flashIndent - 1),
   };
 }
-
-/** Room for the key of the fix, such as ` m1 `. */
-const quickFixKeyWidth = 5;
 
 export interface OverviewCounts {
   /** The number of rows that each reason needs, worst reason first. */
@@ -173,6 +172,8 @@ export interface OverviewCounts {
   readonly isExpanded: boolean;
   readonly members: number;
   readonly routers: number;
+  /** Width of the longest name among the first routers. */
+  readonly nameWidth: number;
 }
 
 export interface OverviewLayout {
@@ -186,16 +187,10 @@ export interface OverviewLayout {
   readonly spacing: number;
   /** Rows of each list, without heading and column titles. */
   readonly members: number;
-  /** Height of the members' panel; larger than the list if the rates beside it need more rows. */
-  readonly membersHeight: number;
-  /** Rows for the hosts, in the room that the members leave beside the rates. */
-  readonly hosts: number;
   readonly routers: number;
   readonly events: number;
   /** Whether routers and events are side by side. */
   readonly beside: boolean;
-  /** Whether the rates are a panel to the right of the members instead of one row. */
-  readonly ratesPanel: boolean;
 }
 
 /** Warnings that describe how the cluster was set up, and that the header shows anyway. */
@@ -209,11 +204,12 @@ export function isCollapsed({ level, code }: Reason, size: Size): boolean {
 }
 
 export function overviewLayoutOf(state: State): OverviewLayout {
-  const all = reasonsOf(state);
+  const all = quickFixesOf(state);
+  const routers = routerRows(state);
   const reasons = all
-    .filter((reason) => !isCollapsed(reason, state.size))
-    .map((reason) => {
-      const { sentence, remedy } = reasonTexts(reason, state.size.columns);
+    .filter(({ reason }) => !isCollapsed(reason, state.size))
+    .map((quickFix) => {
+      const { sentence, remedy } = reasonTexts(quickFix, state.size.columns);
       return sentence.length + remedy.length;
     });
   return overviewLayout(state.size, bodyRows(state), {
@@ -221,41 +217,41 @@ export function overviewLayoutOf(state: State): OverviewLayout {
     notes: all.length - reasons.length,
     isExpanded: state.view.panel === 'events' && state.view.expanded !== null,
     members: membersOf(state).length,
-    routers: state.routers.views.length,
+    routers: routers.length,
+    nameWidth: Math.max(0, ...routers.slice(0, state.size.rows).map((row) => cells(nameOf(row)))),
   });
 }
 
 const headed = 2; // a heading and the titles of the columns
 const gap = 1;
+const ratesRows = 1;
+/** Width of a router's row without its name. */
+const routerStateWidth = 47;
 
 /** Gives room first to the reasons and members, then to routers, then to events. */
 export function overviewLayout(size: Size, body: number, counts: OverviewCounts): OverviewLayout {
-  const ratesPanel = size.columns >= 160 && body >= 30;
   // With few reasons, the members may use more of the screen.
   const share = counts.reasons.length <= 1 ? 2 : 3;
   const members = Math.max(1, Math.min(counts.members, Math.max(3, Math.floor(body / share))));
-  const membersHeight = ratesPanel ? Math.max(members, ratesRowsMin, Math.floor(body / 4)) : members;
-  const belowMembers = body - headed - membersHeight - gap - (ratesPanel ? 0 : 1);
+  const belowMembers = body - headed - members - gap - ratesRows;
   const { reasons, reasonRows } = reasonsWithin(belowMembers - 5, counts.reasons);
   const hasOthers = counts.reasons.length > reasons || counts.notes > 0;
   const attentionRows = reasonRows + (hasOthers ? 1 : 0) + (reasons > 0 ? gap : 0);
   const spacing = belowMembers - attentionRows >= spacedRowsMin ? gap : 0;
-  const left = belowMembers - attentionRows - (ratesPanel ? 0 : spacing);
-  const hosts = Math.max(0, membersHeight - members - gap - headed);
-  const common = { hosts, reasons, reasonRows, attentionRows, spacing, members, membersHeight, ratesPanel };
-  return { ...common, ...sharedRows(size, left, spacing, counts) };
+  const left = belowMembers - attentionRows - spacing;
+  return { reasons, reasonRows, attentionRows, spacing, members, ...sharedRows(size, left, spacing, counts) };
 }
 
-/** Routers and events each get the whole width, unless there are enough routers to fill a column of their own. */
+/** Routers and events each get the whole width, unless there are enough routers to fill a column in which their names fit. */
 function sharedRows(
   size: Size,
   rows: number,
   spacing: number,
-  { routers: routerCount, isExpanded }: OverviewCounts,
+  { routers: routerCount, nameWidth, isExpanded }: OverviewCounts,
 ): Pick<OverviewLayout, 'beside' | 'routers' | 'events'> {
   const withoutHeadings = Math.max(0, rows - headed - spacing - 1);
   const routersMax = Math.round((withoutHeadings * 2) / 3);
-  if (size.columns >= 110 && routerCount > routersMax) {
+  if (size.columns >= 2 * (Math.max(nameWidth, 8) + routerStateWidth) && routerCount > routersMax) {
     const height = Math.max(0, rows - headed);
     return { beside: true, routers: height, events: height };
   }
@@ -279,7 +275,6 @@ function reasonsWithin(room: number, heights: readonly number[]): Pick<OverviewL
   return { reasons, reasonRows: Math.min(reasonRows, Math.max(2, room + 1)) };
 }
 
-const ratesRowsMin = 9;
 /** With fewer rows for routers and events, the blank lines around them are given up. */
 const spacedRowsMin = 11;
 const reasonsMax = 6;

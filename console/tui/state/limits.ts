@@ -33,6 +33,8 @@ export const routersPageLimit = 500;
 export const entitiesPageLimit = 500;
 /** Minimum pause between two polls of the list of routers. */
 export const routersPollMs = 1_000;
+/** The names of routers are read again after this time, in case the event of a change was missed. */
+export const routerNamesPollMs = 60_000;
 /**
  * Pause for each router in the list, so that long lists are polled less often. Listing ten thousand routers costs the
  * leader half a second for every open console. Routers that connect or disconnect are reported at once by events.

@@ -45,8 +45,10 @@ export interface RouterData extends Poll {
   readonly pages: readonly RouterView[];
 }
 
-/** The entities of the routers, which hold their tags. */
+/** The entities of the routers, which hold their names and tags. */
 export interface RouterEntities extends Poll {
+  /** Whether a router's entity may have changed since the last read began. */
+  readonly isOutdated: boolean;
   readonly entities: readonly Entity[];
   /** The current poll and its pages so far. `number` distinguishes its answers from those for the model screen. */
   readonly reading: { readonly number: number; readonly pages: readonly Entity[] } | null;
@@ -382,7 +384,7 @@ export function initialState({
     nodes: new Map(),
     processes: [],
     routers: { ...unread, views: [], pages: [] },
-    routerEntities: { ...unread, entities: [], reading: null },
+    routerEntities: { ...unread, isOutdated: true, entities: [], reading: null },
     rollout: { ...unread, of: null, value: null },
     rejections: { ...unread, entities: [] },
     events: {

@@ -1,4 +1,4 @@
-/** The tab bar: the main screens in four groups, each screen with its key and a badge that counts its problems. */
+/** The tab bar: the main screens in the order of their keys, each with a badge that counts its problems. */
 
 import { hostsOf } from '../../../messaging/health/hosts.js';
 import { keepersOf, membersOf } from '../../../messaging/health/members.js';
@@ -7,7 +7,7 @@ import { wallTime } from '../../../messaging/util/steady-time.js';
 import { backupState } from '../../presentation/columns/backups.js';
 import { memberState } from '../../presentation/columns/members.js';
 import { servingStatus } from '../../presentation/rejections.js';
-import { cells } from '../../presentation/text.js';
+import { cells, cut } from '../../presentation/text.js';
 import { glyphs, type Level, type Tone } from '../../presentation/tones.js';
 import { keysIn } from '../key-bindings.js';
 import { reasonsOf } from './actions/quick-fixes.js';
@@ -20,11 +20,11 @@ import type { State } from './state.js';
 export interface Tab {
   readonly screen: MainScreen;
   readonly key: string;
-  /** Abbreviated or empty if the terminal is narrow. */
+  /** Shortened or empty if the terminal is narrow. */
   readonly title: string;
   readonly badge: Badge | null;
   readonly active: boolean;
-  /** The spaces before the tab, with a rule if it begins a group. */
+  /** The spaces before the tab. */
   readonly gap: string;
 }
 
@@ -34,60 +34,54 @@ interface Badge {
   readonly text: string;
 }
 
-const groups: readonly (readonly [string, readonly MainScreen[]])[] = [
-  ['Status', ['overview', 'attention', 'metrics']],
-  ['Cluster', ['members', 'hosts', 'register', 'backups']],
-  ['Fleet', ['routers', 'model', 'rollout']],
-  ['Activity', ['events', 'operations', 'history']],
-];
-
-const abbreviations: Readonly<Record<string, string>> = { Operations: 'Ops', Controllers: 'Ctrls', Attention: 'Attn' };
+/** Ends the row if tabs were dropped. */
+export const moreTabs = ' …';
+/** Overview, Controllers and Routers keep their names for as long as possible. */
+const leadingTabs = 3;
+const shortTitleWidth = 5;
 
 export function tabWidth({ gap, key, title, badge }: Tab): number {
   return cells(gap + [key, title, badge?.text ?? ''].filter((part) => part !== '').join(' '));
 }
 
-/** One tab for each main screen. */
-export function allTabsOf(state: State): readonly Tab[] {
+function allTabsOf(state: State): readonly Tab[] {
   const badges = badgesOf(state);
-  return mainScreens.map(({ screen, action }) => ({
+  return mainScreens.map(({ screen, action }, at) => ({
     screen,
     key: keysIn(state.keymap, ['everywhere'], [action]),
     title: screenTitles[screen],
     badge: badges[screen] ?? null,
     active: state.view.places[0].screen === screen,
-    gap: ' ',
+    gap: at === 0 ? ' ' : '  ',
   }));
 }
 
-/**
- * The tabs that fit into one row. The other groups are closed first, from the right: each becomes one tab with its worst
- * badge. Then the gaps and the titles shrink.
- */
-export function tabsOf(state: State, all = allTabsOf(state)): readonly Tab[] {
-  const row = (open: number, rule = ' │ ', space = '  '): readonly Tab[] =>
-    groups.flatMap(([title, screens], group) => {
-      const tabs = screens.flatMap((screen) => all.filter((tab) => tab.screen === screen));
-      const [badge = null] = ['bad', 'warn', 'info'].flatMap((level) =>
-        tabs.flatMap((tab) => (tab.badge?.level === level ? tab.badge : [])),
-      );
-      const shown =
-        group < open || tabs.some(({ active }) => active)
-          ? tabs
-          : tabs.slice(0, 1).map((tab) => ({ ...tab, title, badge }));
-      return shown.map((tab, at) => ({ ...tab, gap: at > 0 ? space : group > 0 ? rule : ' ' }));
-    });
-  const short = (tabs: readonly Tab[]) => tabs.map((tab) => ({ ...tab, title: abbreviations[tab.title] ?? tab.title }));
-  const untitled = row(0).map((tab) => (tab.active ? tab : { ...tab, title: '' }));
-  const choices = [
-    ...[4, 3, 2, 1, 0].map((open) => row(open)),
-    short(row(0)),
-    short(row(0, ' │ ', ' ')),
-    short(row(0, '│', ' ')),
-    untitled,
-  ];
-  const fitting = choices.find((choice) => choice.reduce((sum, tab) => sum + tabWidth(tab), 0) <= state.size.columns);
-  return fitting ?? row(0, '│', ' ').map((tab) => ({ ...tab, title: '' }));
+const dropped = (tab: Tab): Tab | null => (tab.active || tab.badge !== null ? tab : null);
+const shortened = (tab: Tab): Tab => (tab.active ? tab : { ...tab, title: cut(tab.title, shortTitleWidth) });
+const untitled = (tab: Tab): Tab => (tab.active ? tab : { ...tab, title: '' });
+
+/** The ways to save room, the mildest first. Each applies to the tabs from the index `from`. */
+const savings: readonly { readonly from: number; readonly change: (tab: Tab) => Tab | null }[] = [
+  { from: leadingTabs, change: dropped },
+  { from: leadingTabs, change: shortened },
+  { from: leadingTabs, change: untitled },
+  { from: 0, change: (tab) => ({ ...tab, gap: ' ' }) },
+  { from: 0, change: dropped },
+  { from: 0, change: untitled },
+  { from: 0, change: (tab) => ({ ...tab, title: '' }) },
+];
+
+/** The tabs that fit into one row. The last ones give up their room first. The current tab and all badges stay. */
+export function tabsOf(state: State): readonly Tab[] {
+  const tabs: (Tab | null)[] = [...allTabsOf(state)];
+  const width = () =>
+    tabs.reduce((sum, tab) => sum + (tab === null ? 0 : tabWidth(tab)), tabs.includes(null) ? moreTabs.length : 0);
+  for (const { from, change } of savings)
+    for (let at = tabs.length - 1; at >= from && width() > state.size.columns; at -= 1) {
+      const tab = tabs[at];
+      tabs[at] = tab ? change(tab) : null;
+    }
+  return tabs.filter((tab) => tab !== null);
 }
 
 function badgesOf(state: State): Partial<Record<MainScreen, Badge | null>> {

@@ -65,7 +65,7 @@ const refusesNew: ApplyHandler = ({ entity }) => {
   t.true((await quorate('status', '--json')).includes('change-rejected'));
 
   await terminal.sendKeys('7');
-  await terminal.waitForText(/1 router rejects config web .* m\d/u, waitMs);
+  await terminal.waitForText(/1 router rejects config web .* press m then \d/u, waitMs);
   await command(terminal, 'undo');
   await terminal.waitForText(`Type "undo ${cluster.name}" to undo it`, waitMs);
   await terminal.type(cluster.name);

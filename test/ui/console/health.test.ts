@@ -1,5 +1,5 @@
 import test from 'ava';
-import { memberRole } from '../../../console/presentation/columns/members.js';
+import { memberRole, memberState } from '../../../console/presentation/columns/members.js';
 import type { Message } from '../../../console/tui/state/messages.js';
 import type { State } from '../../../console/tui/state/state.js';
 import { featureGateNames } from '../../../messaging/feature-gates.js';
@@ -317,11 +317,33 @@ test('in a joint configuration, both majorities count toward the failures surviv
   t.is(health.sentence, 'DEGRADED: 3 of 4 voters, leader n1, survives no failure');
 });
 
-test('a cluster with a single voter is reported as NO RESERVE', (t) => {
+test('a cluster with a single voter is reported as AT RISK', (t) => {
   const one = { voters: ['n1'], votersOutgoing: [], learners: [], learnersNext: [] };
   const health = judgeHealth(hearing(statusOf('n1', { raft: { configuration: one, progress: [] } })));
-  t.is(health.sentence, 'NO RESERVE: 1 of 1 voter, leader n1, survives no failure');
+  t.is(health.sentence, 'AT RISK: 1 of 1 voter, leader n1, survives no failure');
   t.is(health.level, 'warn');
+});
+
+test('two voters are advised to join a third', (t) => {
+  const configuration = { voters: ['n1', 'n2'], votersOutgoing: [], learners: [], learnersNext: [] };
+  const n1 = statusOf('n1', { raft: { configuration, progress: [progressOf('n2')] } });
+  const { reasons } = judgeHealth(hearing(n1, statusOf('n2', { raft: { configuration } })));
+  t.like(reasons, [{ code: 'even-voters', remedy: 'Join a third controller.' }]);
+});
+
+test('a voter that cannot store entries is not shown as up', (t) => {
+  const stateOfN2 = (n2: NodeStatus, progress = progressOf('n2')) => {
+    const n1 = statusOf('n1', { raft: { progress: [progress, progressOf('n3')] } });
+    return membersOf(hearing(n1, n2, statusOf('n3'))).map((row) => memberState(row).text)[1];
+  };
+  const withAlarm = (code: string) =>
+    statusOf('n2', { alarms: [{ code, severity: 'error', message: '', remedy: '', since: 0 }] });
+  t.is(stateOfN2(statusOf('n2')), '● up');
+  t.is(stateOfN2(statusOf('n2'), progressOf('n2', { full: true })), '✖ disk full');
+  t.is(stateOfN2(withAlarm('storage-full')), '✖ disk full');
+  t.is(stateOfN2(withAlarm('no-free-space')), '✖ disk full');
+  t.is(stateOfN2(withAlarm('past-lost')), '▲ recovering');
+  t.is(stateOfN2(statusOf('n2'), progressOf('n2', { stalledMs: 60_000 })), '▲ stalled');
 });
 
 test('an even number of voters is healthy, with a word of advice', (t) => {

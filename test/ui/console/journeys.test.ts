@@ -71,7 +71,7 @@ if (findTool('tmux') === undefined) {
       await terminal.waitForText('1 of 1 online', waitMs);
 
       // Use the keys that are shown next to the item that needs attention.
-      await terminal.waitForText(/n4 is blank and can join the cluster\. +m1/u, waitMs);
+      await terminal.waitForText(/n4 is blank and can join the cluster\. +press m then 1/u, waitMs);
       await terminal.sendKeys('m');
       await terminal.waitForText('Join n4 to the cluster', waitMs);
       await terminal.sendKeys('1');

@@ -1,7 +1,7 @@
 /** The tab bar, the use of the overview's room, folded elections, and the plurals of kinds. */
 import test from 'ava';
 import { remapped } from '../../../console/tui/key-bindings-file.js';
-import { goTo, mainScreens } from '../../../console/tui/state/input/navigation.js';
+import { goTo, mainScreens, screenTitles } from '../../../console/tui/state/input/navigation.js';
 import { foldedEvents } from '../../../console/tui/state/lists/folded-events.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../console/tui/state/state.js';
@@ -19,15 +19,22 @@ function clickOn(state: State, text: string): State {
   return stateAfter(state, { type: 'mouse', button: 'left', row, column: lines[row]?.indexOf(text) ?? 0 });
 }
 
-test('the tabs fit into one row from 80 columns, with their titles and the open screen', (t) => {
+test('the tabs fit into one row in the order of their keys, with the open screen and every badge', (t) => {
   for (const { screen } of mainScreens) {
     const [state] = goTo(degradedState(), screen);
-    for (let columns = 80; columns <= 200; columns += 1) {
-      const tabs = tabsOf({ ...state, size: { columns, rows: 24 } });
-      t.is(tabs.find(({ active }) => active)?.screen, screen);
-      t.true(tabs.every(({ title }) => title !== ''));
+    const tabsAt = (columns: number) => tabsOf({ ...state, size: { columns, rows: 24 } });
+    const all = tabsAt(200);
+    t.is(all.map(({ key }) => key).join(''), '1234567890fHK');
+    for (let columns = 40; columns <= 200; columns += 1) {
+      const tabs = tabsAt(columns);
+      const expected = all.filter(({ key, active, badge }) => active || badge || tabs.some((tab) => tab.key === key));
+      t.deepEqual(
+        tabs.map(({ key, badge }) => [key, badge]),
+        expected.map(({ key, badge }) => [key, badge]),
+      );
+      t.is(tabs.find(({ active }) => active)?.title, screenTitles[screen]);
       t.true(tabs.reduce((sum, tab) => sum + tabWidth(tab), 0) <= columns);
-      if (columns === 200) t.is(tabs.length, mainScreens.length);
+      if (columns >= 80) t.like(tabs, [{ title: 'Overview' }, { title: 'Controllers' }, { title: 'Routers' }]);
     }
   }
 });
@@ -43,14 +50,14 @@ test('a row that disappears is no longer selected or marked, and no other row ta
 });
 
 test('a badge counts the problems of its screen, but not from data that is no longer current', (t) => {
-  t.regex(frameOf(rejectingState(small)), /3 Fleet ✖1/u);
-  t.regex(frameOf(stateAfter(rejectingState(small), { type: 'connection', up: false })), /3 Fleet │/u);
+  t.regex(frameOf(rejectingState(small)), /3 Routers ✖1/u);
+  t.regex(frameOf(stateAfter(rejectingState(small), { type: 'connection', up: false })), /3 Routers {2}4/u);
 });
 
 test('a click opens a tab, and selects a row of the overview, at each size', (t) => {
   for (const size of sizes) {
     const state = degradedState(size);
-    t.is(placeOf(clickOn(clickOn(state, '2 C'), '9 Backups')).screen, 'backups');
+    t.is(placeOf(clickOn(clickOn(state, '2 C'), '7 Attention')).screen, 'attention');
     t.is(clickOn(state, 'edge-fra-1').view.lists['overview.routers'].id, 'edge-fra-1');
     t.like(placeOf(clickOn(clickOn(state, 'edge-fra-2 offline'), 'edge-fra-2 offline')), { screen: 'event' });
   }

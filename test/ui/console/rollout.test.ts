@@ -12,6 +12,7 @@ import {
   at,
   changeEvent,
   entityOf,
+  freshState,
   healthyState,
   keys,
   routerOf,
@@ -111,7 +112,8 @@ test('the list of routers selects by the tags of their entities, and shows a tag
   const routers = ['a', 'ab', 'b', 'stranger'].map((id) => routerOf(id));
   const due = stateAfter(healthyState(), tick(startAt + 2_000));
   const views = answerOf('routers.list', { verb: 'routers.list', params: {} }, { routers, more: false });
-  const listed = read(stateAfter(due, views), ...keys('3'), tick(startAt + 2_100));
+  const unread = { ...stateAfter(due, views), routerEntities: freshState().routerEntities };
+  const listed = read(unread, ...keys('3'), tick(startAt + 2_100));
   const ids = (filter: string): readonly string[] =>
     shownRows(stateAfter(listed, ...keys('/'), ...typing(filter), ...keys('enter')), 'routers').rows.map(
       ({ id }) => id,

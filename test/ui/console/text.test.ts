@@ -20,7 +20,7 @@ test('text is cut and filled to an exact width, wide characters included', (t) =
 test('cutMiddle keeps the end of a name, and stays within the width', (t) => {
   t.is(cutMiddle('controller-frankfurt-1', 10), 'cont…urt-1');
   t.is(cutMiddle('n1', 10), 'n1');
-  t.is(cutMiddle('日本語コントローラ', 7), '日…ラ');
+  t.is(cutMiddle('日本語コントローラ', 7), '日…ーラ');
   for (const width of [0, 1, 2, 3, 4, 5, 6]) t.true(cells(cutMiddle('東京-controller-日本', width)) <= width);
 });
 

@@ -40,7 +40,7 @@ const screens: Readonly<Record<string, readonly [state: State, row: string]>> = 
   'one controller': [stateAfter(healthyState(size), ...keys('2', 'enter')), 'n1 '],
   routers: [stateAfter(healthyState(size), ...keys('3')), 'Routers '],
   'one router': [stateAfter(healthyState(size), ...keys('3', 'enter')), 'edge-ams-1  '],
-  model: [withModel(healthyState(size)), 'service  at'],
+  model: [withModel(healthyState(size)), 'service  4 listed'],
   'one entity': [entity, 'service billing  at'],
   operations: [stateAfter(withOperation, ...keys('6')), 'Operations  '],
   'one operation': [stateAfter(withOperation, ...keys('6', 'enter')), 'No update for'],
@@ -96,7 +96,6 @@ test('a router that has not reported its list of controllers is shown without on
   const routers = fiveRouters.map((router) => ({ ...router, endpointsIndex: 0 }));
   const answer = answerOf('routers.list', { verb: 'routers.list', params: {} }, { routers, more: false });
   const read = stateAfter(healthyState({ columns: 160, rows: 50 }), tick(startAt + 2_000), answer, ...keys('3'));
-  t.regex(frameOf(read), /Behind +List index[\s\S]*edge-ams-1 .* r18190@1 +0 +- /);
   t.regex(frameOf(stateAfter(read, ...keys('enter'))), /List of controllers +not reported/);
 });
 

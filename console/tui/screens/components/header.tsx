@@ -8,8 +8,8 @@ import { formatClock } from '../../../presentation/format.js';
 import { cells } from '../../../presentation/text.js';
 import { glyphs } from '../../../presentation/tones.js';
 import { toneOfMark } from '../../state/data/contexts.js';
-import { screenTitles } from '../../state/input/navigation.js';
-import type { Tab } from '../../state/tabs.js';
+import { mainScreens, screenTitles } from '../../state/input/navigation.js';
+import { moreTabs, type Tab } from '../../state/tabs.js';
 import { badgeTone } from '../../theme.js';
 import { justify, type Span, type Spans } from './line.js';
 import { Lines } from './lines.js';
@@ -24,8 +24,6 @@ export interface HeaderProps {
   readonly restriction: 'read-only' | 'locked' | null;
   readonly health: Health;
   readonly tabs: readonly Tab[];
-  /** Includes the tabs of closed groups. */
-  readonly allTabs: readonly Tab[];
   readonly height: number;
   /** Why the connection is insecure; null if it is not. */
   readonly insecurity: string | null;
@@ -39,7 +37,6 @@ export function Header({
   restriction,
   health,
   tabs,
-  allTabs,
   height,
   insecurity,
 }: HeaderProps) {
@@ -54,10 +51,11 @@ export function Header({
     { text: restriction === null ? '' : `  ${restriction}`, tone: 'warn' },
     { text: clock, tone: 'dim' },
   ];
+  const more: Span = { text: tabs.length < mainScreens.length ? moreTabs : '', tone: 'dim' };
   const lines = [
     justify(left, right, width),
     healthSpans(health, width),
-    spoken ? spokenTabs(allTabs) : tabs.flatMap(tabSpans),
+    spoken ? spokenTabs(tabs) : [...tabs.flatMap(tabSpans), more],
     insecuritySpans(insecurity, width),
   ];
   return <Lines lines={lines} width={width} height={height} />;
@@ -65,7 +63,7 @@ export function Header({
 
 function tabSpans({ gap, key, title, badge, active }: Tab): Spans {
   return [
-    { text: gap, tone: 'rule' },
+    { text: gap },
     { text: key, tone: active ? 'badge-info' : 'key' },
     { text: key === '' || title === '' ? title : ` ${title}`, tone: active ? 'badge-info' : 'dim' },
     ...(badge === null ? [] : [{ text: ` ${badge.text}`, tone: badge.level }]),

@@ -4,7 +4,7 @@ import { joinPhrases } from '../../../../messaging/util/phrase.js';
 import type { ColumnLayout } from '../../../presentation/columns/column.js';
 import { type FittedColumn, fitColumns } from '../../../presentation/fit-columns.js';
 import { capital, formatCount } from '../../../presentation/format.js';
-import { cells, cut, cutMiddle, fitted, wrap } from '../../../presentation/text.js';
+import { cells, cut, cutNames, fitted, wrap } from '../../../presentation/text.js';
 import { topOf } from '../../state/lists/rows.js';
 import type { ShownList, ShownRow } from '../../state/lists/shown-list.js';
 import type { ListView } from '../../state/state.js';
@@ -18,22 +18,27 @@ const markWidth = 2;
 const gapWide = 2;
 const wideFrom = 90;
 
-/** Free space goes first to the columns that identify a row, up to the width that the visible rows need. */
+/** Free space goes first to the columns that identify a row, and then to the other texts that would be cut. */
 function placeColumns(columns: readonly ColumnLayout[], width: number, rows: readonly ShownRow[]): readonly Placed[] {
-  const contents = (index: number): number => Math.max(0, ...rows.map((row) => cells(row.cell(index).text)));
-  const nameWidthMax = Math.floor((width * 0.45) / columns.filter(({ names }) => names === true).length);
+  const identifies = ({ names, dropOrder }: ColumnLayout): boolean => names === true && dropOrder === undefined;
+  const share = Math.floor(width * 0.45);
+  // A wide table drops its least important columns before it cuts a name to less than this.
+  const nameWidthMin = width < wideFrom ? 0 : Math.floor(share / columns.filter(identifies).length);
   return fitColumns(
-    columns.map((column, index) => ({ ...column, index })),
+    columns.map((column, index) => ({
+      ...column,
+      index,
+      needed: Math.max(0, ...rows.map((row) => cells(row.cell(index).text))),
+    })),
     {
       width: width - markWidth,
-      rangeOf: (column) => {
-        const range = { min: column.width, max: column.widthMax ?? column.width };
-        if (column.names !== true) return range;
-        const preferred = contents(column.index);
-        // A wide table drops its least important columns before it cuts a name.
-        const min = Math.max(range.min, width < wideFrom ? 0 : Math.min(preferred, nameWidthMax));
-        return { min, max: Math.max(min, range.max), preferred };
-      },
+      rangeOf: ({ needed, widthMax = 0, ...column }) =>
+        identifies(column)
+          ? {
+              min: Math.max(column.width, Math.min(needed, nameWidthMin)),
+              goals: [Math.min(needed, share), needed, widthMax],
+            }
+          : { min: column.width, goals: [0, needed, widthMax] },
       // A text that follows a number needs the wider gap, so that the two are not read as one.
       gapBetween: (before, column) =>
         width >= 100 || (before.align === 'right' && column.align !== 'right') ? gapWide : 1,
@@ -70,6 +75,10 @@ export function TableView({ list, width, height, titles = true, active }: TableP
   const top = topOf(active ? view.top : 0, active ? cursor : 0, list.count, height);
   const visible = list.slice(top, height);
   const placed = placeColumns(columns, width, visible);
+  const texts = placed.map(({ column, width: room }) => {
+    const whole = visible.map((row) => row.cell(column.index).text);
+    return column.names === true ? cutNames(whole, room) : whole;
+  });
   const marks = new Set(view.marks);
   const spoken = useIsScreenReaderEnabled();
   const { keyOf } = useViewport();
@@ -82,7 +91,8 @@ export function TableView({ list, width, height, titles = true, active }: TableP
       {visible.map((row, index) => {
         const selected = active && list.hasSelection && top + index === cursor;
         const marked = marks.has(row.id);
-        const spans = spoken ? spokenRow(row, columns, marked) : rowSpans(row, placed, { selected, marked });
+        const look = { selected, marked, texts: texts.map((column) => column[index] ?? '') };
+        const spans = spoken ? spokenRow(row, columns, marked) : rowSpans(row, placed, look);
         return <Line key={row.id} spans={spans} width={width} selected={selected} />;
       })}
     </Box>
@@ -110,16 +120,17 @@ function titleSpans(placed: readonly Placed[], sort: ListView['sort']): Spans {
 interface RowLook {
   readonly selected: boolean;
   readonly marked: boolean;
+  /** The text for each placed column. */
+  readonly texts: readonly string[];
 }
 
 function rowSpans(row: ShownRow, placed: readonly Placed[], look: RowLook): Spans {
   return [
     { text: `${look.selected ? '▸' : ' '}${look.marked ? '*' : ' '}`, tone: 'accent' },
-    ...placed.flatMap(({ column, width, gap }): Span[] => {
-      const cell = row.cell(column.index);
-      const text = column.names === true ? cutMiddle(cell.text, width) : cell.text;
-      return [{ text: ' '.repeat(gap) }, { text: fitted(text, width, column.align), tone: cell.tone }];
-    }),
+    ...placed.flatMap(({ column, width, gap }, at): Span[] => [
+      { text: ' '.repeat(gap) },
+      { text: fitted(look.texts[at] ?? '', width, column.align), tone: row.cell(column.index).tone },
+    ]),
   ];
 }
 

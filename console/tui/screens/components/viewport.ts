@@ -1,10 +1,11 @@
 /**
- * The context that every screen needs besides its own data: the available space, the time, and the keys for its hints.
+ * The context that every screen needs besides its own data: the available space, the time, keys and names.
  */
 
 import { createContext, useContext } from 'react';
 import type { Moment } from '../../../../messaging/util/steady-time.js';
 import { type Action, keysIn } from '../../key-bindings.js';
+import { routerName } from '../../state/data/router-entities.js';
 import { contextsOf, keyHere } from '../../state/input/keys.js';
 import { bodyRows } from '../../state/layout.js';
 import type { State, TextSearch } from '../../state/state.js';
@@ -20,6 +21,8 @@ export interface Viewport extends Moment {
   readonly keyOf: (action: Action) => string;
   /** The keys for those of the given actions that are available on this screen. */
   readonly keysOf: (actions: readonly Action[]) => string;
+  /** The name of the router with this id. */
+  readonly routerName: (id: string) => string;
 }
 
 export function viewportOf(state: State): Viewport {
@@ -32,6 +35,7 @@ export function viewportOf(state: State): Viewport {
     wallOffsetMs: state.wallOffsetMs,
     keyOf: (action) => keyHere(state, action),
     keysOf: (actions) => keysIn(state.keymap, contextsOf(state), actions),
+    routerName: (id) => routerName(state, id),
   };
 }
 

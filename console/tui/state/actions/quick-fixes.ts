@@ -7,6 +7,7 @@ import { aimed } from '../../../presentation/aimed-commands.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
 import { retryInShell, withRouterReasons } from '../../../presentation/rejections.js';
 import { commandHint, keyFor } from '../../key-bindings.js';
+import { routerName } from '../data/router-entities.js';
 import { healthOf } from '../health.js';
 import { operationsOf } from '../lists/tables.js';
 import { findProcess, stoppedIds } from '../processes.js';
@@ -18,6 +19,8 @@ export interface QuickFix {
   readonly command: string | null;
   /** The command's number in the menu that `m` opens. Several reasons may share one command. */
   readonly number: number | null;
+  /** How to run the command, such as `press m then 1`; empty if it has no number. */
+  readonly hint: string;
 }
 
 /** Number of commands that get a digit key in the menu. */
@@ -34,6 +37,7 @@ export function reasonsOf(state: State): readonly Reason[] {
         ? commandHint(paletteKey, 'rollout')
         : `${commandHint(paletteKey, `rollout ${verb}`)} on the Rollout screen`,
     retry: retryInShell,
+    nameOf: (id) => routerName(state, id),
     undo: (change, only) =>
       only ? `\`quorate model undo ${change} --only\` in a shell` : commandHint(paletteKey, `undo ${change}`),
     list: commandHint(paletteKey, 'routers'),
@@ -48,7 +52,9 @@ export function quickFixesOf(state: State): readonly QuickFix[] {
     const command = processCommandFor(state, reason) ?? commandFor(state, reason);
     if (command !== null && !numbers.has(command) && numbers.size < quickFixesMax)
       numbers.set(command, numbers.size + 1);
-    return { reason, command, number: command === null ? null : (numbers.get(command) ?? null) };
+    const number = command === null ? null : (numbers.get(command) ?? null);
+    const hint = number === null ? '' : `press ${keyFor(state.keymap, 'mend')} then ${number}`;
+    return { reason, command, number, hint };
   });
 }
 

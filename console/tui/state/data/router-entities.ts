@@ -1,11 +1,10 @@
-/**
- * Reads the routers' entities while the list of routers is open, so that the list can be filtered by tag and show tags
- * as columns.
- */
+/** Reads the routers' entities, which hold their names and their tags. */
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
-import { type LabelledRouter, labelledRouters } from '../../../presentation/labelled-routers.js';
-import { entitiesPageLimit, modelPollMs, routersMax, routersPollMsPerRouter } from '../limits.js';
+import { byText } from '../../../presentation/format.js';
+import { type LabelledRouter, labelledRouters, nameOf } from '../../../presentation/labelled-routers.js';
+import { entitiesPageLimit, modelPollMs, routerNamesPollMs, routersMax, routersPollMsPerRouter } from '../limits.js';
+import { routerTrouble, troubledFirst } from '../lists/trouble.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { mayAsk, placeOf, type RouterEntities, type State } from '../state.js';
@@ -19,10 +18,16 @@ function pageRequest(number: number, after?: string) {
 }
 
 export function pollRouterEntities(state: State): Step<State> {
-  if (placeOf(state).screen !== 'routers' || !mayAsk(state) || !isDue(state.routerEntities, state.now))
-    return [state, []];
+  const { readAt, isOutdated } = state.routerEntities;
+  // Other screens need only the names, which rarely change.
+  const needsNames = state.routers.views.length > 0 && (isOutdated || state.now - (readAt ?? 0) >= routerNamesPollMs);
+  const isWanted = needsNames || placeOf(state).screen === 'routers';
+  if (!isWanted || !mayAsk(state) || !isDue(state.routerEntities, state.now)) return [state, []];
   const number = state.count + 1;
-  const reading = withEntities({ ...state, count: number }, { pending: 1, reading: { number, pages: [] } });
+  const reading = withEntities(
+    { ...state, count: number },
+    { pending: 1, isOutdated: false, reading: { number, pages: [] } },
+  );
   return [reading, [pageRequest(number)]];
 }
 
@@ -33,7 +38,8 @@ export function takeRouterEntities(
 ): Step<State> | null {
   const { routerEntities: held, now } = state;
   if (held.reading?.number !== request.number) return null;
-  if (!outcome.ok) return [withEntities(state, failed({ ...held, reading: null }, now, outcome.error)), []];
+  if (!outcome.ok)
+    return [withEntities(state, failed({ ...held, isOutdated: true, reading: null }, now, outcome.error)), []];
   const { number } = request;
   const pages = [...held.reading.pages, ...outcome.value.entities];
   const after = outcome.value.entities.at(-1)?.id;
@@ -41,6 +47,15 @@ export function takeRouterEntities(
     return [withEntities(state, { reading: { number, pages } }), [pageRequest(number, after)]];
   const pauseMs = Math.max(modelPollMs, pages.length * routersPollMsPerRouter);
   return [withEntities(state, answered({ ...held, entities: pages, reading: null }, now, pauseMs)), []];
+}
+
+const namesById = new WeakMap<readonly Entity[], ReadonlyMap<string, string>>();
+
+/** The name of a router in the model, or its id if the model has no such router. */
+export function routerName({ routerEntities: { entities } }: State, id: string): string {
+  const names = namesById.get(entities) ?? new Map(entities.map((entity) => [entity.id, entity.name]));
+  namesById.set(entities, names);
+  return names.get(id) ?? id;
 }
 
 interface Joined {
@@ -54,10 +69,12 @@ interface Joined {
  */
 const joined = new WeakMap<readonly RouterView[], Joined>();
 
+/** The routers with their entities: those with a problem first, and then by name. */
 export function routerRows({ routers: { views }, routerEntities: { entities } }: State): readonly LabelledRouter[] {
   const known = joined.get(views);
   if (known?.entities === entities) return known.rows;
-  const rows = labelledRouters(views, entities);
+  const byName = labelledRouters(views, entities).toSorted((a, b) => byText(nameOf(a), nameOf(b)));
+  const rows = troubledFirst(byName, routerTrouble);
   joined.set(views, { entities, rows });
   return rows;
 }

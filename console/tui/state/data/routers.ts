@@ -3,7 +3,7 @@
 import { isRejecting } from '../../../presentation/columns/routers.js';
 import { byText } from '../../../presentation/format.js';
 import { routersMax, routersPageLimit, routersPollMs, routersPollMsPerRouter } from '../limits.js';
-import { routerTrouble, troubledFirst } from '../lists/trouble.js';
+import { routerTrouble } from '../lists/trouble.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { mayAsk, type RouterData, type State } from '../state.js';
@@ -34,10 +34,7 @@ export function takeRouters(
       { ...state, routers: { ...held, pages } },
       [pollRequest({ ...request, params: { ...request.params, after } })],
     ];
-  const views = troubledFirst(
-    oneEach(pages).toSorted((a, b) => byText(a.id, b.id)),
-    routerTrouble,
-  );
+  const views = oneEach(pages).toSorted((a, b) => byText(a.id, b.id));
   const pauseMs = Math.max(routersPollMs, pages.length * routersPollMsPerRouter);
   return [{ ...state, routers: answered({ ...held, views, pages: [] }, now, pauseMs) }, []];
 }

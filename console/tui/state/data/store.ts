@@ -58,10 +58,14 @@ export function takeEvents(state: State, published: readonly QuorateEvent[]): St
     counting: { ...counting, count: counting.count + added.length },
   };
   const routers = takeRouterEvents(state.routers, added);
+  const isRouterChanged = added.some(
+    ({ event }) => event.namespace === 'entityChange' && event.entityType === 'routers',
+  );
+  const routerEntities = isRouterChanged ? { ...state.routerEntities, isOutdated: true } : state.routerEntities;
   const history = withRows(state.history, added);
   const changes = added.reverse().flatMap(({ event }) => (event.namespace === 'entityChange' ? [event] : []));
   return applyChanges(
-    { ...state, events, routers, history, connection: { ...state.connection, lastHeardAt: state.now } },
+    { ...state, events, routers, routerEntities, history, connection: { ...state.connection, lastHeardAt: state.now } },
     changes,
   );
 }

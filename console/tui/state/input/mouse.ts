@@ -78,7 +78,7 @@ function panelAt(state: State, row: number, column: number): Hit {
   const layout = overviewLayoutOf(state);
 
   const members = headerRows(state) + layout.attentionRows + headed;
-  const below = members + layout.membersHeight + 1 + (layout.ratesPanel ? 0 : 1 + layout.spacing);
+  const below = members + layout.members + 2 + layout.spacing;
   if (row < below) return { list: 'overview.members', offset: row - members };
   if (layout.beside) {
     const list = column < state.size.columns / 2 ? 'overview.routers' : 'overview.events';

@@ -2,11 +2,28 @@
 import type { Column } from '../../../presentation/columns/column.js';
 import type { EventRow } from '../../../presentation/event-row.js';
 import { formatClock, formatTime } from '../../../presentation/format.js';
+import { cutMiddle } from '../../../presentation/text.js';
 import { glyphs, levelWords } from '../../../presentation/tones.js';
-import type { HistoryRow } from '../state.js';
+import { routerName } from '../data/router-entities.js';
+import type { HistoryRow, State } from '../state.js';
+
+/** The source of an event, by its name if it is a router. */
+export function sourceName(row: HistoryRow, state: State): string {
+  const isOfRouter = 'event' in row && ['router', 'alert'].includes(row.event.namespace);
+  return isOfRouter ? routerName(state, row.source) : row.source;
+}
+
+/** The sentence with the name of its router, and without the position in the log, which the details show. */
+function listedSentence(row: HistoryRow, state: State): string {
+  const words = row.sentence.replace(/ at r\d+@\d+$/u, '').split(' ');
+  // A long name must leave room for the rest of the sentence.
+  const name = cutMiddle(sourceName(row, state), Math.max(24, state.size.columns - 70));
+  const at = words.findIndex((word) => word === row.source || word === `${row.source}:`);
+  return words.map((word, index) => (index === at ? name + word.slice(row.source.length) : word)).join(' ');
+}
 
 /** Columns after the time, for events and incidents. */
-const happenedColumns: readonly Column<HistoryRow>[] = [
+const happenedColumns: readonly Column<HistoryRow, State>[] = [
   {
     key: 'level',
     title: 'Level',
@@ -30,10 +47,11 @@ const happenedColumns: readonly Column<HistoryRow>[] = [
   {
     key: 'source',
     title: 'From',
+    names: true,
     width: 8,
     widthMax: 20,
     dropOrder: 3,
-    cell: (row) => ({ text: row.source }),
+    cell: (row, state) => ({ text: sourceName(row, state) }),
     by: (row) => row.source,
   },
   {
@@ -41,11 +59,11 @@ const happenedColumns: readonly Column<HistoryRow>[] = [
     title: 'What',
     width: 40,
     widthMax: 400,
-    cell: (row) => ({ text: row.sentence, tone: row.level === 'bad' ? 'bad' : 'plain' }),
+    cell: (row, state) => ({ text: listedSentence(row, state), tone: row.level === 'bad' ? 'bad' : 'plain' }),
   },
 ];
 
-export const eventColumns: readonly Column<EventRow>[] = [
+export const eventColumns: readonly Column<EventRow, State>[] = [
   {
     key: 'at',
     title: 'Time',
@@ -56,7 +74,7 @@ export const eventColumns: readonly Column<EventRow>[] = [
   ...happenedColumns,
 ];
 
-export const historyColumns: readonly Column<HistoryRow>[] = [
+export const historyColumns: readonly Column<HistoryRow, State>[] = [
   {
     key: 'at',
     title: 'Time',

@@ -1,8 +1,3 @@
-/**
- * The state of one change on each router. The counts come from the leader's answer, and the rest from the list of
- * routers.
- */
-import { formatPosition } from '../../../../messaging/position.js';
 import { hasReached } from '../../../../messaging/rollout/reports.js';
 import type { ReportSummary, RouterHealth } from '../../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
@@ -10,6 +5,7 @@ import { type Column, stateCell } from '../../../presentation/columns/column.js'
 import { applyLevels } from '../../../presentation/columns/routers.js';
 import type { Level } from '../../../presentation/tones.js';
 import { followsUndo } from '../data/rollout.js';
+import { routerName } from '../data/router-entities.js';
 import type { State } from '../state.js';
 
 /** Only a staged rollout has lost routers, routers that are `waiting` for their stage, and an undo. */
@@ -118,9 +114,9 @@ function rowOf(view: RouterView, rollout: ReportSummary): RolloutRow {
   const named = rollout.rejections.find(({ router }) => router === id);
   if (named !== undefined) return row('rejected', `${named.kind} ${named.name}: ${named.reason}`);
   if (wasDisabled(view, rollout)) return row('disabled', 'was online until this change');
-  if (!view.online) return row('offline', view.refused?.message ?? `last seen at ${formatPosition(position)}`);
+  if (!view.online) return row('offline', view.refused?.message ?? 'is not connected');
   if (position === null) return row('pending', 'has not received the model yet');
-  if (!hasReached(position, rollout.position)) return row('pending', `has received ${formatPosition(position)}`);
+  if (!hasReached(position, rollout.position)) return row('pending', 'has not received this change yet');
   if (applied === undefined) return row('received', 'does not report what it applies');
   if (!hasReached(applied.position, rollout.position)) return row('pending', 'received, and not applied yet');
   // The leader names only the first rejecting routers, and its answer may be older than this router's report.
@@ -142,14 +138,14 @@ function rowOf(view: RouterView, rollout: ReportSummary): RolloutRow {
   return row(isCut ? 'received' : 'applied', `rejects ${other.kind} ${other.id}: ${other.reason}`);
 }
 
-export const rolloutColumns: readonly Column<RolloutRow>[] = [
+export const rolloutColumns: readonly Column<RolloutRow, State>[] = [
   {
     key: 'id',
     title: 'Router',
     names: true,
     width: 12,
     widthMax: 24,
-    cell: (row) => ({ text: row.id, tone: 'strong' }),
+    cell: (row, state) => ({ text: routerName(state, row.id), tone: 'strong' }),
     by: (row) => row.id,
   },
   {

@@ -40,16 +40,19 @@ export function shownRows<Name extends ListName>(state: State, name: Name): Show
   if (memo !== undefined && memo.from === from && memo.filter === filter && memo.sort === sort) {
     return memo.shown as Shown<RowOf<Name>>;
   }
-  const shown = { rows: sorted(columnsOf(state, name), filtered(table, from, filter), sort), total: from.length };
+  const shown = {
+    rows: sorted(columnsOf(state, name), filtered(state, table, from, filter), sort),
+    total: from.length,
+  };
   memos.set(name, { from, filter, sort, shown });
   return shown;
 }
 
-function filtered<Row>(table: Table<Row>, rows: readonly Row[], filter: string): readonly Row[] {
+function filtered<Row>(state: State, table: Table<Row>, rows: readonly Row[], filter: string): readonly Row[] {
   const { selectors, words } = splitFilter(filter);
   const kept = table.select?.(rows, selectors) ?? rows;
   const matches = matcher(table.select === undefined ? filter : words.join(' '));
-  return matches === null ? kept : kept.filter((row) => matches(table.search(row)));
+  return matches === null ? kept : kept.filter((row) => matches(table.search(row, state)));
 }
 
 function sorted<Row>(

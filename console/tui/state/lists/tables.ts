@@ -18,7 +18,6 @@ import { incidentColumns } from '../../../presentation/columns/incidents.js';
 import { memberColumns, memberRole, memberState } from '../../../presentation/columns/members.js';
 import { operationColumns } from '../../../presentation/columns/operations.js';
 import {
-  behindColumn,
   reportsHealth,
   routerApplied,
   routerColumns,
@@ -28,7 +27,7 @@ import {
 } from '../../../presentation/columns/routers.js';
 import { snapshotColumns } from '../../../presentation/columns/snapshots.js';
 import type { EventRow } from '../../../presentation/event-row.js';
-import { type LabelledRouter, selectedRouters } from '../../../presentation/labelled-routers.js';
+import { type LabelledRouter, nameOf, selectedRouters } from '../../../presentation/labelled-routers.js';
 import { changeText } from '../../../presentation/past-changes.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
 import { keyFor } from '../../key-bindings.js';
@@ -37,11 +36,11 @@ import { contextColumns } from '../data/contexts.js';
 import { historyRows, knownIncidents } from '../data/history.js';
 import { accessText, registerColumns } from '../data/key-register.js';
 import { logColumns } from '../data/log.js';
-import { routerRows } from '../data/router-entities.js';
+import { routerName, routerRows } from '../data/router-entities.js';
 import { noSnapshotsText, type SnapshotRow, snapshotRows } from '../data/snapshots.js';
 import type { HistoryRow, ListName, LogRow, RegisterRow, State } from '../state.js';
 import { unansweredText, unheardText } from '../unknown.js';
-import { eventColumns, historyColumns } from './event-columns.js';
+import { eventColumns, historyColumns, sourceName } from './event-columns.js';
 import { type FoldedRow, foldedEvents } from './folded-events.js';
 import { type RolloutRow, rolloutColumns, rolloutRows } from './rollout-rows.js';
 import { parsedSelectors, selected } from './search.js';
@@ -50,7 +49,7 @@ import { hostTrouble, troubledFirst, troubledFirstIfLong, worstTrouble } from '.
 export interface Table<Row> {
   readonly rows: (state: State) => readonly Row[];
   readonly id: (row: Row) => string;
-  readonly search: (row: Row) => string;
+  readonly search: (row: Row, state: State) => string;
   /**
    * Keeps the rows that match the selectors of a filter. If it is absent, the whole filter is treated as plain words.
    */
@@ -70,36 +69,30 @@ const members: Table<MemberRow> = {
   id: (row) => row.id,
   search: (row) =>
     `${row.id} ${row.name} ${memberState(row).text} ${memberRole(row).text} ${row.record?.status.version ?? ''}`,
-  columns: pickColumns(memberColumns, [
-    'id',
-    'state',
-    'role',
-    'term',
-    'commit',
-    'applied',
-    'lag',
-    'contact',
-    'version',
-    'name',
-    'up',
-    'age',
-  ]),
+  columns: pickColumns(memberColumns, ['id', 'state', 'role', 'lag', 'version', 'name', 'up', 'age']),
   follows: false,
   empty: (state) => unheardText(state) ?? 'No member has answered yet.',
 };
 
-const columnsOfRouters: readonly Column<RouterView, State>[] = [
-  ...pickColumns(routerColumns, ['id', 'state', 'sync', 'applied', 'position']),
-  behindColumn,
-  ...pickColumns(routerColumns, ['endpoints', 'version', 'controller', 'contact']),
-];
+const routerNameColumn: Column<LabelledRouter, State> = {
+  ...routerColumns.id,
+  cell: (row) => ({ text: nameOf(row), tone: 'strong' }),
+  by: nameOf,
+};
+const routerStateColumns: readonly Column<RouterView, State>[] = pickColumns(routerColumns, [
+  'state',
+  'sync',
+  'applied',
+  'version',
+  'contact',
+]);
 
-const routers: Table<RouterView> = {
-  rows: (state) => state.routers.views,
+const routers: Table<LabelledRouter> = {
+  rows: routerRows,
   id: (row) => row.id,
   search: (row) =>
-    `${row.id} ${routerState(row).text} ${routerSync(row).text} ${routerApplied(row).text} ${routerHealth(row).text} ${row.version} ${row.connectedTo ?? ''}`,
-  columns: columnsOfRouters,
+    `${nameOf(row)} ${row.id} ${routerState(row).text} ${routerSync(row).text} ${routerApplied(row).text} ${routerHealth(row).text} ${row.version} ${row.connectedTo ?? ''}`,
+  columns: [routerNameColumn, ...routerStateColumns],
   follows: false,
   empty: (state) => unansweredText(state, state.routers) ?? 'No router has connected yet.',
 };
@@ -109,7 +102,6 @@ const healthColumn: Column<RouterView, State> = { ...routerColumns.health, width
 
 const routersWithTags: Table<LabelledRouter> = {
   ...routers,
-  rows: routerRows,
   select: (rows, selectors) => selectedRouters(rows, parsedSelectors(selectors)),
   columns: ({ view, routers: { views } }) => {
     const columns = withTagColumns(view.tagColumns.get('router') ?? []);
@@ -117,21 +109,19 @@ const routersWithTags: Table<LabelledRouter> = {
   },
 };
 
-/** The router columns with tag columns. These come after the id, and are dropped last on a narrow screen. */
+/** The router columns with tag columns. These come after the name, and are dropped last on a narrow screen. */
 function withTagColumns(tags: readonly string[]): readonly Column<LabelledRouter, State>[] {
-  if (tags.length === 0) return columnsOfRouters;
   const labels = tags.map((tag, at) => labelColumn(tag, tag, at + 1, (row: LabelledRouter) => row.entity));
-  const others = columnsOfRouters.slice(1).map((column) => {
-    const dropOrder = column.key === 'position' ? 1 : column.dropOrder;
-    return dropOrder === undefined ? column : { ...column, dropOrder: dropOrder + tags.length };
-  });
-  return [routerColumns.id, ...labels, ...others];
+  const others = routerStateColumns.map((column) =>
+    column.dropOrder === undefined ? column : { ...column, dropOrder: column.dropOrder + tags.length },
+  );
+  return [routerNameColumn, ...labels, ...others];
 }
 
 const events: Table<EventRow> = {
   rows: (state) => state.events.paused ?? state.events.rows,
   id: (row) => row.key,
-  search: (row) => row.search,
+  search: (row, state) => `${row.search} ${sourceName(row, state)}`,
   columns: eventColumns,
   follows: true,
   empty: (state) =>
@@ -144,6 +134,14 @@ const overviewEvents: Table<FoldedRow> = {
   rows: (state) => foldedEvents(state),
   // The sentences name their source anyway, and need the room.
   columns: eventColumns.filter(({ key }) => key !== 'source'),
+};
+
+const problemColumn: Column<SnapshotRow> = {
+  key: 'problem',
+  title: 'Problem',
+  width: 24,
+  dropOrder: 3,
+  cell: ({ problem }) => ({ text: problem ?? '', tone: 'bad' }),
 };
 
 export const tables = {
@@ -179,7 +177,7 @@ export const tables = {
   history: {
     rows: (state: State) => historyRows(state),
     id: (row: HistoryRow) => row.key,
-    search: (row: HistoryRow) => row.search,
+    search: (row: HistoryRow, state: State) => `${row.search} ${sourceName(row, state)}`,
     columns: historyColumns,
     follows: true,
     empty: (state: State) => unansweredText(state, state.history) ?? 'No events are recorded yet.',
@@ -187,7 +185,7 @@ export const tables = {
   rollout: {
     rows: (state: State) => rolloutRows(state),
     id: (row: RolloutRow) => row.id,
-    search: (row: RolloutRow) => `${row.id} ${row.state} ${row.detail}`,
+    search: (row: RolloutRow, state: State) => `${routerName(state, row.id)} ${row.id} ${row.state} ${row.detail}`,
     columns: ({ routers }) => rolloutColumns.filter(({ key }) => key !== 'health' || routers.views.some(reportsHealth)),
     follows: true,
     empty: (state: State) => unansweredText(state, state.rollout) ?? '',
@@ -219,7 +217,10 @@ export const tables = {
       troubledFirstIfLong(state, snapshotRows(state), ({ problem }) => (problem ? 'bad' : undefined)),
     id: (row: SnapshotRow) => row.id,
     search: (row: SnapshotRow) => `${row.node} ${row.name} ${row.origin ?? ''} ${row.problem ?? ''}`,
-    columns: Object.values(snapshotColumns),
+    columns: (state: State) => [
+      ...pickColumns(snapshotColumns, ['created', 'node', 'size', 'origin', 'name']),
+      ...(snapshotRows(state).some(({ problem }) => problem !== null) ? [problemColumn] : []),
+    ],
     follows: false,
     empty: (state: State) => noSnapshotsText(state),
   } satisfies Table<SnapshotRow>,
