@@ -89,6 +89,31 @@ const table: readonly [title: string, Given, now: Fleet, outcome: string][] = [
     'undo',
   ],
   ['a site config without an effect tests nothing for other sites', { sites: 'ade' }, { same: 'a' }, 'add-canaries d'],
+  [
+    'an offline site canary is replaced',
+    { stages: 'ab cde', sites: 'acde', start: { offline: 'a' } },
+    {},
+    'add-canaries cd',
+  ],
+  ['a canary whose program no longer uses staged data is awaited', { staged: 'a' }, { unhandled: 'a' }, 'late undo'],
+  [
+    'a single stage needs a router that has tested the change',
+    { stages: 'ab', rollout: { tolerate: '1' } },
+    { rejects: 'a', same: 'b' },
+    'undo a',
+  ],
+  [
+    'a router that was offline, and is gone again, is unknown',
+    { rollout: last, atStage: { offline: 'e' } },
+    { offline: 'e', restarted: 'e' },
+    'undo',
+  ],
+  [
+    'a router whose health had just failed has time to verify the change',
+    {},
+    { unverified: 'a', sick: 'a' },
+    'late undo',
+  ],
   ['one site config with an effect is enough', { sites: 'ade' }, {}, 'pass'],
 
   ['a router that stays unhealthy fails nothing', { rollout: last, start: { sick: 'e' } }, {}, 'pass'],

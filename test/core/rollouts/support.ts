@@ -31,7 +31,8 @@ export type Fleet = Partial<
   >
 >;
 
-export interface Given extends Partial<Record<'stages' | 'sites' | 'retired' | 'disables' | 'failedOn', string>> {
+export interface Given
+  extends Partial<Record<'stages' | 'staged' | 'sites' | 'retired' | 'disables' | 'failedOn', string>> {
   /** The fleet when the rollout starts, and when its current stage begins. */
   readonly start?: Fleet;
   readonly atStage?: Fleet;
@@ -47,7 +48,7 @@ function reportsOf(ids: readonly string[], fleet: Fleet, sites: string, nowMs = 
     const reason = state === 'reverts' ? 'down' : `bad at ${nowMs}`;
     const outcome = {
       reason,
-      final: state === 'rejects',
+      final: state === 'rejects' || state === 'unverified',
       reverted: state === 'reverts',
       unverified: state === 'unverified',
     };
@@ -85,7 +86,11 @@ export function stageOf(given: Given = {}) {
   const model = {
     get: (_kind: string, id: string) => ({
       ...{ id, name: id, tags: retired.includes(id) ? { 'quorate.retired': '' } : {} },
-      spec: { type: id === 'web' ? 'web' : 'site', configs: ['web', id] },
+      spec: {
+        type: id === 'web' ? 'web' : 'site',
+        configs: ['web', id],
+        next: given.staged && { data: {}, routers: [...given.staged] },
+      },
     }),
     outcomeOf: () => undefined,
     referrers: () => [],
