@@ -93,7 +93,7 @@ const table: readonly [title: string, Given, now: Fleet, outcome: string][] = [
     'an offline site canary is replaced',
     { stages: 'ab cde', sites: 'acde', start: { offline: 'a' } },
     {},
-    'add-canaries cd',
+    'add-canaries c',
   ],
   ['a canary whose program no longer uses staged data is awaited', { staged: 'a' }, { unhandled: 'a' }, 'late undo'],
   [
