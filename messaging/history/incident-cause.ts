@@ -4,6 +4,7 @@ import { formatDuration, listed } from '../util/words.js';
 /** The predicate of each fact about a controller, for one subject and for several. */
 const predicates = {
   silent: ['did not answer', 'did not answer'],
+  disconnected: ['lost its connection to NATS', 'lost their connections to NATS'],
   stopped: ['was stopped', 'were stopped'],
   returned: ['came back', 'came back'],
   removed: ['was removed', 'were removed'],

@@ -65,7 +65,7 @@ export function incidentsOf(events: readonly QuorateEvent[]): readonly Incident[
     if (event.namespace === 'alert') readAlarm(groups, event, at);
   }
   return groups.all
-    .filter(({ troubles }) => troubles.length > 0)
+    .filter(({ troubles }) => troubles.some((trouble) => !isBriefDisconnect(trouble)))
     .map(asIncident)
     .sort((a, b) => b.startedAt - a.startedAt);
 }
@@ -150,6 +150,8 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
     case 'controller.started':
       for (const id of ids) readStart(groups, event, at, id);
       return;
+    case 'nats.reconnected':
+      return readReconnect(groups, event, at);
     case 'peer.connected':
       for (const id of ids) groups.close(event, at, away(id), [id, 'returned', at]);
       // Only a leader publishes this event, so end any `no leader` trouble. The member that opened it may have
@@ -239,6 +241,33 @@ function readStart(groups: Groups, event: ClusterEvent, at: number, id: string):
     openAway(groups, event, at, id, at - event.downMs);
   groups.close(event, at, away(id), [id, 'returned', at]);
   endAlarms(groups, event, at, id);
+}
+
+const withoutNats = (id: string): string => `nats ${id}`;
+const isDisconnect = ({ key }: Trouble): boolean => key.startsWith(withoutNats(''));
+
+/** A quick change to another NATS server can explain an incident, but is not one itself. */
+function isBriefDisconnect(trouble: Trouble): boolean {
+  return isDisconnect(trouble) && (trouble.endedAt ?? 0) - trouble.startedAt < outageMs;
+}
+
+/** A controller can report a lost connection only afterwards, so the trouble begins and ends with one event. */
+function readReconnect(groups: Groups, event: ClusterEvent, at: number): void {
+  const { event_src_id: id, downMs = 0 } = event;
+  const startedAt = at - downMs;
+  // The others date the silence from the last message, so the clause is dated earlier to precede its effects.
+  const clauses: Clause[] = [[id, 'disconnected', startedAt - 2 * noticedAfterMs]];
+  groups.open(event, at, { key: withoutNats(id), title: `${id} lost NATS`, weight: 0, startedAt, clauses });
+  groups.close(event, at, withoutNats(id));
+}
+
+/** The title of an incident whose first trouble began while NATS was lost; undefined for any other incident. */
+function natsTitle(troubles: readonly Trouble[]): string | undefined {
+  const effectAt = Math.min(...troubles.filter((each) => !isDisconnect(each)).map(({ startedAt }) => startedAt));
+  const explains = ({ startedAt, endedAt }: Trouble): boolean =>
+    !Number.isFinite(effectAt) || (startedAt - outageMs <= effectAt && effectAt <= (endedAt ?? 0) + noticedAfterMs);
+  const titles = new Set(troubles.filter((each) => isDisconnect(each) && explains(each)).map(({ title }) => title));
+  return titles.size > 1 ? 'NATS outage' : [...titles][0];
 }
 
 /** Ends all alarms of a controller, because it has restarted or was removed. */
@@ -339,10 +368,11 @@ function asIncident({ troubles, events, writesWaitedMs }: Group): Incident {
   const named = ongoing.length > 0 ? ongoing : troubles;
   const heaviest = named.reduce((a, b) => (b.weight > a.weight ? b : a));
   const gone = new Set(named.flatMap(({ key }) => (key.startsWith(away('')) ? [key] : [])));
+  const title = gone.size > 1 && gone.has(heaviest.key) ? `${gone.size} controllers away` : heaviest.title;
   const ends = troubles.map(({ endedAt }) => endedAt);
   return {
     id: first === undefined ? '' : eventKeyOf(first),
-    title: gone.size > 1 && gone.has(heaviest.key) ? `${gone.size} controllers away` : heaviest.title,
+    title: ongoing.length > 0 ? title : (natsTitle(troubles) ?? title),
     cause: describeCause(
       troubles.flatMap(({ clauses }) => clauses),
       writesWaitedMs ?? 0,
@@ -357,6 +387,7 @@ function asIncident({ troubles, events, writesWaitedMs }: Group): Incident {
 const threatsToWrites: ReadonlySet<string> = new Set([
   'quorum.lost',
   'state.is_leaderless',
+  'nats.reconnected',
   'writes-stalled',
   'storage-full',
 ]);
@@ -377,7 +408,10 @@ function mayHaveStoppedWrites(events: readonly QuorateEvent[]): boolean {
   const kinds = events.map((event) => {
     if (event.namespace === 'alert') return event.alarm?.code ?? '';
     if (event.namespace !== 'cluster') return '';
-    const isCutOff = event.eventType === 'state.is_leaderless' && cutOff.some(({ id }) => id === event.event_src_id);
+    if (event.eventType === 'nats.reconnected' && (event.downMs ?? 0) < outageMs) return '';
+    const isCutOff =
+      ['state.is_leaderless', 'nats.reconnected'].includes(event.eventType) &&
+      cutOff.some(({ id }) => id === event.event_src_id);
     return isCutOff ? '' : event.eventType;
   });
   const starts = kinds.filter((kind) => kind === 'controller.started').length;

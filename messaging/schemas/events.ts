@@ -31,6 +31,7 @@ export const clusterEventTypes = [
   'writes.resumed',
   'controller.started',
   'controller.stopped',
+  'nats.reconnected',
   'member.added',
   'member.promoted',
   'member.removed',
@@ -79,7 +80,7 @@ export const clusterEventSchema = z.object({
   waitedMs: z.number().optional(),
   /** In `writes.resumed`, whether the previous leader transferred its leadership. */
   handedOver: z.boolean().optional(),
-  /** In `controller.started`, how long the controller was down, in milliseconds. Absent at its first start. */
+  /** In `controller.started`, how long the controller was down, in milliseconds. Absent at its first start. In `nats.reconnected`, how long it was disconnected. */
   downMs: z.number().optional(),
   /** In `operation.started` and `operation.finished`, the operation concerned. */
   operation: z.object({ id: z.string(), state: z.string() }).optional(),

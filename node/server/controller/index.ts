@@ -49,6 +49,9 @@ export class Controller {
   readonly #replica: LocalReplica;
   readonly #services: Services;
   #hasRenewedIncarnation = false;
+  /** The connections to NATS that are down, and when the first of them was lost. */
+  readonly #lost = new Set<ConnectionName>();
+  #lostAtMs = 0;
 
   constructor(options: ControllerOptions) {
     const context = createContext(options);
@@ -245,6 +248,8 @@ export class Controller {
   }
 
   connectionLost(name: ConnectionName): void {
+    if (this.#lost.size === 0) this.#lostAtMs = this.#context.clock.monotonicMs();
+    this.#lost.add(name);
     this.#watches.subscriptions.disconnected(name);
     if (name === 'service') this.#deps.api.connectionLost();
   }
@@ -252,6 +257,8 @@ export class Controller {
   /** Called when a connection to NATS is back after an interruption. */
   connectionRestored(name: ConnectionName): void {
     if (name === 'service') this.#services.connectionRestored();
+    if (this.#lost.delete(name) && this.#lost.size === 0)
+      this.#context.events.reconnected(Math.round(this.#context.clock.monotonicMs() - this.#lostAtMs));
     this.#deps.history.connectionRestored();
     this.#watches.payload.look();
     this.#replica.member?.connectionRestored();

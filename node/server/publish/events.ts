@@ -173,6 +173,12 @@ export class EventPublisher {
     this.cluster('controller.started', { peers: [{ id: nodeId }], downMs, message: `${nodeId} started${before}` });
   }
 
+  /** Publishes that this controller has its connections to NATS again, which explains why it was unreachable. */
+  reconnected(downMs: number): void {
+    const message = `${this.#options.nodeId} is connected to NATS again, after ${formatDuration(downMs)}`;
+    this.cluster('nats.reconnected', { downMs, message });
+  }
+
   /** Publishes that an alarm of this controller was raised or has ended. */
   alarm({ code, severity, message, remedy }: Alarm, state: 'raised' | 'ended'): void {
     const { nodeId } = this.#options;

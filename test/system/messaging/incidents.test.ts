@@ -235,3 +235,24 @@ test('an incident says that writes "may have stopped" if they were at risk and n
   t.is(writes(started('c1'), started('c2')), 'may have stopped');
   t.is(writes(started('c1')), 'went on');
 });
+
+test('an outage of NATS is named as the cause, but only of troubles that began during it', (t) => {
+  const election = [
+    said(1, 'c1', 'quorum.lost'),
+    said(21, 'c2', 'leadership.gained', { leaderId: 'c2', term: 2 }),
+    said(21, 'c2', 'writes.resumed', { leaderId: 'c2', previousLeaderId: 'c1', waitedMs: 21_000 }),
+  ];
+  const back = (seconds: number, downMs: number, ...ids: string[]) =>
+    ids.map((id) => said(seconds, id, 'nats.reconnected', { downMs }));
+  const titles = (events: QuorateEvent[]) => incidentsOf(events).map(({ title }) => title);
+  const outage = [...election, ...back(20, 20_000, 'c1', 'c2', 'c3')];
+  t.deepEqual(titles(outage), ['NATS outage']);
+  t.regex(incidentsOf(outage)[0]?.cause ?? '', /^c1, c2 and c3 lost their connections to NATS; /);
+  t.deepEqual(titles(election), ['no leader']);
+  t.deepEqual(titles([...election, ...back(-5, 100, 'c1', 'c2')]), ['no leader']);
+  t.deepEqual(titles(back(20, 100, 'c1')), []);
+  t.deepEqual(
+    incidentsOf(back(20, 20_000, 'c1')).map((each) => [each.title, writesDuring(each)]),
+    [['c1 lost NATS', 'may have stopped']],
+  );
+});
