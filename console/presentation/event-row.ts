@@ -1,7 +1,7 @@
 /** Turns an event into one line, with its meaning, severity and source. */
 import { eventKeyOf } from '../../messaging/history/kinds.js';
 import { formatPosition } from '../../messaging/position.js';
-import type { QuorateEvent } from '../../messaging/schemas/events.js';
+import type { EntityChangeEvent, QuorateEvent } from '../../messaging/schemas/events.js';
 import { formatCount } from './format.js';
 import { clean } from './text.js';
 import { type Level, levelWords } from './tones.js';
@@ -38,7 +38,20 @@ export function eventRowOf(event: QuorateEvent, now: number): EventRow {
     source: clean(source),
     sentence: clean(sentence),
   };
-  return { ...row, search: `${row.type} ${row.source} ${row.sentence} ${levelWords[level]}`.toLowerCase() };
+  const search = `${row.type} ${row.source} ${row.sentence} ${levelWords[level]} ${authorOf(event)}`;
+  return { ...row, search: search.trimEnd().toLowerCase() };
+}
+
+export type WriteRow = EventRow & { readonly event: EntityChangeEvent };
+
+export function isWrite(row: { readonly key: string; readonly event?: QuorateEvent }): row is WriteRow {
+  return row.event?.namespace === 'entityChange';
+}
+
+/** The operator who wrote an entity; empty for other events. */
+export function authorOf(event: QuorateEvent): string {
+  const author = event.namespace === 'entityChange' ? event.metadata?.['author'] : undefined;
+  return typeof author === 'object' && author !== null && 'name' in author ? clean(String(author.name)) : '';
 }
 
 function describe(event: QuorateEvent): { readonly level: Level; readonly type: string; readonly sentence: string } {
@@ -79,6 +92,7 @@ const badTypes: ReadonlySet<string> = new Set(['quorum.lost', 'state.is_leaderle
 const warnTypes: ReadonlySet<string> = new Set([
   'leadership.lost',
   'peer.disconnected',
+  'nats.reconnected',
   'member.removed',
   'operation.refused',
   'rollout.aborted',

@@ -42,12 +42,16 @@ export function remapped(given: unknown, path: string): Keymap {
 
 /**
  * Removes each binding marked with `yields` if another action has one of its keys in the same context, or if its default
- * key would hide a key that the operator has assigned for every screen.
+ * key would hide a key that the operator has assigned in a wider context.
  */
 function withoutTaken(all: readonly Binding[]): readonly Binding[] {
+  const hidden: Partial<Record<string, readonly string[]>> = {
+    text: ['everywhere'],
+    history: ['list', 'text', 'everywhere'],
+  };
   const competes = (later: Binding, other: Binding): boolean =>
     other.context === later.context ||
-    (later.context === 'text' && other.context === 'everywhere' && bindings.includes(later));
+    (hidden[later.context]?.includes(other.context) === true && bindings.includes(later));
   const isTaken = (later: Binding): boolean =>
     all.some(
       (other) =>

@@ -14,6 +14,7 @@ export const contexts = [
   'changes',
   'rollout',
   'events',
+  'history',
   'operations',
   'backups',
   'metrics',
@@ -39,6 +40,7 @@ export const contextTitles: Readonly<Record<KeyContext, string>> = {
   changes: 'In changes of the model',
   rollout: 'In a rollout',
   events: 'In events',
+  history: 'In the history',
   operations: 'In operations',
   backups: 'In backups',
   metrics: 'In metrics',
@@ -92,6 +94,7 @@ export type Action =
   | 'entities'
   | 'window'
   | 'again'
+  | 'refresh'
   | 'history'
   | 'hosts'
   | 'register'
@@ -161,6 +164,7 @@ export const bindings: readonly Binding[] = [
   bind('changes', 'undo', 'u', 'Undo the change; nothing changes until you confirm', 'undo'),
   later(bind('changes', 'rollout', 'f', 'Follow the change through the fleet', 'fleet')),
   later(bind('rollout', 'undo', 'u', 'Undo the unfinished rollout; from Changes, the chosen change', 'undo')),
+  later(bind('history', 'undo', 'u', 'Undo the write; nothing changes until you confirm', 'undo')),
   bind('events', 'pause', 'p', 'Pause or resume', 'pause'),
   bind('operations', 'actions', 'a', 'Actions for this operation: cancel or resume it', 'actions'),
   bind('backups', 'actions', 'a', 'Actions for this snapshot: verify or restore it', 'actions'),
@@ -184,6 +188,7 @@ export const bindings: readonly Binding[] = [
   bind('everywhere', 'back', 'esc h left', 'Go back', 'back'),
   bind('everywhere', 'last-screen', '-', 'Go to the previous screen'),
   bind('everywhere', 'copy', 'y', 'Copy the row, or what is shown, to the clipboard'),
+  later(bind('everywhere', 'refresh', 'ctrl-r', 'Refresh: read the list again now')),
   later(bind('everywhere', 'rollout', 'f', 'Rollout')),
   later(bind('everywhere', 'log', 'L', 'Follow the log of the selected controller', 'log')),
   bind('everywhere', 'screen-1', '1', 'Overview'),
@@ -317,7 +322,6 @@ export function keyLabel(key: string): string {
     right: '→',
     pagedown: 'PgDn',
     pageup: 'PgUp',
-    'shift-tab': 'shift-tab',
   };
   return labels[key] ?? key;
 }

@@ -1,10 +1,12 @@
 /** Selects the data for the header and the footer from the state. */
+
 import { insecurityOf } from '../../../messaging/health/insecurity.js';
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
 import { type Binding, keysIn } from '../key-bindings.js';
 import { quickFixCommands } from '../state/actions/quick-fixes.js';
 import { isRolloutTab, rolloutHere } from '../state/actions/stages.js';
+import { undoableHere } from '../state/commands/model.js';
 import { paletteCommands } from '../state/commands/palette.js';
 import { routerName } from '../state/data/router-entities.js';
 import { contextsOf, pressKey } from '../state/input/keys.js';
@@ -91,6 +93,7 @@ function worksNow(state: State, { action, keys }: Binding): boolean {
   if (state.view.overlay !== null) return !['again', 'edit'].includes(action) || doesSomething(state, keys[0] ?? '');
   if (action === 'log') return controllerHere(state) !== undefined;
   if (action === 'undo' && isRolloutTab(state)) return rolloutHere(state) !== null;
+  if (action === 'undo' && contextsOf(state).includes('history')) return undoableHere(state) !== null;
   if (action === 'mend') return quickFixCommands(state).length > 0;
   const list = listOf(state);
   if (list !== null && ['enter', 'mark', 'actions', 'edit'].includes(action))

@@ -11,6 +11,7 @@ import { wrap } from '../../presentation/text.js';
 import { glyphs, levelWords } from '../../presentation/tones.js';
 import { yamlLines } from '../../presentation/yaml.js';
 import { historyRows } from '../state/data/history.js';
+import { type FoldedRow, foldWrites } from '../state/lists/folded-events.js';
 import type { HistoryData, HistoryRow, IncidentRow } from '../state/state.js';
 import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';
@@ -22,24 +23,29 @@ export function Moment({ history, row }: { readonly history: HistoryData; readon
   return <TextScreen lines={historyLines(useViewport(), history, row)} />;
 }
 
-export function historyLines(viewport: Viewport, history: HistoryData, row: HistoryRow): readonly Spans[] {
+export function historyLines(viewport: Viewport, history: HistoryData, row: FoldedRow | IncidentRow): readonly Spans[] {
   return 'incident' in row ? incidentLines(viewport, history, row) : eventLines(viewport, history, row);
 }
 
 /** Number of events that are shown before and after the selected event. */
 const aroundCount = 5;
 
-function eventLines(viewport: Viewport, history: HistoryData, row: EventRow): readonly Spans[] {
+function eventLines(viewport: Viewport, history: HistoryData, shown: FoldedRow): readonly Spans[] {
   const { width } = viewport;
   const events = eventsOf(history);
-  const at = events.findIndex(({ key }) => key === row.key);
+  const at = events.findIndex(({ key }) => key === shown.key);
+  const row = events[at] ?? shown;
   const around = at === -1 ? [row] : events.slice(Math.max(0, at - aroundCount), at + aroundCount + 1);
   return [
     headingSpans({ title: row.type, info: infoOf(row, formatTime(row.at)), width }),
     ...sentenceLines(' ', row.sentence, width, 'plain'),
     [],
-    ...section('Before and after', width, timeLine(around, row.at, new Set([row.key]), width)),
-    ...section('Event as published', width, yamlLines(row.event, width)),
+    ...(shown.parts === undefined
+      ? [
+          ...section('Before and after', width, timeLine(around, row.at, new Set([row.key]), width)),
+          ...section('Event as published', width, yamlLines(row.event, width)),
+        ]
+      : section('Newest first', width, timeLine(shown.parts.slice(0, aroundMax), row.at, new Set(), width))),
   ];
 }
 
@@ -76,7 +82,12 @@ function incidentLines(
     ...section(
       'All events, from a minute before to a minute after',
       width,
-      timeLine(around.slice(0, aroundMax), startedAt, own, width),
+      timeLine(
+        foldWrites(around.toReversed(), history.completeSince).toReversed().slice(0, aroundMax),
+        startedAt,
+        own,
+        width,
+      ),
     ),
   ];
 }

@@ -56,10 +56,12 @@ export function Changes({ pane, changes }: Props<{ changes: ChangeList }>) {
   return <ListScreen pane={pane} title={title} info={changesInfo(useViewport(), changes)} />;
 }
 
-function changesInfo(viewport: Viewport, { readAt, error, more, forgotten }: ChangeList): Spans {
+function changesInfo(viewport: Viewport, { readAt, error, more, next, forgotten }: ChangeList): Spans {
   if (readAt === null)
     return error === null ? [] : [{ text: `${glyphs.bad} ${error.message} ${error.remedy}`, tone: 'bad' }];
-  const reach = more ? { text: 'only the newest' } : joinPhrases(['all after ', positionPhrase(forgotten)]);
+  const reach = more
+    ? { text: next === null ? 'only the newest' : 'reading older changes ...' }
+    : joinPhrases(['all after ', positionPhrase(forgotten)]);
   return [{ ...reach, tone: 'dim' }, ...(error === null ? [] : ageSpans(viewport, readAt, error.message))];
 }
 

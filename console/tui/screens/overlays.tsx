@@ -88,10 +88,12 @@ export function Palette({ input, found, cursor }: PaletteProps) {
   const { width: columns, height: body } = useViewport();
   const height = body - 3;
   const index = Math.min(cursor, Math.max(0, found.length - 1));
+  const hint: Spans =
+    input.text === '' ? [{ text: '  Type to search all commands; space lists them', tone: 'dim' }] : [];
   const top = topOf(0, index, found.length, height);
   return (
     <Box flexDirection="column" aria-role="listbox">
-      <Line spans={[{ text: ' :', tone: 'key' }, ...inputSpans(input)]} width={columns} />
+      <Line spans={[{ text: ' :', tone: 'key' }, ...inputSpans(input), ...hint]} width={columns} />
       <Line spans={[{ text: '─'.repeat(columns), tone: 'rule' }]} width={columns} />
       {found.length === 0 ? <Line spans={[{ text: '  No command matches.', tone: 'dim' }]} width={columns} /> : null}
       {found.slice(top, top + height).map((command, offset) => (

@@ -1,4 +1,5 @@
 /** Selects the data for the list screens, the overview and the menus from the state. */
+
 import { formatPosition, type Position } from '../../../messaging/position.js';
 import { changeText } from '../../presentation/past-changes.js';
 import { quickFixesOf } from '../state/actions/quick-fixes.js';
@@ -14,6 +15,7 @@ import {
 } from '../state/layout.js';
 import { selectedRow } from '../state/lists/rows.js';
 import { shownList } from '../state/lists/shown-list.js';
+import type { RowOf } from '../state/lists/tables.js';
 import type { MenuItem } from '../state/overlays.js';
 import type { ListName, State } from '../state/state.js';
 import { pastChangeLines } from './changes.js';
@@ -80,52 +82,24 @@ export function followedChange({ rollout, changes, history }: State): string {
     : `${event.eventType} ${entity.kind} ${entity.name}`;
 }
 
-/** Details of the selected row. */
-function detailLines(viewport: Viewport, state: State, name: DetailedList): readonly Spans[] {
-  switch (name) {
-    case 'members': {
-      const row = selectedRow(state, name);
-      return row === null ? [] : memberLines(viewport, state, row);
-    }
-    case 'hosts': {
-      const row = selectedRow(state, name);
-      return row === null ? [] : hostLines(viewport, state, row);
-    }
-    case 'register': {
-      const row = selectedRow(state, name);
-      return row === null ? [] : registerEntryLines(viewport, row);
-    }
-    case 'routers': {
-      const row = selectedRow(state, name);
-      return row === null ? [] : routerLines(viewport, state, state.routers, row);
-    }
-    case 'model': {
-      const row = selectedRow(state, name);
-      return row === null ? [] : entityLines(viewport, row);
-    }
-    case 'events': {
-      const row = selectedRow(state, name);
-      return row === null ? [] : eventLines(viewport, row);
-    }
-    case 'history': {
-      const row = selectedRow(state, name);
-      return row === null ? [] : historyLines(viewport, state.history, row);
-    }
-    case 'incidents': {
-      const row = selectedRow(state, name);
-      return row === null ? [] : historyLines(viewport, state.history, rowOfIncident(row));
-    }
-    case 'changes': {
-      const row = selectedRow(state, name);
-      return row === null ? [] : pastChangeLines(viewport, row);
-    }
-    case 'operations': {
-      const row = selectedRow(state, name);
-      return row === null ? [] : watchingLines(viewport, state, row.id, []);
-    }
-    case 'snapshots': {
-      const row = selectedRow(state, name);
-      return row === null ? [] : snapshotLines(viewport, row);
-    }
-  }
+/** Details of the selected row of each list. */
+const details: {
+  readonly [Name in DetailedList]: (viewport: Viewport, row: RowOf<Name>, state: State) => readonly Spans[];
+} = {
+  members: (viewport, row, state) => memberLines(viewport, state, row),
+  hosts: (viewport, row, state) => hostLines(viewport, state, row),
+  register: (viewport, row) => registerEntryLines(viewport, row),
+  routers: (viewport, row, state) => routerLines(viewport, state, state.routers, row),
+  model: (viewport, row) => entityLines(viewport, row),
+  events: (viewport, row) => eventLines(viewport, row),
+  history: (viewport, row, { history }) => historyLines(viewport, history, row),
+  incidents: (viewport, row, { history }) => historyLines(viewport, history, rowOfIncident(row)),
+  changes: (viewport, row) => pastChangeLines(viewport, row),
+  operations: (viewport, { id }, state) => watchingLines(viewport, state, id, []),
+  snapshots: (viewport, row) => snapshotLines(viewport, row),
+};
+
+function detailLines<Name extends DetailedList>(viewport: Viewport, state: State, name: Name): readonly Spans[] {
+  const row = selectedRow(state, name);
+  return row === null ? [] : details[name](viewport, row, state);
 }

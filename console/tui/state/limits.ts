@@ -66,7 +66,10 @@ export const pollTimeoutMs = 2_500;
 export const changeTimeoutMs = 10_000;
 /** Timeout of an undo, which may consist of thousands of changes. */
 export const undoTimeoutMs = 60_000;
-export const changesShownMax = 200;
+export const changesPageLimit = 500;
+/** The list of changes has room for the whole journal, unless most of its entities are large. */
+export const changesMax = 200_000;
+export const changeBytesMax = 128 * 1024 * 1024;
 /** The list of changes is read again only if the model has changed, and not more often than this. */
 export const changesPollMs = 5_000;
 /** Timeout of a request for a snapshot. It is long, because writing a large model takes a while. */

@@ -33,6 +33,7 @@ import { countSeconds, takeEvents, takeStatus } from './data/store.js';
 import { paste, pressKey } from './input/keys.js';
 import { pressMouse } from './input/mouse.js';
 import { flash, flashed, listOf } from './input/navigation.js';
+import { withRefreshOutcome } from './input/refresh.js';
 import { takeMatches } from './input/text-search.js';
 import { pollChanges, takeChanges } from './lists/change-list.js';
 import { pinCursor, withSelection } from './lists/rows.js';
@@ -192,7 +193,7 @@ function tick(given: State, { now, wallOffsetMs }: Moment): Step<State> {
   const passed: State = { ...given, now: Math.max(given.now, now), wallOffsetMs };
   const { flash } = passed.view;
   const faded = flash !== null && flash.until <= passed.now ? withView(passed, { flash: null }) : passed;
-  return poll(countSeconds(faded));
+  return poll(countSeconds(withRefreshOutcome(faded)));
 }
 
 const polls: readonly ((state: State) => Step<State>)[] = [

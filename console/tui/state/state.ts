@@ -96,7 +96,7 @@ export interface HistoryData extends Poll {
   readonly frequent: readonly EventRow[];
   /** Time of the oldest event that the controllers keep. */
   readonly keptSince: number | null;
-  /** The time from which the history is complete, that is, from which no answer omitted an event. */
+  /** The time from which the history is complete, that is, from which no event was omitted or dropped. */
   readonly completeSince: number;
   /** Whether one of the requests of the last poll failed. */
   readonly isPartial: boolean;
@@ -147,6 +147,10 @@ export interface ChangeList extends Poll {
   readonly forgotten: Position | null;
   /** There are older changes than the last one in the list. */
   readonly more: boolean;
+  /** The cursor of the older changes; null if there are none, or if the list has no room for them. */
+  readonly next: number | null;
+  /** The cursor of the awaited page, and the newest changes that were read but do not reach the rows yet. */
+  readonly reading: { readonly before: number; readonly newest: readonly PastChange[] } | null;
   /** Position of the model that the list shows. */
   readonly position: Position | null;
 }
@@ -157,6 +161,8 @@ export const unreadChanges: ChangeList = {
   rows: [],
   forgotten: null,
   more: false,
+  next: null,
+  reading: null,
   position: null,
 };
 
@@ -292,6 +298,8 @@ export interface View {
     readonly sentence: string;
     readonly remedy: string;
     readonly until: number;
+    /** Set while the message waits for the outcome of a refresh. */
+    readonly refreshingSince?: number;
   } | null;
   /** The controller on the metrics screen; null: the leader. */
   readonly metricsOf: string | null;
@@ -301,7 +309,7 @@ export interface View {
   readonly tagColumns: ReadonlyMap<string, readonly string[]>;
   /** The panel of the overview with the cursor. */
   readonly panel: 'members' | 'routers' | 'events';
-  /** Key of the folded row whose events the overview lists. */
+  /** Key of the folded row whose events are listed. */
   readonly expanded: string | null;
   /** Commands typed into the palette, newest last. */
   readonly history: readonly string[];

@@ -58,6 +58,7 @@ const ofTheScreens = [
     'log',
     'context',
     'add',
+    'refresh',
   ],
   ...['member', 'actions', 'mend', 'help', 'sort', 'column', 'pause', 'clear', 'theme', 'lock', 'unlock', 'quit'],
 ];

@@ -15,9 +15,9 @@ const verbsIn = (state: State, text: string): string[] => paletteCommands(state,
 
 test('in every scene, the palette lists every workflow, and a verb selects only itself', (t) => {
   const states = Object.values(scenes).map((make) => make(size));
-  const verbs = new Set(states.flatMap((state) => verbsIn(state, '')));
+  const verbs = new Set(states.flatMap((state) => verbsIn(state, ' ')));
   for (const state of states) {
-    const listed = verbsIn(state, '');
+    const listed = verbsIn(state, ' ');
     t.deepEqual(
       [...Object.keys(workflows), 'recover'].filter((name) => !listed.includes(name)),
       [],
@@ -27,6 +27,22 @@ test('in every scene, the palette lists every workflow, and a verb selects only 
       [],
     );
   }
+});
+
+test('the palette opens with what can be done on this screen and row', (t) => {
+  const idsIn = (scene: string): string[] =>
+    paletteCommands(scenes[scene]?.(size) ?? healthyState(), '').map(({ id }) => id);
+  t.deepEqual(idsIn('changes'), ['undo r18190@1', 'refresh', 'help']);
+  t.deepEqual(idsIn('entity'), [
+    'changes service billing',
+    'edit service billing',
+    'delete service billing',
+    'refresh',
+    'help',
+  ]);
+  t.true(idsIn('members').includes('remove n1'));
+  t.false(idsIn('members').includes('remove n2'));
+  for (const scene of Object.keys(scenes)) t.true(idsIn(scene).length <= 20, scene);
 });
 
 for (const [state, text, screen, said] of [

@@ -80,7 +80,7 @@ function withAnswers(frequent: readonly QuorateEvent[], more: boolean): State {
   const rare = [clusterEvent('leadership.gained', 60_000), clusterEvent('member.added', 3_600_000)];
   const answer = (events: readonly QuorateEvent[], isCut: boolean) =>
     answerOf('history.list', { verb: 'history.list', params: {} }, { events: [...events], more: isCut, keptSince: 0 });
-  return stateAfter(hearing('n1'), tick(startAt), answer(rare, false), answer(frequent, more));
+  return stateAfter(hearing('n1'), tick(startAt), answer(rare, false), answer(frequent, more), answer([], false));
 }
 
 test('events of the last 15 minutes are listed once, and their rate is shown only where the history is complete', (t) => {
@@ -108,25 +108,25 @@ function asksForHistory(state: State, now: number): boolean {
   return effects.some((effect) => effect.type === 'request' && effect.request.verb === 'history.list');
 }
 
-test('if either request for the history fails, the error is shown and the history is soon read again', (t) => {
+test('if any request for the history fails, the error is shown and the history is soon read again', (t) => {
   for (const answers of [
-    [historyFailed, historyRead],
-    [historyRead, historyFailed],
+    [historyFailed, historyRead, historyRead],
+    [historyRead, historyRead, historyFailed],
   ]) {
     const state = stateAfter(hearing('n1'), tick(startAt), ...answers);
     t.is(state.history.error?.code, 'timeout');
     t.notRegex(frameOf(stateAfter(state, ...keys('0'))), /No events? /u);
     t.notRegex(frameOf(stateAfter(state, ...keys(':', ...'incidents', 'enter'))), /no incident/iu);
     t.true(asksForHistory(state, startAt + historyRetryMs));
-    t.is(stateAfter(state, tick(startAt + historyRetryMs), historyRead, historyRead).history.error, null);
+    t.is(stateAfter(state, tick(startAt + historyRetryMs), historyRead, historyRead, historyRead).history.error, null);
   }
 });
 
 test('after a reconnect, the history is read at once, but a failed read is repeated only after a pause', (t) => {
-  const read = stateAfter(hearing('n1'), tick(startAt), historyRead, historyRead, tick(startAt + 1));
+  const read = stateAfter(hearing('n1'), tick(startAt), historyRead, historyRead, historyRead, tick(startAt + 1));
   const back = stateAfter(read, { type: 'connection', up: false }, { type: 'connection', up: true });
   t.true(asksForHistory(back, startAt + 2));
-  const failed = stateAfter(back, tick(startAt + 2), historyFailed, historyFailed);
+  const failed = stateAfter(back, tick(startAt + 2), historyFailed, historyFailed, historyFailed);
   t.false(asksForHistory(failed, startAt + 3));
   t.true(asksForHistory(failed, startAt + 2 + historyRetryMs));
 });

@@ -99,9 +99,9 @@ export function TableView({ list, width, height, titles = true, active }: TableP
   );
 }
 
-function emptyText({ view: { filter }, total, empty }: ShownList, backKey: string): string {
+function emptyText({ view: { filter }, total, empty, unsearched }: ShownList, backKey: string): string {
   return filter !== '' && total > 0
-    ? `None of ${formatCount(total)} matches "${filter}". ${capital(backKey)} clears the filter.`
+    ? (unsearched ?? `None of ${formatCount(total)} matches "${filter}". ${capital(backKey)} clears the filter.`)
     : empty;
 }
 

@@ -4,6 +4,7 @@ import { formatPosition, type Position } from '../../../../messaging/position.js
 import type { PastChange } from '../../../../messaging/schemas/changes.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
+import { isWrite } from '../../../presentation/event-row.js';
 import { clockStamp } from '../../../presentation/format.js';
 import { changeText } from '../../../presentation/past-changes.js';
 import { beginCreate, beginDelete, beginUpdate } from '../actions/change.js';
@@ -14,11 +15,11 @@ import { kindsOf } from '../data/model-data.js';
 import { flash, flashed, goTo, open } from '../input/navigation.js';
 import { selectedRow } from '../lists/rows.js';
 import type { Step } from '../messages.js';
-import { type ChangesOf, placeOf, type State, unreadChanges, withList } from '../state.js';
+import { type ChangesOf, type HistoryRow, placeOf, type State, unreadChanges, withList } from '../state.js';
 import { type Command, changing, plain } from './command.js';
 
 /** The entity under the cursor, or the one whose screen is open. */
-function entityHere(state: State): Entity | null {
+export function entityHere(state: State): Entity | null {
   const place = placeOf(state);
   if (place.screen === 'model') return selectedRow(state, 'model');
   const shown = state.entity.found?.entity;
@@ -70,11 +71,26 @@ interface Undoable {
   readonly only: boolean;
 }
 
+function historyRowHere(state: State): HistoryRow | null {
+  const place = placeOf(state);
+  if (place.screen === 'moment') return place.row;
+  return place.screen === 'history' ? selectedRow(state, 'history') : null;
+}
+
 /** The change that the operator has chosen. "The newest change" is never undone, because it may be an undo by now. */
-function undoableHere(state: State): Undoable | null {
+export function undoableHere(state: State): Undoable | null {
   const place = placeOf(state);
   const followed = place.screen === 'rollout' ? place.of : null;
   if (followed !== null) return { position: followed, title: `the change ${formatPosition(followed)}`, only: false };
+  const row = historyRowHere(state);
+  if (row !== null && isWrite(row)) {
+    const { position } = row.event;
+    return {
+      position,
+      title: `the ${'parts' in row ? 'command' : 'change'} ${formatPosition(position)}`,
+      only: !('parts' in row),
+    };
+  }
   const change = pastChangeHere(state);
   // In the list of one entity's changes, undo only that entity, because the rest of the command may have been correct.
   return change && { position: change.position, title: changeText(change), only: state.changes.of !== null };
@@ -84,9 +100,10 @@ function undoableHere(state: State): Undoable | null {
 export function undoHere(state: State): Step<State> {
   if (isRolloutTab(state)) return beginRolloutAction(state, 'abort');
   const here = undoableHere(state);
-  return here === null
-    ? flashed(state, 'info', 'There is no change here.')
-    : beginUndo(state, here.position, here.only);
+  if (here === null) return flashed(state, 'info', 'There is no change here.');
+  const isBurst = historyRowHere(state) !== null && !here.only;
+  const note = 'If several commands made these writes, only the newest is undone.';
+  return beginUndo(isBurst ? flash(state, 'info', note) : state, here.position, here.only);
 }
 
 /** Undo commands for the change on the screen, and for the changes that routers reject. */

@@ -1,23 +1,31 @@
 /** Finds the commands for the text in the palette. */
+
 import { membersOf } from '../../../../messaging/health/members.js';
-import { parsePosition } from '../../../../messaging/position.js';
+import { formatPosition, parsePosition } from '../../../../messaging/position.js';
 import { barredBy, restoreBarredBy } from '../actions/offers.js';
+import { quickFixCommands } from '../actions/quick-fixes.js';
 import { beginUndo } from '../actions/undo.js';
 import { prepareRestore } from '../data/snapshots.js';
+import { controllerHere, openActions } from '../input/selected-row.js';
+import { selectedRow } from '../lists/rows.js';
 import { rank } from '../lists/search.js';
-import type { State } from '../state.js';
+import { placeOf, type ScreenName, type State } from '../state.js';
 import { type Command, changing, verbOf } from './command.js';
 import { commandsOf } from './index.js';
+import { entityHere, undoableHere } from './model.js';
 import { prerequisiteCommand } from './prerequisites.js';
+
+/** Number of commands with the same verb that the palette lists before anything is typed. */
+const ofVerbMax = 5;
 
 /**
  * The commands that match the typed text, best first. An exact name never selects something else: a verb that is typed
- * in full selects only that verb, and the id of a controller selects only that controller.
+ * in full selects only that verb, and the id of a controller selects only that controller. A space alone lists all.
  */
 export function paletteCommands(state: State, query: string): readonly Command[] {
   const commands = commandsOf(state);
   const [verb = '', ...operands] = query.trim().toLowerCase().split(/\s+/u);
-  if (verb === '') return commands;
+  if (verb === '') return query === '' ? commandsHere(state, commands) : commands;
   const [change = ''] = operands;
   if (verb === 'undo' && parsePosition(change) !== null) return [undoCommand(state, commands, change)];
   const path = query.trim().slice(verb.length).trim();
@@ -35,6 +43,48 @@ export function paletteCommands(state: State, query: string): readonly Command[]
     ({ id }) => verbOf(id) === verb && named.every((name) => id.toLowerCase().split(/[ /]/u).includes(name)),
   );
   return meant.length > 0 || prerequisite === undefined ? meant : [prerequisite];
+}
+
+/** The commands that belong to each screen, by their id or their verb. */
+const screenCommands: Readonly<Partial<Record<ScreenName, readonly string[]>>> = {
+  overview: ['changes', 'incidents', 'add controller', 'context'],
+  members: ['add controller', 'join', 'migrate', 'recover'],
+  hosts: ['add controller'],
+  routers: ['routers offline', 'model router', 'adopt', 'column'],
+  model: ['export', 'import', 'column'],
+  rollout: ['rollout resume', 'rollout promote', 'rollout abort', 'changes'],
+  events: ['pause', 'history'],
+  history: ['incidents', 'changes'],
+  incidents: ['history'],
+  operations: ['watch'],
+  backups: ['snapshot'],
+};
+
+/** What can be done now with the selected row, and on this screen. */
+function commandsHere(state: State, commands: readonly Command[]): readonly Command[] {
+  const { screen } = placeOf(state);
+  const menu = openActions(state)[0].view.overlay;
+  const [node, entity, undoable] = [controllerHere(state), entityHere(state), undoableHere(state)];
+  const ids = [
+    ...(menu?.kind === 'menu' ? menu.items.map(({ command }) => command) : []),
+    ...(node === undefined ? [] : [`log ${node}`]),
+    ...(entity === null ? [] : ['changes', 'edit', 'delete'].map((verb) => `${verb} ${entity.kind} ${entity.name}`)),
+    ...(undoable === null ? [] : [`undo ${formatPosition(undoable.position)}`]),
+    'clear filter',
+    'refresh',
+    ...(screen === 'model' ? [`create ${state.model.kind}`] : []),
+    ...(['overview', 'attention'].includes(screen) ? quickFixCommands(state) : []),
+    ...(screen === 'contexts' ? [`context ${selectedRow(state, screen)?.name}`] : []),
+    ...(screenCommands[screen] ?? []),
+    'unlock',
+    'help',
+  ];
+  const possible = commands.filter(({ blocked, needs }) => blocked === null && needs === undefined);
+  const named = (name: string): readonly Command[] => {
+    const isVerb = !commands.some(({ id }) => id === name);
+    return possible.filter(({ id }) => (isVerb ? verbOf(id) : id) === name).slice(0, ofVerbMax);
+  };
+  return [...new Set(ids.flatMap(named))];
 }
 
 /** Any change can be undone by its position, also if no screen shows it. */

@@ -1,24 +1,19 @@
 /** Commands that show a tag of the listed entities or routers as a column, or hide it again. */
+
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import { byText } from '../../../presentation/format.js';
+import { lastResultOf } from '../last-result.js';
 import { tagColumnsOfferedMax } from '../limits.js';
 import { placeOf, type State, withView } from '../state.js';
 import { type Command, plain } from './command.js';
 
-/** Caches the tags of a list, because the palette asks for its commands in every frame. */
-const tagsOfList = new WeakMap<readonly Entity[], readonly string[]>();
-
 /** The most common tags among the entities. */
-function tagsOf(entities: readonly Entity[]): readonly string[] {
-  const known = tagsOfList.get(entities);
-  if (known !== undefined) return known;
+const tagsOf = lastResultOf((entities: readonly Entity[]): readonly string[] => {
   const counts = new Map<string, number>();
   for (const { tags } of entities) for (const tag of Object.keys(tags)) counts.set(tag, (counts.get(tag) ?? 0) + 1);
   const sorted = [...counts].sort(([one, many], [other, more]) => more - many || byText(one, other));
-  const found = sorted.slice(0, tagColumnsOfferedMax).map(([tag]) => tag);
-  tagsOfList.set(entities, found);
-  return found;
-}
+  return sorted.slice(0, tagColumnsOfferedMax).map(([tag]) => tag);
+});
 
 export function tagColumnCommands(state: State): readonly Command[] {
   const { screen } = placeOf(state);

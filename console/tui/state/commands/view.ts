@@ -1,8 +1,10 @@
 /** Commands for the console itself: its lock, its theme, and the filter and order of a list. */
+
 import { themeNames } from '../../theme.js';
 import { quickFixCommands, reasonsOf } from '../actions/quick-fixes.js';
 import { filterModel } from '../data/model-data.js';
 import { flash, flashed, listOf } from '../input/navigation.js';
+import { refresh } from '../input/refresh.js';
 import { columnsOf, withSelection } from '../lists/rows.js';
 import type { Step } from '../messages.js';
 import { type State, withList, withView } from '../state.js';
@@ -36,6 +38,7 @@ export function viewCommands(state: State): readonly Command[] {
       'freeze resume',
       togglePause,
     ),
+    plain('refresh', 'Refresh this screen', 'reload', refresh),
     plain('mend', 'Show fixes', 'repair fix alarms', openQuickFixes),
     plain('quit', 'Quit', 'exit q leave', (now) => [now, [{ type: 'quit' }]]),
   ];

@@ -4,37 +4,42 @@
  */
 
 import { type Incident, incidentsOf, inSeconds, isOutage } from '../../../../messaging/history/incidents.js';
-import { historyKindOf, historyKinds } from '../../../../messaging/history/kinds.js';
+import { historyKindOf } from '../../../../messaging/history/kinds.js';
 import { incidentKinds, isWithoutHistory, withoutHistory } from '../../../../messaging/history/read.js';
 import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { type Phrase, volatile } from '../../../../messaging/util/phrase.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
-import { type EventRow, eventRowOf } from '../../../presentation/event-row.js';
+import { type EventRow, eventRowOf, isWrite } from '../../../presentation/event-row.js';
 import { formatAge } from '../../../presentation/format.js';
+import { lastResultOf } from '../last-result.js';
 import { eventBytesMax, historyPollMs, historyRetryMs, historyRowsMax } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { type HistoryData, type HistoryRow, type IncidentRow, mayAsk, type State } from '../state.js';
 
-/**
- * Model changes and router connects and disconnects can be very frequent. They are read and limited separately, so that
- * they do not displace the rare events.
- */
-const groups = {
-  rare: incidentKinds,
-  frequent: historyKinds.filter((kind) => !incidentKinds.some((rare) => rare === kind)),
-} as const;
-type Group = keyof typeof groups;
+/** Writes and the events of routers can be very frequent. Each is read separately, so that they do not displace other events. */
+const requestedKinds = [incidentKinds, ['router'], ['model']] as const;
+type Group = 'rare' | 'frequent';
 
 const groupOf = (row: EventRow): Group =>
   incidentKinds.some((kind) => kind === historyKindOf(row.event)) ? 'rare' : 'frequent';
+
+/** The first rows within the limits. Writes and other events can each claim half of the room, so neither displaces the other. */
+export function newestEvents(rows: readonly EventRow[], countMax: number): readonly EventRow[] {
+  if (firstWithin(rows, countMax, eventBytesMax).length === rows.length) return rows;
+  const reserved = [...Map.groupBy(rows, isWrite).values()].flatMap((same) =>
+    firstWithin(same, countMax / 2, eventBytesMax / 2),
+  );
+  const kept = new Set(firstWithin([...new Set([...reserved, ...rows])], countMax, eventBytesMax));
+  return rows.filter((row) => kept.has(row));
+}
 
 export function pollHistory(state: State): Step<State> {
   const { history, connection, now } = state;
   const missed = history.pending === 0 && history.readAt !== null && history.readAt < connection.since;
   // A failed read does not advance `readAt`, so it would be repeated without a pause if `missed` alone decided.
   if (!mayAsk(state) || !((missed && history.error === null) || isDue(history, now))) return [state, []];
-  const effects = Object.values(groups).map((kinds) =>
+  const effects = requestedKinds.map((kinds) =>
     pollRequest({ verb: 'history.list', params: { kinds: [...kinds], limit: historyRowsMax / 2 } }),
   );
   return [{ ...state, history: { ...history, pending: effects.length, isPartial: false } }, effects];
@@ -51,13 +56,14 @@ export function takeHistory(state: State, { outcome }: Extract<Answer, { verb: '
   const rows = events.map((event) => eventRowOf(event, wallTime(state)));
   const completeSince = Math.max(state.history.completeSince, more ? (rows.at(-1)?.at ?? wallTime(state)) : 0);
   const history = answered({ ...state.history, keptSince, completeSince }, state.now, historyPollMs);
-  // If the other request of this poll has failed, keep its error and the time of its retry.
+  // If another request of this poll has failed, keep its error and the time of its retry.
   const { isPartial, error, notBefore } = state.history;
   return { ...state, history: withRows(isPartial ? { ...history, error, notBefore } : history, rows) };
 }
 
 /** Adds events, which may be in any order. Duplicates are skipped. */
 export function withRows(history: HistoryData, rows: readonly EventRow[]): HistoryData {
+  let { completeSince } = history;
   const merged = (group: Group): readonly EventRow[] => {
     const ofGroup = rows.filter((row) => groupOf(row) === group);
     if (ofGroup.length === 0) return history[group];
@@ -67,34 +73,28 @@ export function withRows(history: HistoryData, rows: readonly EventRow[]): Histo
     const all = [...added.sort((a, b) => b.at - a.at), ...history[group]];
     // New events are nearly always later than the stored ones, so sorting can usually be skipped.
     const isInOrder = (added.at(-1)?.at ?? 0) >= (history[group][0]?.at ?? 0);
-    return firstWithin(isInOrder ? all : all.sort((a, b) => b.at - a.at), historyRowsMax / 2, eventBytesMax);
+    const kept = newestEvents(isInOrder ? all : all.sort((a, b) => b.at - a.at), historyRowsMax / 2);
+    completeSince = Math.max(completeSince, all.find((row, at) => row !== kept[at])?.at ?? 0);
+    return kept;
   };
   const [rare, frequent] = [merged('rare'), merged('frequent')];
   if (rare === history.rare && frequent === history.frequent) return history;
-  return { ...history, rare, frequent };
+  return { ...history, rare, frequent, completeSince };
 }
 
-/** Caches the incidents, which are only needed when they are drawn. */
-const incidentsIn = new WeakMap<readonly EventRow[], readonly Incident[]>();
+const incidentsIn = lastResultOf((rare: readonly EventRow[]) => incidentsOf(rare.map(({ event }) => event)));
+const rowsOf = lastResultOf((rare: readonly EventRow[], frequent: readonly EventRow[]) =>
+  [...incidentsIn(rare).map(rowOfIncident), ...rare, ...frequent].sort((a, b) => b.at - a.at),
+);
 
 /** The known incidents, newest first. */
-export function knownIncidents({ history: { rare } }: Pick<State, 'history'>): readonly Incident[] {
-  const known = incidentsIn.get(rare) ?? incidentsOf(rare.map(({ event }) => event));
-  incidentsIn.set(rare, known);
-  return known;
+export function knownIncidents({ history }: Pick<State, 'history'>): readonly Incident[] {
+  return incidentsIn(history.rare);
 }
 
-/** Caches the rows, so that they are not sorted again for every frame. */
-const rowsOf = new WeakMap<readonly EventRow[], { frequent: readonly EventRow[]; rows: readonly HistoryRow[] }>();
-
 /** Events and incidents, newest first. An incident is listed above the events that it consists of. */
-export function historyRows(state: Pick<State, 'history'>): readonly HistoryRow[] {
-  const { rare, frequent } = state.history;
-  const known = rowsOf.get(rare);
-  if (known?.frequent === frequent) return known.rows;
-  const rows = [...knownIncidents(state).map(rowOfIncident), ...rare, ...frequent].sort((a, b) => b.at - a.at);
-  rowsOf.set(rare, { frequent, rows });
-  return rows;
+export function historyRows({ history }: Pick<State, 'history'>): readonly HistoryRow[] {
+  return rowsOf(history.rare, history.frequent);
 }
 
 export function rowOfIncident(incident: Incident): IncidentRow {

@@ -3,13 +3,13 @@
 import { isRetryable, QuorateError } from '../../../../messaging/errors.js';
 import { isFresh, leaderOf } from '../../../../messaging/health/members.js';
 import { sinceOf } from '../../../../messaging/schemas/api.js';
-import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { steadyTime, wallTime } from '../../../../messaging/util/steady-time.js';
 import type { EventRow } from '../../../presentation/event-row.js';
-import { eventBytesMax, eventsMax, historyRetryMs, seriesMax } from '../limits.js';
+import { eventsMax, historyRetryMs, seriesMax } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { mayAsk, type State } from '../state.js';
+import { newestEvents } from './history.js';
 import { withPast } from './metrics.js';
 import { precededBy, type Series } from './series.js';
 
@@ -24,7 +24,7 @@ export function withPastEvents(state: State, { outcome }: Extract<Answer, { verb
   const known = new Set(events.rows.map(({ key }) => key));
   const added = recent.filter(({ key }) => !known.has(key));
   const all = [...events.rows, ...added].sort((a, b) => b.at - a.at);
-  const rows = added.length === 0 ? events.rows : firstWithin(all, eventsMax, eventBytesMax);
+  const rows = added.length === 0 ? events.rows : newestEvents(all, eventsMax);
   const isWhole = history.pending === 0 && !history.isPartial;
   const perSecond = isWhole ? precededBy(events.perSecond, pastCounts(state, recent)) : events.perSecond;
   return { ...state, events: { ...events, rows, perSecond } };

@@ -3,12 +3,11 @@
 import { ageOf, heard, isOvertaken } from '../../../../messaging/health/members.js';
 import { readingsOf } from '../../../../messaging/health/readings.js';
 import type { NodeStatus, QuorateEvent } from '../../../../messaging/index.js';
-import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { type EventRow, eventRowOf } from '../../../presentation/event-row.js';
-import { eventBytesMax, eventsMax, nodesMax, silentAfterMs } from '../limits.js';
+import { eventsMax, nodesMax, silentAfterMs } from '../limits.js';
 import type { EventData, NodeRecord, RouterData, State } from '../state.js';
-import { withRows } from './history.js';
+import { newestEvents, withRows } from './history.js';
 import { measured, unmeasured } from './metrics.js';
 import { applyChanges } from './model-data.js';
 import { record } from './series.js';
@@ -78,7 +77,7 @@ function newestFirst(added: readonly EventRow[], before: readonly EventRow[]): r
   const rows = [...added, ...before];
   const newest = before[0]?.at ?? 0;
   const ordered = added.some(({ at }) => at < newest) ? rows.sort((a, b) => b.at - a.at) : rows;
-  return firstWithin(ordered, eventsMax, eventBytesMax);
+  return newestEvents(ordered, eventsMax);
 }
 
 /** Marks routers as online or offline as soon as an event reports it, without waiting for the next poll of the list. */

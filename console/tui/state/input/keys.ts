@@ -17,6 +17,7 @@ import { type ListName, placeOf, type ScreenName, type State, type View, withLis
 import { edited, scrolled, stride } from './moves.js';
 import { back, backToLast, flash, flashed, goTo, listOf, mainScreens } from './navigation.js';
 import { inOverlay, mayConfirm } from './overlay-input.js';
+import { refresh } from './refresh.js';
 import { openActions, openLog, openSelected } from './selected-row.js';
 import { emptyInput, inputOf, insert, type TextInput } from './text-input.js';
 import { moveToMatch, searchFor } from './text-search.js';
@@ -33,6 +34,8 @@ const ownContexts: Readonly<Partial<Record<ScreenName, readonly KeyContext[]>>> 
   changes: ['changes'],
   'past-change': ['changes'],
   events: ['events'],
+  history: ['history'],
+  moment: ['history'],
   metrics: ['metrics'],
   operations: ['operations'],
   operation: ['operations'],
@@ -152,6 +155,8 @@ function onScreen(state: State, action: Action | null): Step<State> {
       return openRollout(state);
     case 'window':
       return [withView(state, { metricsWindow: (state.view.metricsWindow + 1) % windowsMinutes.length }), []];
+    case 'refresh':
+      return refresh(state);
     case 'pause':
       return togglePause(state);
     case 'next':

@@ -11,6 +11,7 @@ import { readChanges } from '../lists/change-list.js';
 import type { Effect, Step } from '../messages.js';
 import {
   type ListName,
+  listNames,
   type Place,
   placeOf,
   type ScreenName,
@@ -72,40 +73,8 @@ export const screenTitles: Readonly<Record<ScreenName, string>> = {
 /** The list with the cursor; null on a text screen. */
 export function listOf(state: State): ListName | null {
   const { screen } = placeOf(state);
-  switch (screen) {
-    case 'overview':
-      return `overview.${state.view.panel}`;
-    case 'members':
-    case 'routers':
-    case 'model':
-    case 'changes':
-    case 'events':
-    case 'operations':
-    case 'contexts':
-    case 'history':
-    case 'incidents':
-    case 'log':
-    case 'hosts':
-    case 'register':
-    case 'rollout':
-      return screen;
-    case 'backups':
-      return 'snapshots';
-    case 'member':
-    case 'snapshot':
-    case 'router':
-    case 'entity':
-    case 'past-change':
-    case 'event':
-    case 'operation':
-    case 'attention':
-    case 'new-controller':
-    case 'metrics':
-    case 'moment':
-    case 'register-entry':
-    case 'log-line':
-      return null;
-  }
+  if (screen === 'overview') return `overview.${state.view.panel}`;
+  return screen === 'backups' ? 'snapshots' : (listNames.find((name) => name === screen) ?? null);
 }
 
 /** Opens a main screen; the path of open screens restarts there. */

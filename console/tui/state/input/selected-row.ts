@@ -4,7 +4,7 @@ import { openControllerActions } from '../commands/controllers.js';
 import { openOperationActions } from '../commands/operations.js';
 import { openSnapshotActions } from '../commands/snapshots.js';
 import { switchTo } from '../data/contexts.js';
-import { rowOfIncident } from '../data/history.js';
+import { historyRows, rowOfIncident } from '../data/history.js';
 import { toggleFold } from '../lists/folded-events.js';
 import { selectedRow } from '../lists/rows.js';
 import type { RowOf } from '../lists/tables.js';
@@ -35,7 +35,10 @@ const openers: { readonly [Name in ListName]: (state: State, row: RowOf<Name>) =
   snapshots: (state, { id }) => open(state, { screen: 'snapshot', id }),
   contexts: (state, { name }) => switchTo(state, name),
   events: (state, row) => open(state, { screen: 'event', key: row.key, row }),
-  history: (state, row) => open(state, { screen: 'moment', row }),
+  history: (state, shown) =>
+    'parts' in shown
+      ? [toggleFold(state, shown), []]
+      : open(state, { screen: 'moment', row: historyRows(state).find(({ key }) => key === shown.key) ?? shown }),
   incidents: (state, incident) => open(state, { screen: 'moment', row: rowOfIncident(incident) }),
   model: (state, { kind, id }) => open(state, { screen: 'entity', kind, id }),
   changes: (state, change) => open(state, { screen: 'past-change', change }),

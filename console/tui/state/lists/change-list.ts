@@ -1,29 +1,96 @@
+/**
+ * Reads the whole journal, page by page, while the list of changes is open. Later reads begin at the newest change, and
+ * end where they reach the rows that are already listed.
+ */
+import { formatPosition } from '../../../../messaging/position.js';
+import type { PastChange } from '../../../../messaging/schemas/changes.js';
+import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { newestChange } from '../../../presentation/columns/routers.js';
-import { changesPollMs, changesShownMax } from '../limits.js';
+import { formatCount } from '../../../presentation/format.js';
+import { changeText } from '../../../presentation/past-changes.js';
+import { changeBytesMax, changesMax, changesPageLimit, changesPollMs } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
-import { type ChangesOf, mayAsk, placeOf, type State, unreadChanges } from '../state.js';
+import { type ChangeList, type ChangesOf, mayAsk, placeOf, type State, unreadChanges } from '../state.js';
 
 const isSame = (one: ChangesOf, other: ChangesOf): boolean => one?.kind === other?.kind && one?.id === other?.id;
 
 /** Requests the list of changes. Rows that belong to another entity are cleared while the request is pending. */
 export function readChanges(state: State, of: ChangesOf): Step<State> {
   const held = isSame(state.changes.of, of) ? state.changes : unreadChanges;
-  const params = { limit: changesShownMax, kind: of?.kind, ref: of?.id, trimmed: true };
-  return [{ ...state, changes: { ...held, of, pending: 1 } }, [pollRequest({ verb: 'model.history', params })]];
+  return readPage(state, { ...held, of, reading: null });
 }
 
-export function takeChanges(state: State, answer: Extract<Answer, { verb: 'model.history' }>): Step<State> {
-  const { of } = state.changes;
-  const { kind, ref } = answer.request.params;
-  if (kind !== of?.kind || ref !== of?.id) return [state, []];
-  if (!answer.outcome.ok) return [{ ...state, changes: failed(state.changes, state.now, answer.outcome.error) }, []];
-  const { changes: rows, forgotten, next, position } = answer.outcome.value;
-  const changes = { ...state.changes, rows, forgotten, position, more: next !== null };
-  return [{ ...state, changes: answered(changes, state.now, changesPollMs) }, []];
+function readPage(state: State, changes: ChangeList): Step<State> {
+  const { of, reading } = changes;
+  const params = { limit: changesPageLimit, kind: of?.kind, ref: of?.id, before: reading?.before, trimmed: true };
+  return [{ ...state, changes: { ...changes, pending: 1 } }, [pollRequest({ verb: 'model.history', params })]];
 }
 
-/** Reads the list only while its screen is open, and only if the model has changed. */
+export function takeChanges(
+  state: State,
+  { request, outcome }: Extract<Answer, { verb: 'model.history' }>,
+): Step<State> {
+  const { of, reading, rows: held } = state.changes;
+  const { kind, ref, before } = request.params;
+  if (kind !== of?.kind || ref !== of?.id || before !== reading?.before) return [state, []];
+  if (!outcome.ok)
+    return [
+      { ...state, changes: failed({ ...state.changes, reading: null, position: null }, state.now, outcome.error) },
+      [],
+    ];
+  const { changes: page, forgotten, next, position } = outcome.value;
+  const known = { ...state.changes, forgotten, ...(reading === null && { position }) };
+  if (reading?.newest.length === 0) return withChanges(state, known, [...held, ...page], next);
+  const newest = [...(reading?.newest ?? []), ...page];
+  if (next === null || held.length === 0) return withChanges(state, known, newest, next);
+  const last = formatPosition(newest.at(-1)?.position ?? null);
+  const joint = held.findIndex((row) => formatPosition(row.position) === last);
+  if (joint !== -1)
+    return withChanges(state, known, [...newest.slice(0, -1), ...held.slice(joint)], known.next, known.more);
+  const hasRoom = firstWithin(newest, changesMax, changeBytesMax).length === newest.length;
+  return hasRoom
+    ? readPage(state, { ...known, reading: { before: next, newest } })
+    : withChanges(state, known, newest, next);
+}
+
+/** Lists the rows, and asks for the older ones. */
+function withChanges(
+  state: State,
+  known: ChangeList,
+  all: readonly PastChange[],
+  cursor: number | null,
+  more = cursor !== null,
+): Step<State> {
+  const rows = firstWithin(all, changesMax, changeBytesMax);
+  const isCut = rows.length < all.length;
+  const next = isCut ? null : cursor;
+  const changes = answered({ ...known, rows, next, more: more || isCut, reading: null }, state.now, changesPollMs);
+  return next !== null && placeOf(state).screen === 'changes'
+    ? readPage(state, { ...changes, reading: { before: next, newest: [] } })
+    : [{ ...state, changes }, []];
+}
+
+/** Why a filter without a result proves nothing yet; null if the whole journal was searched. */
+export function unsearchedChanges({ changes: { rows, more, next, reading, error } }: State): string | null {
+  const searched = `Searched the newest ${formatCount(rows.length)} changes`;
+  if (error !== null) return `Unknown: not all changes could be read: ${error.message}`;
+  if (next !== null || reading !== null) return `${searched}; reading more ...`;
+  return more ? `${searched}. \`quorate model history\` lists the older ones.` : null;
+}
+
+/** Caches the texts, because the filter is applied again after every page. */
+const searchTexts = new WeakMap<PastChange, string>();
+
+export function changeSearchText(row: PastChange): string {
+  const { position, by, entity } = row;
+  const text =
+    searchTexts.get(row) ?? `${formatPosition(position)} ${by} ${changeText(row)} ${entity.id} ${entity.name}`;
+  searchTexts.set(row, text);
+  return text;
+}
+
+/** Reads the list only while its screen is open, and only if it is incomplete or the model has changed. */
 export function pollChanges(state: State): Step<State> {
   const place = placeOf(state);
   const isWanted = place.screen === 'changes' && mayAsk(state) && isDue(state.changes, state.now) && isOutdated(state);
@@ -31,9 +98,9 @@ export function pollChanges(state: State): Step<State> {
 }
 
 function isOutdated(state: State): boolean {
-  const { readAt, position } = state.changes;
+  const { next, position } = state.changes;
   const newest = newestChange(state);
   const isNewer =
     newest !== null && (newest.index > (position?.index ?? -1) || newest.timeline.epoch !== position?.timeline.epoch);
-  return readAt === null || isNewer;
+  return position === null || next !== null || isNewer;
 }

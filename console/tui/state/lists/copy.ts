@@ -6,9 +6,11 @@ import { plural } from '../../../presentation/format.js';
 import { reasonsOf } from '../actions/quick-fixes.js';
 import { snapshotRows } from '../data/snapshots.js';
 import { listOf } from '../input/navigation.js';
-import { type HistoryRow, placeOf, type State } from '../state.js';
+import { type IncidentRow, type ListName, placeOf, type State } from '../state.js';
+import type { FoldedRow } from './folded-events.js';
 import { markedValues, saidBy } from './marks.js';
 import { selectedRow } from './rows.js';
+import type { RowOf } from './tables.js';
 
 export interface Copied {
   readonly what: string;
@@ -26,56 +28,39 @@ function json(what: string, value: unknown): Copied | null {
   return value === null || value === undefined ? null : { what, text: JSON.stringify(value, null, 2) };
 }
 
-function ofRow(state: State, list: NonNullable<ReturnType<typeof listOf>>): Copied | null {
-  switch (list) {
-    case 'backups': {
-      const row = selectedRow(state, list);
-      return json(`the backups of ${row?.id ?? ''}`, row?.record?.status.backup);
-    }
-    case 'snapshots': {
-      const row = selectedRow(state, list);
-      return json(`the snapshot ${row?.id ?? ''}`, row);
-    }
-    case 'overview.members':
-    case 'members': {
-      const row = selectedRow(state, list);
-      return json(`the status of ${row?.id ?? ''}`, row?.record?.status);
-    }
-    case 'overview.routers':
-    case 'routers': {
-      const row = selectedRow(state, list);
-      return json(`router ${row?.id ?? ''}`, row);
-    }
-    case 'overview.events':
-    case 'events':
-      return json('the event', selectedRow(state, list)?.event);
-    case 'model': {
-      const row = selectedRow(state, list);
-      return json(`${row?.kind ?? ''} ${row?.name ?? ''}`, row);
-    }
-    case 'changes':
-      return json('the change', selectedRow(state, list));
-    case 'operations':
-      return json('the operation', selectedRow(state, list));
-    case 'contexts':
-      return json('the context', selectedRow(state, list));
-    case 'history':
-      return ofHistory(selectedRow(state, list));
-    case 'hosts':
-      return json('the host', saidBy(selectedRow(state, list)));
-    case 'register':
-      return json('the entry', selectedRow(state, list));
-    case 'log':
-      return json('the line', selectedRow(state, list));
-    case 'incidents':
-      return json('the incident', selectedRow(state, list));
-    case 'rollout':
-      return json('the state of the change', selectedRow(state, list));
-  }
+type Copier<Row> = (row: Row) => Copied | null;
+
+const ofMember: Copier<RowOf<'members'>> = (row) => json(`the status of ${row.id}`, row.record?.status);
+const ofRouter: Copier<{ readonly id: string }> = (row) => json(`router ${row.id}`, row);
+
+const copiers: { readonly [Name in ListName]: Copier<RowOf<Name>> } = {
+  backups: (row) => json(`the backups of ${row.id}`, row.record?.status.backup),
+  snapshots: (row) => json(`the snapshot ${row.id}`, row),
+  'overview.members': ofMember,
+  members: ofMember,
+  'overview.routers': ofRouter,
+  routers: ofRouter,
+  'overview.events': ofHistory,
+  events: ofHistory,
+  history: ofHistory,
+  model: (row) => json(`${row.kind} ${row.name}`, row),
+  changes: (row) => json('the change', row),
+  operations: (row) => json('the operation', row),
+  contexts: (row) => json('the context', row),
+  hosts: (row) => json('the host', saidBy(row)),
+  register: (row) => json('the entry', row),
+  log: (row) => json('the line', row),
+  incidents: (row) => json('the incident', row),
+  rollout: (row) => json('the state of the change', row),
+};
+
+function ofRow<Name extends ListName>(state: State, list: Name): Copied | null {
+  const row = selectedRow(state, list);
+  return row === null ? null : copiers[list](row);
 }
 
-function ofHistory(row: HistoryRow | null): Copied | null {
-  if (row === null) return null;
+function ofHistory(row: FoldedRow | IncidentRow): Copied | null {
+  if ('parts' in row && row.event.namespace === 'entityChange') return json('the events', row.parts?.map(saidBy));
   return 'incident' in row ? json('the incident', row.incident) : json('the event', row.event);
 }
 
@@ -119,22 +104,7 @@ function ofPlace(state: State): Copied | null {
       const node = state.view.metricsOf ?? leaderOf(state)?.record.status.node ?? '';
       return json(`the metrics of ${node}`, state.nodes.get(node)?.measured.series);
     }
-    case 'overview':
-    case 'members':
-    case 'routers':
-    case 'model':
-    case 'changes':
-    case 'events':
-    case 'operations':
-    case 'backups':
-    case 'contexts':
-    case 'history':
-    case 'incidents':
-    case 'rollout':
-    case 'log':
-    case 'hosts':
-    case 'register':
-    case 'new-controller':
+    default:
       return null;
   }
 }

@@ -1,10 +1,15 @@
-/** Folds the events of each election, and of enabled features, into one row of the overview that can be expanded. */
+/** Folds the events of an election, of enabled features, and of a burst of writes into one row that can be expanded. */
+
 import { inSeconds } from '../../../../messaging/history/incidents.js';
 import type { ClusterEvent } from '../../../../messaging/schemas/events.js';
-import type { EventRow } from '../../../presentation/event-row.js';
-import { listed } from '../../../presentation/format.js';
+import { authorOf, type EventRow, isWrite, type WriteRow } from '../../../presentation/event-row.js';
+import { listed, plural } from '../../../presentation/format.js';
+import { countsText } from '../../../presentation/past-changes.js';
 import { clean } from '../../../presentation/text.js';
-import { type State, withView } from '../state.js';
+import { historyRows } from '../data/history.js';
+import { lastResultOf } from '../last-result.js';
+import { type IncidentRow, type State, withView } from '../state.js';
+import { matcher } from './search.js';
 
 export interface FoldedRow extends EventRow {
   /** The folded events, newest first. */
@@ -15,20 +20,85 @@ type ClusterRow = EventRow & { readonly event: ClusterEvent };
 
 /** Events belong to an election only within this time of it. */
 const electionMs = 10_000;
-const causes: readonly string[] = ['leadership.lost', 'state.is_leaderless', 'quorum.lost'];
+const causes: readonly string[] = ['leadership.lost', 'state.is_leaderless', 'quorum.lost', 'nats.reconnected'];
 const results: readonly string[] = ['leadership.gained', 'state.has_leader', 'quorum.regained', 'writes.resumed'];
 /** A new leader reports within this time which of its peers answer. */
 const peersMs = 3_000;
 
-/** Caches the rows, so that they are not folded again for every frame. */
-const cached = new WeakMap<readonly EventRow[], { expanded: string | null; rows: readonly FoldedRow[] }>();
+/** Writes of one operator belong to one burst if no longer pause separates them. */
+const burstPauseMs = 5_000;
+/** The writes of one command follow each other within this time. */
+const commandPauseMs = 250;
+const burstWritesMin = 3;
+/** A burst of this size ends where a command begins to write in another way, so that a bulk delete has its own row. */
+const bulkWritesMin = 10;
+const namesShownMax = 3;
 
-export function foldedEvents({ events, view: { expanded } }: State): readonly FoldedRow[] {
-  const known = cached.get(events.rows);
-  if (known?.expanded === expanded) return known.rows;
-  const rows = folded(events.rows, expanded);
-  cached.set(events.rows, { expanded, rows });
-  return rows;
+export const foldedEvents = ({ events, history, view }: State): readonly FoldedRow[] =>
+  foldOverview(events.rows, history.completeSince, view.expanded, view.lists['overview.events'].filter);
+
+export const foldedHistory = ({ history, view }: State): readonly (FoldedRow | IncidentRow)[] =>
+  foldHistory(historyRows({ history }), history.completeSince, view.expanded, view.lists.history.filter);
+
+const foldOverview = lastResultOf((rows: readonly EventRow[], since: number, expanded: string | null, filter: string) =>
+  foldWrites(folded(rows, expanded), since, expanded, filter),
+);
+const foldHistory = lastResultOf(foldWrites<EventRow | IncidentRow>);
+
+/** Replaces each burst of writes by one row. If a filter matches only single writes of a burst, those are listed. */
+export function foldWrites<Row extends { readonly key: string }>(
+  rows: readonly Row[],
+  completeSince: number,
+  expanded: string | null = null,
+  filter = '',
+): readonly (Row | FoldedRow)[] {
+  const writes = rows.flatMap((row): WriteRow[] => (isWrite(row) ? [row] : []));
+  const matches = matcher(filter);
+  const replaced = new Map<string, readonly FoldedRow[]>();
+  for (const parts of burstsOf(writes)) {
+    const [newest, oldest] = [parts[0], parts.at(-1)];
+    if (newest === undefined || oldest === undefined || parts.length < burstWritesMin) continue;
+    const isCut = completeSince > 0 && oldest.at - completeSince <= burstPauseMs;
+    const summary = { ...newest, ...describeBurst(parts, isCut), key: `writes ${oldest.key}` };
+    if (matches !== null && !matches(summary.search)) continue;
+    for (const part of parts) replaced.set(part.key, part === newest ? foldRows(summary, parts, expanded) : []);
+  }
+  return rows.flatMap((row): readonly (Row | FoldedRow)[] => replaced.get(row.key) ?? [row]);
+}
+
+/** Events do not name their command, so writes are grouped by their author and time. Each burst is newest first. */
+function burstsOf(writes: readonly WriteRow[]): readonly (readonly WriteRow[])[] {
+  const bursts: WriteRow[][] = [];
+  for (const ofAuthor of Map.groupBy(writes.toReversed(), ({ event }) => authorOf(event)).values()) {
+    let burst: WriteRow[] = [];
+    for (const write of ofAuthor) {
+      const pauseMs = write.at - (burst.at(-1)?.at ?? Number.NEGATIVE_INFINITY);
+      const isAlike =
+        burst.length < bulkWritesMin || burst.some(({ event }) => event.eventType === write.event.eventType);
+      if (pauseMs > (isAlike ? burstPauseMs : commandPauseMs)) {
+        burst = [];
+        bursts.push(burst);
+      }
+      burst.push(write);
+    }
+  }
+  return bursts.map((burst) => burst.reverse());
+}
+
+/** For example `deleted 39 routers by alice: edge-40, edge-39, edge-38, …`. If `isCut`, earlier writes may be missing. */
+function describeBurst(parts: readonly WriteRow[], isCut: boolean): Pick<EventRow, 'type' | 'sentence' | 'search'> {
+  const writes = parts.map(({ event }) => {
+    const { kind = event.entityType, name = '' } = event.finalState ?? event.initialState ?? {};
+    return { type: event.eventType, kind, name, by: authorOf(event) };
+  });
+  const counts = [...Map.groupBy(writes, ({ type, kind }) => `${type} ${kind}`).values()].flatMap((same) =>
+    same.slice(0, 1).map(({ type, kind }) => ({ type, kind, count: same.length })),
+  );
+  const names = [...new Set(writes.map(({ name }) => name))];
+  const shown = names.length > namesShownMax ? [...names.slice(0, namesShownMax), '…'] : names;
+  const type = plural(parts.length, 'write');
+  const what = `${countsText(counts)}${isCut ? ' or more' : ''}${writes[0]?.by ? ` by ${writes[0].by}` : ''}`;
+  return { type, sentence: clean(`${what}: ${shown.join(', ')}`), search: `${type} ${what}` };
 }
 
 export function toggleFold(state: State, { key }: FoldedRow): State {
@@ -68,6 +138,7 @@ function electionRows(win: ClusterRow, parts: readonly ClusterRow[], expanded: s
   const silent = parts.flatMap(({ type, event }) => (type === 'peer.disconnected' ? (event.peers ?? []) : []));
   const facts = [
     win.sentence,
+    ...(parts.some(({ type }) => type === 'nats.reconnected') ? ['the connection to NATS was lost'] : []),
     ...(silent.length === 0 ? [] : [clean(`no answer from ${listed(silent.map(({ id }) => id))}`)]),
     ...(waitedMs === undefined ? [] : [`writes waited ${inSeconds(waitedMs)}`]),
   ];

@@ -35,12 +35,12 @@ export function markedValues(state: State, list: ListName): readonly unknown[] {
   return valuesOf(shownRows<ListName>(state, list).rows.filter((row) => marks.has(table.id(row))));
 }
 
-/** An election stands for all of its events, each of which is taken once even if it is listed as well. */
+/** A folded row stands for all of its events, each of which is taken once even if it is listed as well. */
 function valuesOf(rows: readonly unknown[]): readonly unknown[] {
-  return [...new Set(rows.flatMap((row) => (isElection(row) ? row.parts.map(saidBy) : [saidBy(row)])))];
+  return [...new Set(rows.flatMap((row) => (isFolded(row) ? row.parts.map(saidBy) : [saidBy(row)])))];
 }
 
-function isElection(row: unknown): row is Required<FoldedRow> {
+function isFolded(row: unknown): row is Required<FoldedRow> {
   return typeof row === 'object' && row !== null && 'parts' in row;
 }
 

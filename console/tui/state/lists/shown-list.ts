@@ -21,6 +21,8 @@ export interface ShownList {
   readonly slice: (from: number, count: number) => readonly ShownRow[];
   /** Text for a list without rows. */
   readonly empty: string;
+  /** Text for a filter without a result, if some rows were not searched. */
+  readonly unsearched: string | null;
 }
 
 export function shownList(state: State, name: ListName): ShownList {
@@ -40,5 +42,6 @@ export function shownList(state: State, name: ListName): ShownList {
         cell: (column) => columns[column]?.cell(row, state) ?? { text: '' },
       })),
     empty: table.empty(state),
+    unsearched: table.unsearched?.(state) ?? null,
   };
 }

@@ -28,20 +28,28 @@ import {
 import { snapshotColumns } from '../../../presentation/columns/snapshots.js';
 import type { EventRow } from '../../../presentation/event-row.js';
 import { type LabelledRouter, nameOf, selectedRouters } from '../../../presentation/labelled-routers.js';
-import { changeText } from '../../../presentation/past-changes.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
 import { keyFor } from '../../key-bindings.js';
 import type { ContextRow } from '../clusters.js';
 import { contextColumns } from '../data/contexts.js';
-import { historyRows, knownIncidents } from '../data/history.js';
+import { knownIncidents } from '../data/history.js';
 import { accessText, registerColumns } from '../data/key-register.js';
 import { logColumns } from '../data/log.js';
 import { routerName, routerRows } from '../data/router-entities.js';
 import { noSnapshotsText, type SnapshotRow, snapshotRows } from '../data/snapshots.js';
-import type { HistoryRow, ListName, LogRow, RegisterRow, State } from '../state.js';
+import {
+  type HistoryRow,
+  type IncidentRow,
+  type ListName,
+  type LogRow,
+  paletteHint,
+  type RegisterRow,
+  type State,
+} from '../state.js';
 import { unansweredText, unheardText } from '../unknown.js';
+import { changeSearchText, unsearchedChanges } from './change-list.js';
 import { eventColumns, historyColumns, sourceName } from './event-columns.js';
-import { type FoldedRow, foldedEvents } from './folded-events.js';
+import { type FoldedRow, foldedEvents, foldedHistory } from './folded-events.js';
 import { type RolloutRow, rolloutColumns, rolloutRows } from './rollout-rows.js';
 import { parsedSelectors, selected } from './search.js';
 import { hostTrouble, troubledFirst, troubledFirstIfLong, worstTrouble } from './trouble.js';
@@ -59,6 +67,8 @@ export interface Table<Row> {
   readonly follows: boolean;
   /** Text for an empty list. */
   readonly empty: (state: State) => string;
+  /** Replaces the statement that no row matches the filter, if there are rows that the console has not read. */
+  readonly unsearched?: (state: State) => string | null;
 }
 
 const members: Table<MemberRow> = {
@@ -168,20 +178,25 @@ export const tables = {
   changes: {
     rows: (state: State) => state.changes.rows,
     id: (row: PastChange) => formatPosition(row.position),
-    search: (row: PastChange) => `${formatPosition(row.position)} ${row.by} ${changeText(row)} ${row.entity.id}`,
+    search: (row: PastChange) => changeSearchText(row),
+    unsearched: (state: State) => unsearchedChanges(state),
     columns: Object.values(changeColumns),
     follows: false,
     empty: (state: State) => unansweredText(state, state.changes) ?? 'No changes are recorded.',
   } satisfies Table<PastChange>,
   events,
   history: {
-    rows: (state: State) => historyRows(state),
+    rows: (state: State) => foldedHistory(state),
+    unsearched: (state: State) =>
+      state.history.completeSince === 0
+        ? null
+        : `Not among the newest events. ${paletteHint(state, 'changes')} searches all changes of the model.`,
     id: (row: HistoryRow) => row.key,
     search: (row: HistoryRow, state: State) => `${row.search} ${sourceName(row, state)}`,
     columns: historyColumns,
     follows: true,
     empty: (state: State) => unansweredText(state, state.history) ?? 'No events are recorded yet.',
-  } satisfies Table<HistoryRow>,
+  } satisfies Table<FoldedRow | IncidentRow>,
   rollout: {
     rows: (state: State) => rolloutRows(state),
     id: (row: RolloutRow) => row.id,
