@@ -1,4 +1,6 @@
 /** Plays a plan: each round has troubles and a change, and ends with a good change on a fleet without troubles. */
+
+import { dataReader } from '../../../../../messaging/rollout/router-effects.js';
 import type { Fleet } from '../fleet.js';
 import { clusterName } from '../site.js';
 import { AgentRouter } from './agent-router.js';
@@ -210,7 +212,9 @@ export class AgentTrial {
     for (const { id, program } of this.#routers) {
       const configs = ['shared', `site-${id}`].flatMap((name) => entities.filter((each) => each.name === name));
       if (configs.length < 2 || routers.find((view) => view.id === id)?.applied?.rejectedCount !== 0) continue;
-      const [applied, running] = [configs.map(({ spec }) => spec['data'] as Part), program.running?.parts];
+      // A rollout that stands still has staged data for some routers.
+      const applied = configs.map((config) => JSON.parse(dataReader(config)(id)[1]) as Part);
+      const running = program.running?.parts;
       if (versionsOf(applied) !== versionsOf(running))
         return `${id} reports ${versionsOf(applied)} as applied, and runs ${versionsOf(running) || 'nothing'}`;
     }
