@@ -32,7 +32,7 @@ export interface ColumnLayout extends ColumnHead {
 export interface Column<Row, Context = unknown> extends ColumnLayout {
   readonly cell: (row: Row, context: Context) => Cell;
   /** The value to sort by; without it, the column cannot be sorted. */
-  readonly by?: (row: Row) => string | number;
+  readonly by?: (row: Row, context: Context) => string | number;
 }
 
 export type Columns<Row, Context = unknown> = Readonly<Record<string, Omit<Column<Row, Context>, 'key'>>>;

@@ -75,9 +75,7 @@ export function Overview({ facts, data }: { readonly facts: Facts; readonly data
         {hostsWidth === 0 ? null : panel('hosts', hostsWidth, layout.members)}
       </Box>
       <Line spans={incidentSpans(viewport, data.lastIncident)} width={columns} />
-      {spoken ? null : (
-        <Lines lines={[ratesSpans(facts, events, columns)]} width={columns} height={1 + layout.spacing} />
-      )}
+      {spoken ? null : <Lines lines={[rateSpans(facts, columns)]} width={columns} height={1 + layout.spacing} />}
       {layout.beside ? (
         <Box gap={gapColumns} flexDirection={spoken ? 'column' : 'row'}>
           {panel('routers', Math.floor((columns - gapColumns) / 2), layout.routers)}
@@ -255,26 +253,18 @@ function eventsInfo({ rows }: EventData): Spans {
   return rows.length === 0 ? [] : [{ text: `newest first, ${formatCount(rows.length)} kept`, tone: 'dim' }];
 }
 
-/** Width of the texts around the bars of each rate. */
+/** Width of the texts around the bars of the rate. */
 const rateTextWidth = 37;
 
-/** The rates in one row, each with its newest value and a small chart. A narrow terminal shows only the first. */
-function ratesSpans(facts: Facts, { perSecond }: EventData, width: number): Spans {
+/** The rate of commits, with a small chart of the last minute. */
+function rateSpans(facts: Facts, width: number): Spans {
   // The current second is incomplete, so show the one before as the newest.
   const second = Math.floor(facts.now / 1_000) - 1;
   const commits = facts.nodes.get(lastLeaderOf(facts)?.record.status.node ?? '')?.measured.series.commits ?? [];
-  const rates = [
-    { title: 'Commits/s', series: commits },
-    { title: 'Events/s', series: perSecond },
-  ].slice(0, width < 140 ? 1 : undefined);
-  const each = Math.floor(width / rates.length);
-  return rates.flatMap(({ title, series }) => {
-    const now = newest(series, second);
-    const spans: Spans = [
-      { text: ` ${title} `, tone: 'dim' },
-      { text: `${now === null ? '-' : formatRate(now)} `.padEnd(4) },
-      ...sparklineSpans(slots(series, second, Math.min(60, each - rateTextWidth))),
-    ];
-    return justify(spans, [], each);
-  });
+  const now = newest(commits, second);
+  return [
+    { text: ' Commits/s ', tone: 'dim' },
+    { text: `${now === null ? '-' : formatRate(now)} `.padEnd(4) },
+    ...sparklineSpans(slots(commits, second, Math.min(60, width - rateTextWidth))),
+  ];
 }

@@ -29,7 +29,7 @@ import {
   takeUploadProgress,
   takeVerified,
 } from './data/snapshots.js';
-import { countSeconds, takeEvents, takeStatus } from './data/store.js';
+import { takeEvents, takeStatus } from './data/store.js';
 import { paste, pressKey } from './input/keys.js';
 import { pressMouse } from './input/mouse.js';
 import { flash, flashed, listOf } from './input/navigation.js';
@@ -193,7 +193,7 @@ function tick(given: State, { now, wallOffsetMs }: Moment): Step<State> {
   const passed: State = { ...given, now: Math.max(given.now, now), wallOffsetMs };
   const { flash } = passed.view;
   const faded = flash !== null && flash.until <= passed.now ? withView(passed, { flash: null }) : passed;
-  return poll(countSeconds(withRefreshOutcome(faded)));
+  return poll(withRefreshOutcome(faded));
 }
 
 const polls: readonly ((state: State) => Step<State>)[] = [

@@ -23,7 +23,6 @@ import { commandHint, defaultKeymap, type Keymap, keyFor } from '../key-bindings
 import type { ColorDepth, ThemeName } from '../theme.js';
 import type { ContextRow, Origin } from './clusters.js';
 import type { Measured } from './data/metrics.js';
-import type { Series } from './data/series.js';
 import type { TextInput } from './input/text-input.js';
 import { scrollMax } from './limits.js';
 import type { Overlay } from './overlays.js';
@@ -79,8 +78,6 @@ export interface EventData {
   readonly duplicates: number;
   /** The rows shown while paused. */
   readonly paused: readonly EventRow[] | null;
-  readonly perSecond: Series;
-  readonly counting: { readonly second: number; readonly count: number };
 }
 
 /** An incident as a row of the history. */
@@ -395,14 +392,7 @@ export function initialState({
     routerEntities: { ...unread, isOutdated: true, entities: [], reading: null },
     rollout: { ...unread, of: null, value: null },
     rejections: { ...unread, entities: [] },
-    events: {
-      rows: [],
-      heard: 0,
-      duplicates: 0,
-      paused: null,
-      perSecond: [],
-      counting: { second: Math.floor(given.now / 1_000), count: 0 },
-    },
+    events: { rows: [], heard: 0, duplicates: 0, paused: null },
     history: { ...unread, rare: [], frequent: [], keptSince: null, completeSince: 0, isPartial: false },
     pastMetrics: { ...unread, settled: [] },
     operations: { ...unread, byId: new Map() },

@@ -83,15 +83,13 @@ function withAnswers(frequent: readonly QuorateEvent[], more: boolean): State {
   return stateAfter(hearing('n1'), tick(startAt), answer(rare, false), answer(frequent, more), answer([], false));
 }
 
-test('events of the last 15 minutes are listed once, and their rate is shown only where the history is complete', (t) => {
+test('events of the last 15 minutes are listed once', (t) => {
   const offline = routerEvent('edge-1', false, 10_000);
   const state = stateAfter(withAnswers([offline], false), { type: 'events', events: [offline] });
   t.deepEqual(
     state.events.rows.map(({ type }) => type),
     ['router-offline', 'leadership.gained'],
   );
-  t.deepEqual(slots(state.events.perSecond, second - 59, 3), [0, 1, 0]);
-  t.deepEqual(slots(withAnswers([offline], true).events.perSecond, second - 9, 3), [null, null, 0]);
 });
 
 const historyRequest = { verb: 'history.list', params: {} } as const;

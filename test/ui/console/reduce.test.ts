@@ -135,22 +135,6 @@ test('events are bounded, newest first', (t) => {
   t.true(state.events.rows[0]?.sentence.includes(`r${eventsMax + 500}@1`));
 });
 
-test('events per second count whole seconds, and none while the console was cut off', (t) => {
-  const second = (index: number) => startAt + index * 1_000;
-  const event = (index: number) => changeEvent(index, entityOf('service', `s${index}`), 0);
-  const state = stateAfter(
-    freshState(),
-    tick(second(0)),
-    { type: 'events', events: [event(1), event(2)] },
-    tick(second(1)),
-    tick(second(2)),
-    { type: 'connection', up: false },
-    tick(second(3)),
-    tick(second(4)),
-  );
-  t.deepEqual(slots(state.events.perSecond, second(4) / 1_000, 5), [2, 0, null, null, null]);
-});
-
 test('a router is shown as offline as soon as its event arrives', (t) => {
   const state = stateAfter(healthyState(), {
     type: 'events',

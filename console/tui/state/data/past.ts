@@ -3,15 +3,13 @@
 import { isRetryable, QuorateError } from '../../../../messaging/errors.js';
 import { isFresh, leaderOf } from '../../../../messaging/health/members.js';
 import { sinceOf } from '../../../../messaging/schemas/api.js';
-import { steadyTime, wallTime } from '../../../../messaging/util/steady-time.js';
-import type { EventRow } from '../../../presentation/event-row.js';
+import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { eventsMax, historyRetryMs, seriesMax } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { mayAsk, type State } from '../state.js';
 import { newestEvents } from './history.js';
 import { withPast } from './metrics.js';
-import { precededBy, type Series } from './series.js';
 
 /** The list of events reaches back as far as the charts. */
 const pastMs = seriesMax * 1_000;
@@ -25,22 +23,7 @@ export function withPastEvents(state: State, { outcome }: Extract<Answer, { verb
   const added = recent.filter(({ key }) => !known.has(key));
   const all = [...events.rows, ...added].sort((a, b) => b.at - a.at);
   const rows = added.length === 0 ? events.rows : newestEvents(all, eventsMax);
-  const isWhole = history.pending === 0 && !history.isPartial;
-  const perSecond = isWhole ? precededBy(events.perSecond, pastCounts(state, recent)) : events.perSecond;
-  return { ...state, events: { ...events, rows, perSecond } };
-}
-
-/** Events per second up to the console's start. Seconds for which events may be missing get no value. */
-function pastCounts(state: State, rows: readonly EventRow[]): Series {
-  const { history, startedAt } = state;
-  const now = wallTime(state);
-  const secondOf = (timestamp: number): number => Math.floor(steadyTime(state, timestamp) / 1_000);
-  const first = secondOf(Math.max(now - pastMs, history.completeSince, history.keptSince ?? now)) + 1;
-  const bySecond = Map.groupBy(rows, ({ at }) => secondOf(at));
-  return Array.from({ length: Math.max(0, Math.floor(startedAt / 1_000) + 1 - first) }, (_, offset) => ({
-    second: first + offset,
-    value: bySecond.get(first + offset)?.length ?? 0,
-  }));
+  return { ...state, events: { ...events, rows } };
 }
 
 /**

@@ -10,7 +10,6 @@ import type { EventData, NodeRecord, RouterData, State } from '../state.js';
 import { newestEvents, withRows } from './history.js';
 import { measured, unmeasured } from './metrics.js';
 import { applyChanges } from './model-data.js';
-import { record } from './series.js';
 
 export function takeStatus(state: State, status: NodeStatus): State {
   const before = state.nodes.get(status.node);
@@ -48,13 +47,11 @@ export function takeEvents(state: State, published: readonly QuorateEvent[]): St
     known.add(row.key);
     added.push(row);
   }
-  const { counting } = state.events;
   const events: EventData = {
     ...state.events,
     rows: added.length === 0 ? state.events.rows : newestFirst(added.reverse(), state.events.rows),
     heard: state.events.heard + added.length,
     duplicates: state.events.duplicates + published.length - added.length,
-    counting: { ...counting, count: counting.count + added.length },
   };
   const routers = takeRouterEvents(state.routers, added);
   const isRouterChanged = added.some(
@@ -91,17 +88,4 @@ function takeRouterEvents(routers: RouterData, added: readonly EventRow[]): Rout
     return now === view.online ? view : { ...view, online: now, missing: undefined };
   });
   return { ...routers, views };
-}
-
-/**
- * Records the event count of the last second once that second has ended. A second without a connection counts as not
- * measured.
- */
-export function countSeconds(state: State): State {
-  const { counting } = state.events;
-  const second = Math.floor(state.now / 1_000);
-  if (second === counting.second) return state;
-  const measured = state.connection.up && state.connection.since <= counting.second * 1_000;
-  const perSecond = measured ? record(state.events.perSecond, counting.second, counting.count) : state.events.perSecond;
-  return { ...state, events: { ...state.events, perSecond, counting: { second, count: 0 } } };
 }

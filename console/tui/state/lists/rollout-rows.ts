@@ -146,7 +146,7 @@ export const rolloutColumns: readonly Column<RolloutRow, State>[] = [
     width: 12,
     widthMax: 24,
     cell: (row, state) => ({ text: routerName(state, row.id), tone: 'strong' }),
-    by: (row) => row.id,
+    by: (row, state) => routerName(state, row.id),
   },
   {
     key: 'state',

@@ -41,7 +41,7 @@ export function shownRows<Name extends ListName>(state: State, name: Name): Show
     return memo.shown as Shown<RowOf<Name>>;
   }
   const shown = {
-    rows: sorted(columnsOf(state, name), filtered(state, table, from, filter), sort),
+    rows: sorted(state, columnsOf(state, name), filtered(state, table, from, filter), sort),
     total: from.length,
   };
   memos.set(name, { from, filter, sort, shown });
@@ -56,6 +56,7 @@ function filtered<Row>(state: State, table: Table<Row>, rows: readonly Row[], fi
 }
 
 function sorted<Row>(
+  state: State,
   columns: readonly Column<Row, State>[],
   rows: readonly Row[],
   sort: ListView['sort'],
@@ -64,7 +65,7 @@ function sorted<Row>(
   if (by === undefined || sort === null) return rows;
   const sign = sort.descending ? -1 : 1;
   return rows
-    .map((row, order) => ({ row, order, value: by(row) }))
+    .map((row, order) => ({ row, order, value: by(row, state) }))
     .sort((a, b) => sign * compared(a.value, b.value) || a.order - b.order)
     .map((each) => each.row);
 }
