@@ -65,7 +65,7 @@ function crumbOf(state: State, place: Place): string {
     case 'router':
       return routerName(state, place.router);
     case 'entity':
-      return `${place.kind} ${place.id}`;
+      return `${place.kind} ${place.kind === 'router' ? routerName(state, place.id) : place.id}`;
     case 'operation':
       return operationCrumb(state, place.id);
     default:

@@ -102,6 +102,12 @@ test('routers are shown by names that differ, and not by their ids, at each size
     }
 });
 
+test('at 80 columns, long names get the room of columns that are empty', (t) => {
+  const state = namedState({ columns: 80, rows: 24 });
+  const model = withEntities(state, entities, ...keys('4'));
+  t.regex(frameOf(model), /Name +Id +Version +Updated *\n/u);
+});
+
 test('a router is found by its name, and its details have its id', (t) => {
   const state = stateAfter(
     namedState({ columns: 80, rows: 24 }),

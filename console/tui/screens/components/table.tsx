@@ -22,14 +22,14 @@ const wideFrom = 90;
 function placeColumns(columns: readonly ColumnLayout[], width: number, rows: readonly ShownRow[]): readonly Placed[] {
   const identifies = ({ names, dropOrder }: ColumnLayout): boolean => names === true && dropOrder === undefined;
   const share = Math.floor(width * 0.45);
-  // A wide table drops its least important columns before it cuts a name to less than this.
-  const nameWidthMin = width < wideFrom ? 0 : Math.floor(share / columns.filter(identifies).length);
+  // The least important columns are dropped before a name is cut to less than this.
+  const nameWidthMin = Math.floor((width < wideFrom ? width * 0.3 : share) / columns.filter(identifies).length);
+  const measured = columns.map((column, index) => {
+    return { ...column, index, needed: Math.max(0, ...rows.map((row) => cells(row.cell(index).text))) };
+  });
+  const hasLongNames = measured.some((column) => identifies(column) && column.needed > column.width);
   return fitColumns(
-    columns.map((column, index) => ({
-      ...column,
-      index,
-      needed: Math.max(0, ...rows.map((row) => cells(row.cell(index).text))),
-    })),
+    measured.filter(({ needed, dropOrder }) => !hasLongNames || needed > 0 || dropOrder === undefined),
     {
       width: width - markWidth,
       rangeOf: ({ needed, widthMax = 0, ...column }) =>

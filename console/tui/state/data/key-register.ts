@@ -8,6 +8,7 @@ import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pauseAfter, pollRequest } from '../poll.js';
 import { mayAsk, placeOf, type RegisterRow, type State } from '../state.js';
 import { oneEach } from './model-data.js';
+import { routerName } from './router-entities.js';
 
 export function pollRegister(state: State): Step<State> {
   const { register, now } = state;
@@ -45,15 +46,19 @@ export function accessText({ access, scope }: RegisterRow): string {
 const dateCell = (at: number | undefined): Cell =>
   at === undefined || at === 0 ? none : { text: formatTime(at).slice(0, 10) };
 
-export const registerColumns: readonly Column<RegisterRow>[] = [
+export function holderName({ alias, name, role }: RegisterRow, state: State): string {
+  return alias ?? (role === 'router' ? routerName(state, name) : name);
+}
+
+export const registerColumns: readonly Column<RegisterRow, State>[] = [
   {
     key: 'name',
     title: 'Name',
     names: true,
     width: 14,
     widthMax: 32,
-    cell: ({ alias, name }) => ({ text: alias ?? name, tone: 'strong' }),
-    by: ({ alias, name }) => alias ?? name,
+    cell: (row, state) => ({ text: holderName(row, state), tone: 'strong' }),
+    by: holderName,
   },
   { key: 'role', title: 'Role', width: 10, cell: ({ role }) => ({ text: role }), by: ({ role }) => role },
   { key: 'kind', title: 'Kind', width: 5, dropOrder: 1, cell: ({ kind }) => ({ text: kind }), by: ({ kind }) => kind },

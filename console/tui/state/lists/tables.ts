@@ -33,7 +33,7 @@ import { keyFor } from '../../key-bindings.js';
 import type { ContextRow } from '../clusters.js';
 import { contextColumns } from '../data/contexts.js';
 import { knownIncidents } from '../data/history.js';
-import { accessText, registerColumns } from '../data/key-register.js';
+import { accessText, holderName, registerColumns } from '../data/key-register.js';
 import { logColumns } from '../data/log.js';
 import { routerName, routerRows } from '../data/router-entities.js';
 import { noSnapshotsText, type SnapshotRow, snapshotRows } from '../data/snapshots.js';
@@ -258,7 +258,8 @@ export const tables = {
   register: {
     rows: (state: State) => state.register.rows,
     id: (row: RegisterRow) => row.id,
-    search: (row: RegisterRow) => `${row.id} ${row.alias ?? ''} ${row.kind} ${row.state} ${accessText(row)}`,
+    search: (row: RegisterRow, state: State) =>
+      `${row.id} ${holderName(row, state)} ${row.kind} ${row.state} ${accessText(row)}`,
     columns: registerColumns,
     follows: false,
     empty: (state: State) =>
