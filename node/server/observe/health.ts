@@ -73,10 +73,6 @@ function stateFailure({ status }: ControllerFacts): string | null {
         status.alarms.find(({ code }) => code === 'data-dir-lost')?.message ??
         'damaged and out of service: run `quorate doctor` on its directory'
       );
-    case 'starting':
-      return 'starting';
-    case 'stopping':
-      return 'stopping';
     default:
       return status.state;
   }

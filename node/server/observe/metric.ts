@@ -31,6 +31,23 @@ export type Metric = MetricTable[string] & { readonly name: string; readonly gro
 
 // ----------------------------------------------------------------------------------- helpers for the tables of metrics
 
+function valueMetric(type: ValueMetric['type']) {
+  return (help: string, read: ValueMetric['read'], labels?: readonly string[]): ValueMetric => ({
+    type,
+    help,
+    read,
+    labels,
+  });
+}
+
+export const gauge = valueMetric('gauge');
+export const counter = valueMetric('counter');
+export const histogram = (help: string, read: HistogramMetric['read']): HistogramMetric => ({
+  type: 'histogram',
+  help,
+  read,
+});
+
 export type Read<T> = (controller: ControllerFacts) => T;
 export type Raft = NonNullable<ControllerFacts['status']['raft']>;
 
