@@ -1,19 +1,10 @@
-/**
- * Adoption: routers that hold a model which this cluster does not have discard that model and follow this cluster. The
- * cluster records their cluster ids as its predecessors, and begins a timeline with a higher epoch than theirs. The
- * cluster's own model does not change.
- */
-import { toQuorateError } from '../../messaging/errors.js';
 import { formatPosition } from '../../messaging/position.js';
 import { adoption, cluster } from './checks/index.js';
 import type { ParametersOf, Step, Workflow } from './definition.js';
 import { impactNow } from './impact.js';
 import { routersArrived } from './steps/mode.js';
-import { hasSwitched, timelineIdOf } from './steps/timeline.js';
-import { failed, isPassing, logProgress, waitUntil } from './steps/waits.js';
+import { beginTimeline } from './steps/timeline.js';
 
-/** Time limit for committing the entries. Without a quorum, the outcome stays unknown. */
-export const commitMaxMs = 120_000;
 /**
  * Maximum number of cluster ids that the parameter schema allows. Routers of further clusters need another adoption.
  */
@@ -30,19 +21,9 @@ const adoptRouters: Step = {
     const { actions, parameters } = work;
     if (parameters.workflow !== 'adopt') throw new Error(`${parameters.workflow} adopts no routers`);
     const [clusterIds, epoch] = [parameters.clusterIds, parameters.epoch ?? 0];
-    await waitUntil(work, {
-      forMs: commitMaxMs,
-      progress: logProgress(work),
-      until: async () => {
-        try {
-          if (!hasSwitched(work)) await actions.adoptRouters({ clusterIds, epoch, timelineId: timelineIdOf(work) });
-          return true;
-        } catch (error) {
-          if (!hasSwitched(work) && !isPassing(error)) throw error;
-          return `committing the entry: ${toQuorateError(error).message}`;
-        }
-      },
-      otherwise: (last) => failed(`the entry was not committed within ${commitMaxMs / 1_000} s: ${last}`),
+    await beginTimeline(work, async (timelineId) => {
+      await actions.adoptRouters({ clusterIds, epoch, timelineId });
+      return true;
     });
     return `the model continues at ${formatPosition(actions.position())}, timeline ${actions.position().timeline.id}`;
   },

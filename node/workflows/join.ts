@@ -74,7 +74,6 @@ export const addLearner: Step = {
     if (!isMember(work)) return `${target} is not a member`;
     await changeMembership(work, [{ type: 'remove', id: target }], {
       isThere: () => !membersOf(actions.configuration()).includes(target),
-      members: [],
       what: `removing ${target}`,
     });
     return `${target} was removed again; reset it before you join it again`;
@@ -175,7 +174,6 @@ export const promote: Step = {
     await work.recheck('promote');
     await changeMembership(work, [{ type: 'addVoter', id: work.target }], {
       isThere: () => isVoterNow(work),
-      members: [],
       what: `promoting ${work.target}`,
     });
     return `${work.target} is a voter`;

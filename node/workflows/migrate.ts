@@ -20,7 +20,7 @@ const leadsCluster: Verification = {
     await waitUntil(work, {
       forMs: leadsMaxMs,
       until: () => {
-        const { position, state } = statusOf(work);
+        const { position, state = 'nothing' } = actions.status(target)?.status ?? {};
         if (state !== 'member') return `it reports the state ${state}`;
         return (position?.indexType === 'raft' && actions.configuration().voters.includes(target)) || 'not yet';
       },
@@ -29,11 +29,6 @@ const leadsCluster: Verification = {
     return `it leads in term ${actions.leadership().term}, on epoch ${actions.position().timeline.epoch}`;
   },
 };
-
-function statusOf({ actions, target }: Parameters<Verification['run']>[0]) {
-  const heard = actions.status(target)?.status;
-  return { position: heard?.position ?? null, state: heard?.state ?? 'nothing' };
-}
 
 export const migrate: Workflow<ParametersOf<'migrate'>> = {
   name: 'migrate',

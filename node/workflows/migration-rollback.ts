@@ -12,19 +12,15 @@ import { impactOf } from './impact.js';
 import { leadsMaxMs } from './migrate.js';
 import { untilItKnows } from './remove.js';
 import { backUp } from './steps/backup.js';
-import { handOver } from './steps/leadership.js';
+import { handOver, handOverToTarget } from './steps/leadership.js';
 import { lastIndex, pauseWrites, resumeWrites, routersArrived, routersFollow, switchTo } from './steps/mode.js';
 import { changeMembership, failed, waitUntil } from './steps/waits.js';
 
 const takeLead: Step = {
   name: 'take-lead',
   title: (target) => `Transfer leadership to ${target} if needed`,
-  run: async (work) => {
-    const { actions, target } = work;
-    if (actions.position().indexType === 'legacy') return `${target} is standalone`;
-    const { leader } = actions.leadership();
-    return leader === target || leader === null ? `${target} leads` : handOver(work, leader, () => target);
-  },
+  run: async (work) =>
+    work.actions.position().indexType === 'legacy' ? `${work.target} is standalone` : handOverToTarget(work),
 };
 
 const othersOf = ({ actions, target }: Work) => membersOf(actions.configuration()).filter((id) => id !== target);
@@ -48,7 +44,7 @@ const removeOthers: Step = {
     await changeMembership(
       work,
       others.map((id) => ({ type: 'remove', id })),
-      { isThere: () => othersOf(work).length === 0, members: [], what: `removing ${others.join(', ')}` },
+      { isThere: () => othersOf(work).length === 0, what: `removing ${others.join(', ')}` },
     );
     const said: string[] = [];
     for (const id of others) said.push(`${id}: ${await untilItKnows(work, id)}`);

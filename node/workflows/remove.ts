@@ -42,7 +42,6 @@ const removeMember: Step = {
     await work.recheck('remove-member');
     await changeMembership(work, [{ type: 'remove', id: target }], {
       isThere: () => isGone(work),
-      members: [],
       what: `removing ${target}`,
     });
     return `${target} is no longer in the configuration`;

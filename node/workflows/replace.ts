@@ -71,7 +71,7 @@ const exchange: Step = {
         { type, id: newMember },
         { type: 'remove', id: node },
       ],
-      { isThere, members: [], what: `replacing ${node} with ${newMember}` },
+      { isThere, what: `replacing ${node} with ${newMember}` },
     );
     return `${newMember} is a ${role}, ${node} is no longer in the configuration`;
   },

@@ -1,9 +1,3 @@
-/**
- * Restore: one committed entry replaces the model on all members with the model of a file. The preparations leave the
- * model unchanged: the staged file is stored separately, and the pause of writes ends with the operation, even if the
- * leader changes. The backup is taken after writes are paused, so that it contains every acknowledged write.
- */
-import { toQuorateError } from '../../messaging/errors.js';
 import { formatPosition } from '../../messaging/position.js';
 import { formatCount } from '../../messaging/util/words.js';
 import { pauseStep, resumeStep, switchStep } from '../model/index.js';
@@ -14,8 +8,8 @@ import type { NoReturn, ParametersOf, Step, Verification, Work, Workflow } from 
 import type { RestoreAnswer } from './facts.js';
 import { impactNow } from './impact.js';
 import { backUpTwice } from './steps/backup.js';
-import { hasSwitched, timelineIdOf } from './steps/timeline.js';
-import { failed, isPassing, logProgress, memberProgress, waitUntil } from './steps/waits.js';
+import { beginTimeline, hasSwitched, timelineIdOf } from './steps/timeline.js';
+import { failed, memberProgress, waitUntil } from './steps/waits.js';
 
 /** Time limit for a reachable member that makes no progress with the file. */
 export const stageStallMaxMs = 60_000;
@@ -24,8 +18,6 @@ export const stageStallMaxMs = 60_000;
  * gone.
  */
 export const stageNobodyMaxMs = 10_000;
-/** Time limit for committing the entry. Without a quorum, the outcome stays unknown. */
-export const switchMaxMs = 120_000;
 /**
  * The leader waits this long for the other members to switch their models. The verifications check slower ones later.
  */
@@ -142,7 +134,10 @@ const switchModels: Step = {
     const { actions } = work;
     if (!hasSwitched(work)) {
       await work.recheck('switch');
-      await commitRestore(work);
+      await beginTimeline(work, async (timelineId) => {
+        await actions.proposeRestore({ operation: work.operation.id, file: fileOf(work), timelineId });
+        return hasSwitched(work) || 'the entry is committed';
+      });
     }
     const position = actions.position();
     await waitUntil(work, {
@@ -161,25 +156,6 @@ const switchModels: Step = {
     return 'the model is unchanged';
   },
 };
-
-async function commitRestore(work: Work): Promise<void> {
-  const given = { operation: work.operation.id, file: fileOf(work), timelineId: timelineIdOf(work) };
-  await waitUntil(work, {
-    forMs: switchMaxMs,
-    progress: logProgress(work),
-    until: async () => {
-      if (hasSwitched(work)) return true;
-      try {
-        await work.actions.proposeRestore(given);
-      } catch (error) {
-        if (!hasSwitched(work) && !isPassing(error)) throw error;
-        return `committing the entry: ${toQuorateError(error).message}`;
-      }
-      return hasSwitched(work) || 'the entry is committed';
-    },
-    otherwise: (last) => failed(`the entry was not committed within ${switchMaxMs / 1_000} s: ${last}`),
-  });
-}
 
 function standsOnNewTimeline(work: Work, id: string): boolean {
   if (id === work.actions.leadership().leader) return hasSwitched(work);

@@ -64,11 +64,7 @@ const demoteMember: Step = {
     // Transfer leadership again if necessary, because the member may have been re-elected since the previous step.
     await handOverFirst(work);
     await work.recheck('demote-member');
-    await changeMembership(work, [{ type: 'addLearner', id: target }], {
-      isThere,
-      members: [],
-      what: `demoting ${target}`,
-    });
+    await changeMembership(work, [{ type: 'addLearner', id: target }], { isThere, what: `demoting ${target}` });
     return `${target} is a learner`;
   },
 };

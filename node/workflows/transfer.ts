@@ -3,7 +3,7 @@ import { cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Workflow } from './definition.js';
 import { bestSuccessor } from './facts.js';
 import { impactNow } from './impact.js';
-import { handOver } from './steps/leadership.js';
+import { handOverToTarget } from './steps/leadership.js';
 import { failed, waitUntil } from './steps/waits.js';
 
 export const leadsMaxMs = 10_000;
@@ -15,12 +15,7 @@ const handOverStep: Step = {
     because: 'leadership is being transferred, which takes only seconds',
     instead: 'Wait until the operation ends, then transfer it back: `quorate members transfer ID`.',
   },
-  run: async (work) => {
-    const { actions, target } = work;
-    const { leader } = actions.leadership();
-    if (leader === target || leader === null) return `${target} leads`;
-    return handOver(work, leader, () => target);
-  },
+  run: handOverToTarget,
 };
 
 const targetLeads: Verification = {

@@ -2,6 +2,9 @@
  * A check is a named precondition that a workflow evaluates before it changes anything. It is a pure function from
  * facts to a finding.
  */
+
+import { gateRemedy } from '../../../messaging/errors.js';
+import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import type { Finding, Impact, WorkflowParameters } from '../../../messaging/index.js';
 import { plural } from '../../../messaging/util/words.js';
 import type { Facts } from '../facts.js';
@@ -50,4 +53,14 @@ export function milliseconds(amount: number): string {
   return Math.abs(amount) >= 10_000
     ? `${(amount / 1_000).toFixed(1)} s`
     : `${amount.toFixed(Math.abs(amount) < 10 ? 1 : 0)} ms`;
+}
+
+/** Defines the check that every member supports an operation, which the feature `needed` proves. */
+export function gateCheck(name: string, needed: FeatureGate, supported = 'all members support it'): Check {
+  const missing = `the feature ${needed} is not enabled yet: not all members are known to support it`;
+  return {
+    name,
+    remedy: gateRemedy,
+    answer: ({ gates }) => (gates.some(({ gate }) => gate === needed) ? ok(supported) : fail(missing)),
+  };
 }

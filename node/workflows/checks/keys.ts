@@ -1,27 +1,19 @@
-/** Checks that run before a controller's key is revoked or rotated. */
-import { gateRemedy } from '../../../messaging/errors.js';
-import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import type { OperationParameters } from '../../../messaging/index.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { isVoter } from '../../raft/index.js';
 import { unableVoters } from '../facts.js';
-import { type Check, fail, ok, quorumInWords } from './check.js';
-
-const keysGate: FeatureGate = 'key-operations';
+import { type Check, fail, gateCheck, ok, quorumInWords } from './check.js';
 
 /** Whether the operation leaves the controller without a valid key. */
 export function cutsOff(parameters: OperationParameters): boolean {
   return parameters.workflow === 'rotate-key' ? parameters.cutsOff : parameters.workflow === 'revoke-key';
 }
 
-export const keyOperationsUnderstood: Check = {
-  name: 'key-operations-understood',
-  remedy: gateRemedy,
-  answer: ({ gates }) =>
-    gates.some(({ gate }) => gate === keysGate)
-      ? ok('all members support this operation')
-      : fail(`the feature ${keysGate} is not enabled yet: not all members are known to support it`),
-};
+export const keyOperationsUnderstood = gateCheck(
+  'key-operations-understood',
+  'key-operations',
+  'all members support this operation',
+);
 
 export const quorumRemains: Check = {
   name: 'quorum-remains',

@@ -1,11 +1,8 @@
-/** Checks that run before a migration from a standalone controller to a cluster, and before a rollback. */
-
-import { gateRemedy } from '../../../messaging/errors.js';
-import type { FeatureGate, IndexType, OperationParameters, WorkflowParameters } from '../../../messaging/index.js';
+import type { IndexType, OperationParameters, WorkflowParameters } from '../../../messaging/index.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { type Facts, type ModeFacts, rivalRemedy, statusFreshMs } from '../facts.js';
-import { bytes, type Check, fail, milliseconds, ok, warn } from './check.js';
+import { bytes, type Check, fail, gateCheck, milliseconds, ok, warn } from './check.js';
 
 /** Room is needed for the new copy of the model and for the backup, in addition to the current model. */
 const copiesOfModel = 2;
@@ -16,7 +13,6 @@ const payloadBytesMin = 512 * 1024;
 const clockBehindMaxMs = 1_000;
 const clockOffsetWarnMs = 2_000;
 const namedMax = 10;
-const migrationRollbackGate: FeatureGate = 'rollback';
 
 function withMode(answer: (mode: ModeFacts, facts: Facts) => ReturnType<Check['answer']>): Check['answer'] {
   return (facts) => (facts.mode == null ? fail('the state of this controller is unknown') : answer(facts.mode, facts));
@@ -154,14 +150,7 @@ export const routersUnderstandLegacy: Check = {
   answer: routersUnderstand('legacy'),
 };
 
-export const migrationRollbackUnderstood: Check = {
-  name: 'rollback-understood',
-  remedy: gateRemedy,
-  answer: ({ gates }) =>
-    gates.some(({ gate }) => gate === migrationRollbackGate)
-      ? ok('all members support it')
-      : fail(`the feature ${migrationRollbackGate} is not enabled yet: not all members are known to support it`),
-};
+export const migrationRollbackUnderstood = gateCheck('rollback-understood', 'rollback');
 
 /**
  * Warns about unreachable members. They do not block a rollback, because they learn of their removal from the remaining

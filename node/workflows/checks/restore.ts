@@ -1,18 +1,14 @@
-/** Checks of a file that is to replace the model. */
-import { gateRemedy } from '../../../messaging/errors.js';
-import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import { formatPosition, relateTimelines } from '../../../messaging/position.js';
 import { namesText } from '../../../messaging/rollout/reports.js';
 import { formatCount, plural } from '../../../messaging/util/words.js';
 import { votersOf } from '../../raft/index.js';
 import type { KindDifference } from '../../storage/types.js';
 import type { Facts, RestoreAnswer, RestoreFacts } from '../facts.js';
-import { bytes, type Check, fail, ok, warn } from './check.js';
+import { bytes, type Check, fail, gateCheck, ok, warn } from './check.js';
 
 /** Room is needed for the file itself, and for the copy of it that becomes the model. */
 const copiesOfFile = 2;
 const roomMinBytes = 64 << 20;
-const restoreGate: FeatureGate = 'model-restore';
 
 type WholeFile = Extract<RestoreFacts['file'], { type: 'whole' }>;
 
@@ -81,14 +77,7 @@ export const membersReachable: Check = {
   },
 };
 
-export const restoreUnderstood: Check = {
-  name: 'restore-understood',
-  remedy: gateRemedy,
-  answer: ({ gates }) =>
-    gates.some(({ gate }) => gate === restoreGate)
-      ? ok('all members support it')
-      : fail(`the feature ${restoreGate} is not enabled yet: not all members are known to support it`),
-};
+export const restoreUnderstood = gateCheck('restore-understood', 'model-restore');
 
 export const membersDiskSpace: Check = {
   name: 'members-disk-space',

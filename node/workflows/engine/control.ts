@@ -139,31 +139,14 @@ export function resumed(
       { requestId, by: requestedBy, origin, at, how: type, after: operation.error },
     ],
   };
-  switch (type) {
-    case 'anew':
-      return {
-        ...base,
-        parameters,
-        findings,
-        before,
-        after,
-        state: 'running',
-        error: null,
-        steps: operation.steps.map(pendingAgain),
-        verifications: operation.verifications.map(pendingAgain),
-      };
-    case 'forward':
-      return {
-        ...base,
-        state: 'running',
-        error: null,
-        steps: operation.steps.map((step) => (step.state === 'done' ? step : pendingAgain(step))),
-        // Repeat all verifications, because their earlier results may be outdated.
-        verifications: operation.verifications.map(pendingAgain),
-      };
-    case 'back':
-      return { ...base, state: 'rolling-back', error: operation.error };
-  }
+  if (type === 'back') return { ...base, state: 'rolling-back' };
+  // Repeat all verifications, because their earlier results may be outdated.
+  const verifications = operation.verifications.map(pendingAgain);
+  const steps = operation.steps.map((step) =>
+    type === 'forward' && step.state === 'done' ? step : pendingAgain(step),
+  );
+  const planned = type === 'anew' && { parameters, findings, before, after };
+  return { ...base, ...planned, state: 'running', error: null, steps, verifications };
 }
 
 /** How many times the operation has started from its first step, including the original start. */

@@ -146,15 +146,9 @@ export class OperationEngine {
         ...by,
         at: this.actions.now(),
       });
-      switch (verdict.type) {
-        case 'refused':
-          throw verdict.error;
-        case 'nothing-to-do':
-          return record.operation;
-        case 'cancel':
-          if (await this.replaced({ revision: record.revision, operation: verdict.operation }))
-            return verdict.operation;
-      }
+      if (verdict.type === 'refused') throw verdict.error;
+      if (verdict.type === 'nothing-to-do') return record.operation;
+      if (await this.replaced({ revision: record.revision, operation: verdict.operation })) return verdict.operation;
     }
   }
 
@@ -165,28 +159,20 @@ export class OperationEngine {
   async planResume(id: string): Promise<ResumePlan> {
     const { operation } = this.recordOf(id);
     const verdict = judgeResume(this.workflowOf(operation), operation, '');
-    switch (verdict.type) {
-      case 'refused':
-        throw verdict.error;
-      case 'nothing-to-do': {
-        const { parameters, findings, before, after } = operation;
-        if (!isAsked(parameters)) throw new QuorateError('not-resumable', `${parameters.workflow} cannot be resumed`);
-        return {
-          parameters,
-          findings,
-          before,
-          after,
-          how: 'none',
-          steps: leftOf(operation),
-          mayRun: true,
-          confirmation: '',
-        };
-      }
-      case 'anew':
-      case 'forward':
-      case 'back':
-        return this.resumePlan(operation, verdict.type);
-    }
+    if (verdict.type === 'refused') throw verdict.error;
+    if (verdict.type !== 'nothing-to-do') return this.resumePlan(operation, verdict.type);
+    const { parameters, findings, before, after } = operation;
+    if (!isAsked(parameters)) throw new QuorateError('not-resumable', `${parameters.workflow} cannot be resumed`);
+    return {
+      parameters,
+      findings,
+      before,
+      after,
+      how: 'none',
+      steps: leftOf(operation),
+      mayRun: true,
+      confirmation: '',
+    };
   }
 
   /**
@@ -202,25 +188,19 @@ export class OperationEngine {
     for (;;) {
       const record = this.recordOf(id);
       const verdict = judgeResume(this.workflowOf(record.operation), record.operation, by.requestId);
-      switch (verdict.type) {
-        case 'refused':
-          throw verdict.error;
-        case 'nothing-to-do':
-          this.resume();
-          return record.operation;
-        case 'anew':
-        case 'forward':
-        case 'back': {
-          this.checkGate();
-          const plan = await this.resumePlan(record.operation, verdict.type);
-          if (!plan.mayRun) throw checkFailed(plan);
-          refuseChanged(confirmed, plan);
-          const operation = resumed(record.operation, verdict.type, { ...by, at: this.actions.now() }, plan);
-          if (!(await this.replaced({ revision: record.revision, operation }))) continue;
-          this.resume();
-          return operation;
-        }
+      if (verdict.type === 'refused') throw verdict.error;
+      if (verdict.type === 'nothing-to-do') {
+        this.resume();
+        return record.operation;
       }
+      this.checkGate();
+      const plan = await this.resumePlan(record.operation, verdict.type);
+      if (!plan.mayRun) throw checkFailed(plan);
+      refuseChanged(confirmed, plan);
+      const operation = resumed(record.operation, verdict.type, { ...by, at: this.actions.now() }, plan);
+      if (!(await this.replaced({ revision: record.revision, operation }))) continue;
+      this.resume();
+      return operation;
     }
   }
 

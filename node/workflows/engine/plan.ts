@@ -42,7 +42,7 @@ function withCandidate(remedy: string, facts: Facts, target: string): string {
 export function planFrom(given: WorkflowParameters, facts: Facts, only?: ReadonlySet<Check>): OperationPlan {
   const workflow = workflowOf(given);
   const target = targetOf(given, facts);
-  const parameters = settled(given, facts, target);
+  const parameters = workflow.settle?.(given, facts, target) ?? given;
   const checks = workflow.checks.filter((check) => only?.has(check) ?? true);
   const entities = workflow.entities?.(facts);
   const findings = checks.map((check) => evaluate(check, facts, given));
@@ -59,10 +59,6 @@ export function planFrom(given: WorkflowParameters, facts: Facts, only?: Readonl
     ...(facts.restore?.file.type === 'whole' ? { snapshotAt: facts.restore.file.createdAt } : {}),
     losses: lossesOf(facts),
   };
-}
-
-function settled(given: WorkflowParameters, facts: Facts, target: string): WorkflowParameters {
-  return workflowOf(given).settle?.(given, facts, target) ?? given;
 }
 
 /** The steps and verifications that an operation still has to do. */

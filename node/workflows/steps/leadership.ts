@@ -52,3 +52,8 @@ export function successorOf(work: Work, except: string): string | null {
   });
   return heard.toSorted((a, b) => b.match - a.match)[0]?.id ?? null;
 }
+
+export async function handOverToTarget(work: Work): Promise<string> {
+  const { leader } = work.actions.leadership();
+  return leader === work.target || leader === null ? `${work.target} leads` : handOver(work, leader, () => work.target);
+}

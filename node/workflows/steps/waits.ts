@@ -113,7 +113,7 @@ export function isPassing(error: unknown): boolean {
 export async function changeMembership(
   work: Work,
   changes: readonly MembershipChange[],
-  options: { readonly isThere: () => boolean; readonly members: readonly Member[]; readonly what: string },
+  options: { readonly isThere: () => boolean; readonly members?: readonly Member[]; readonly what: string },
 ): Promise<void> {
   const proposal: ConfChange = { changes, transition: 'auto' };
   await waitUntil(work, {
@@ -122,7 +122,7 @@ export async function changeMembership(
     until: async () => {
       if (options.isThere()) return true;
       try {
-        await work.actions.proposeConfChange(proposal, options.members);
+        await work.actions.proposeConfChange(proposal, options.members ?? []);
       } catch (error) {
         if (!isPassing(error)) throw error;
         return `${options.what}: ${toQuorateError(error).message}`;
