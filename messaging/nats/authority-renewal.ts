@@ -24,12 +24,8 @@ const newest = (held: X509Certificate): X509Certificate => learned.get(held.fing
 export function withRenewals(text: string): string {
   if (learned.size === 0) return text;
   return text.replace(certificatePattern, (block) => {
-    try {
-      return learned.get(new X509Certificate(block).fingerprint256)?.toString().trim() ?? block;
-    } catch {
-      // The caller reports damaged certificates.
-      return block;
-    }
+    // The caller reports damaged certificates.
+    return tryOr(() => learned.get(new X509Certificate(block).fingerprint256)?.toString().trim() ?? block, block);
   });
 }
 

@@ -6,9 +6,11 @@
  * the same registrations through a pipe. When this process dies, the pipe closes, and the watchdog cleans up. (Linux
  * has PDEATHSIG for this, but a closed pipe works on every system.)
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { Socket } from 'node:net';
+import { tryOr } from '../util/try-or.js';
 
 // Input lines: "+ PID", "- PID", "d DIRECTORY". At the end of the input, the script kills the processes, waits a moment for the
 // kernel, and removes the directories.
@@ -56,32 +58,20 @@ function endEverything(): void {
 }
 
 export function signalIfThere(pid: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(pid, signal);
-  } catch {
-    // The process has already ended.
-  }
+  // The process may already have ended.
+  tryOr(() => process.kill(pid, signal), false);
 }
 
 /**
  * Whether the process is still running. A zombie, which has exited but has not been reaped, does not count as running.
  */
 export function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-  } catch {
-    return false;
-  }
-  return !existsSync('/proc/self/stat') || !isZombie(pid);
+  return tryOr(() => process.kill(pid, 0), false) && (!existsSync('/proc/self/stat') || !isZombie(pid));
 }
 
 function isZombie(pid: number): boolean {
-  try {
-    // Format: "PID (NAME) STATE …", where the name may contain anything.
-    return /^.*\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
-  } catch {
-    return true;
-  }
+  // Format: "PID (NAME) STATE …", where the name may contain anything.
+  return tryOr(() => /^.*\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8')), true);
 }
 
 /** Registers a process to be killed when the test's process ends. A negative id registers a whole process group. */

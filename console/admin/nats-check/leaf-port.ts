@@ -1,7 +1,9 @@
 /** Finds out whether a NATS server accepts leaf nodes. It does not tell its clients, so the port has to be tried. */
+
 import { dirname, resolve } from 'node:path';
 import { parseAddress } from '../../../messaging/nats/address.js';
 import { readGreeting } from '../../../messaging/nats/server-probe.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { hostAndPort } from '../auth/host.js';
 import { AuthStore } from '../auth/store.js';
 
@@ -24,12 +26,7 @@ export async function hasLeafPort(url: string, credsFile: string | undefined, ti
 }
 
 function leafPortBeside(credsFile: string | undefined): number | undefined {
-  try {
-    return credsFile === undefined
-      ? undefined
-      : new AuthStore(dirname(dirname(resolve(credsFile)))).read().trust?.leafPort;
-  } catch {
-    // The file is not in a key folder.
-    return undefined;
-  }
+  if (credsFile === undefined) return undefined;
+  // Reading fails if the file is not in a key folder.
+  return tryOr(() => new AuthStore(dirname(dirname(resolve(credsFile)))).read().trust?.leafPort, undefined);
 }

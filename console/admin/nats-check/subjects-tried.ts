@@ -17,15 +17,8 @@ export interface Tried {
 const nobody = 'quorate-check';
 
 export function principalOf(role: Role, name: string): Principal {
-  switch (role) {
-    case 'operator':
-      return { role: 'operator', name, access: 'admin' };
-    case 'read-only':
-      return { role: 'operator', name, access: 'read-only' };
-    case 'controller':
-    case 'router':
-      return { role, name };
-  }
+  if (role === 'controller' || role === 'router') return { role, name };
+  return { role: 'operator', name, access: role === 'operator' ? 'admin' : 'read-only' };
 }
 
 export function subjectsTriedOf(role: Role, cluster: string, name: string, hasOwnScope = false): Tried {

@@ -1,4 +1,5 @@
 /** A connection to NATS with an API client, for the duration of a command. */
+
 import { existsSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -10,6 +11,7 @@ import { lackSentence, lacksOf } from '../../../messaging/nats/security.js';
 import { withClusterName } from '../../../messaging/rollout-policy/override-remedy.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { listed } from '../../../messaging/util/words.js';
 import { folderFlags } from '../../admin/auth/folder-flags.js';
 import type { clientSettings, connectionSettings } from '../config/common.js';
@@ -130,12 +132,8 @@ const originCharactersMax = 256;
 function userName(): string {
   const told = process.env['USER'] ?? process.env['LOGNAME'];
   if (told !== undefined) return told;
-  try {
-    return userInfo().username;
-  } catch {
-    // The user has no name on this machine, as in a container.
-    return String(process.getuid?.() ?? 'unknown');
-  }
+  // The user has no name on this machine, as in a container.
+  return tryOr(() => userInfo().username, String(process.getuid?.() ?? 'unknown'));
 }
 
 /** @throws QuorateError `insecure`, or `invalid-config` if the credentials contradict each other or a file cannot be read. */

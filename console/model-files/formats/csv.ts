@@ -3,7 +3,9 @@
  * 4180. Spreadsheets convert text that looks like a number, a date or a formula. A leading apostrophe prevents this, so
  * it is added when writing and removed when reading.
  */
+
 import { CsvError, type Options, parse } from 'csv-parse/sync';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { invalidImport } from './invalid-import.js';
 
 export interface Row {
@@ -17,11 +19,7 @@ const dialect: Options = { record_delimiter: '\n', relax_column_count: true, rel
 
 /** The cells of the row with which `text` begins; empty if it is not a row with this separator. */
 export function firstRow(text: string, separator: string): readonly string[] {
-  try {
-    return parse(text, { ...dialect, delimiter: separator, to: 1 })[0] ?? [];
-  } catch {
-    return [];
-  }
+  return tryOr(() => parse(text, { ...dialect, delimiter: separator, to: 1 })[0] ?? [], []);
 }
 
 /**

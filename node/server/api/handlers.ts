@@ -57,7 +57,7 @@ import type { Bootstrapper } from '../start/bootstrap-expect.js';
 import type { Recovery } from '../start/recovery.js';
 import type { Watches } from '../watch/index.js';
 import type { ApiHandlers } from './dispatch.js';
-import { ModelHashes } from './model-hashes.js';
+import { hashModel } from './model-hashes.js';
 
 /** The parts of a controller that answer requests. */
 export interface HandlerDeps {
@@ -129,7 +129,6 @@ export function createHandlers(
   const serverTrials = new ServerTrials(context);
   const repeats = new Idempotency(resultsRememberedMax);
   const counter = new ReportCounter(storage.model, () => clock.monotonicMs());
-  const hashes = new ModelHashes(context, { replica });
 
   /** Waits until the model reflects everything that was committed before the call, unless a stale read is allowed. */
   function linearizable(stale: boolean): Promise<void> {
@@ -310,7 +309,8 @@ export function createHandlers(
         return runUndo(undo, (command) => write(command, true));
       }),
 
-    'model.hash': (params, { requestId }) => repeats.once('model.hash', requestId, params, () => hashes.answer(params)),
+    'model.hash': (params, { requestId }) =>
+      repeats.once('model.hash', requestId, params, () => hashModel(context, replica, params)),
 
     'model.compare': () => {
       deps.services.compareModelsNow();

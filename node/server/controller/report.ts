@@ -36,13 +36,10 @@ export class Report {
   constructor(context: Context, deps: ReportDeps) {
     this.#context = context;
     this.#deps = deps;
-    const { clock, connection, subjects, nodeId, signals } = context;
+    const { clock, signals } = context;
     this.#startedAt = clock.now();
     this.publisher = new StatusPublisher(
-      clock,
-      connection,
-      subjects,
-      nodeId,
+      context,
       (sequence) => this.status(sequence),
       (published) => {
         deps.watches.board.note(published);

@@ -17,6 +17,13 @@ type Reload = Pick<ReportedModel, 'id' | 'generation'> & { readonly lost: Histor
 /** A router that has not begun to reload after this time is stuck, and is told again. */
 const reloadTakesMs = 15_000;
 
+const remedies = {
+  'history-lost': `Copy the file from the router's data directory, and see what differs: \`quorate diff -f FILE\`. Routers with the scope \`own\` hold only their parts, so copy the file of each: \`quorate routers --json\` lists them. Make the changes that you need again, and then end this alarm: \`quorate routers adopt\`. Or restore a backup that contains them, which discards all later changes: \`quorate restore FILE\`.`,
+  'router-differs':
+    "The router may have changes that this cluster has lost. Copy the named file, or else model.json, from its data directory, and see what differs: `quorate diff -f FILE`. Then make all routers load this cluster's model, which ends this alarm: `quorate routers adopt`.",
+  'routers-not-following': `If that data still exists, start its controllers, or replace the whole model of this cluster with its newest backup (\`quorate restore FILE\`). Otherwise the routers may hold the only copy, so first keep it: copy model.json from the data directory of a router, and run \`quorate import model.json\`. Only then make the routers discard their model and follow this cluster, which also ends this alarm: \`quorate routers adopt\`.`,
+};
+
 export class DivergedRouters {
   readonly #context: Context;
   readonly #deps: DivergedRoutersDeps;
@@ -52,8 +59,8 @@ export class DivergedRouters {
   report(open: readonly Divergence[], objections: readonly Objection[]): void {
     const { lost = [], reloaded = [], differs = [], ahead = [] } = Object.groupBy(open, ({ kind }) => kind);
     this.#reportLost(lost);
-    this.#reportDiffering([...differs, ...reloaded]);
-    this.#reportNotFollowing(objectionsInWords(objections) ?? divergencesInWords(ahead));
+    this.#warn('router-differs', divergencesInWords([...differs, ...reloaded]));
+    this.#warn('routers-not-following', objectionsInWords(objections) ?? divergencesInWords(ahead));
   }
 
   /** Clears the alarms. The next leader raises its own. */
@@ -70,34 +77,15 @@ export class DivergedRouters {
       code: 'history-lost',
       severity: 'warning',
       message,
-      remedy: `Copy the file from the router's data directory, and see what differs: \`quorate diff -f FILE\`. Routers with the scope \`own\` hold only their parts, so copy the file of each: \`quorate routers --json\` lists them. Make the changes that you need again, and then end this alarm: \`quorate routers adopt\`. Or restore a backup that contains them, which discards all later changes: \`quorate restore FILE\`.`,
+      remedy: remedies['history-lost'],
       summary: 'routers had changes that this cluster does not have',
       fields: { found: message, routers: lost[0]?.routers },
     });
   }
 
-  #reportDiffering(differing: readonly Divergence[]): void {
-    const { alarms } = this.#context;
-    const message = divergencesInWords(differing);
-    if (message === undefined) return alarms.clear('router-differs');
-    alarms.raise('router-differs', {
-      code: 'router-differs',
-      severity: 'warning',
-      message,
-      remedy:
-        "The router may have changes that this cluster has lost. Copy the named file, or else model.json, from its data directory, and see what differs: `quorate diff -f FILE`. Then make all routers load this cluster's model, which ends this alarm: `quorate routers adopt`.",
-    });
-  }
-
-  #reportNotFollowing(message: string | undefined): void {
-    const { alarms } = this.#context;
-    if (message === undefined) return alarms.clear('routers-not-following');
-    alarms.raise('routers-not-following', {
-      code: 'routers-not-following',
-      severity: 'warning',
-      message,
-      remedy: `If that data still exists, start its controllers, or replace the whole model of this cluster with its newest backup (\`quorate restore FILE\`). Otherwise the routers may hold the only copy, so first keep it: copy model.json from the data directory of a router, and run \`quorate import model.json\`. Only then make the routers discard their model and follow this cluster, which also ends this alarm: \`quorate routers adopt\`.`,
-    });
+  #warn(code: keyof typeof remedies, message: string | undefined): void {
+    if (message === undefined) this.#context.alarms.clear(code);
+    else this.#context.alarms.raise(code, { code, severity: 'warning', message, remedy: remedies[code] });
   }
 }
 

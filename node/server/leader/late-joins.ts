@@ -3,7 +3,7 @@
  * N voters. It starts the same operation as `quorate members join`, with the same checks and record.
  */
 import { randomUUID } from 'node:crypto';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { toQuorateError } from '../../../messaging/errors.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Configuration } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
@@ -62,7 +62,7 @@ export class LateJoins {
         { requestId: randomUUID(), from: nodeId, origin: null },
       );
     } catch (error) {
-      const { message, remedy } = error instanceof QuorateError ? error : toQuorateError(error);
+      const { message, remedy } = toQuorateError(error);
       log.warn('late-join-refused', 'a blank controller that was started with --bootstrap-expect cannot join yet', {
         candidate: node,
         error: message,

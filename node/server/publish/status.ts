@@ -13,7 +13,6 @@ import type {
   ProgressView,
   RaftRole,
 } from '../../../messaging/schemas/status.js';
-import type { Subjects } from '../../../messaging/subjects.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
@@ -22,6 +21,7 @@ import type { RaftStatus } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
 import { readLineage } from '../../storage/lineage.js';
 import type { ControllerConfig } from '../config.js';
+import type { Context } from '../context/index.js';
 import type { AlarmCode } from './alarms.js';
 
 export interface StatusSources {
@@ -266,10 +266,7 @@ export class StatusPublisher {
   #sequence = 0;
 
   constructor(
-    clock: Clock,
-    connection: NatsConnection,
-    subjects: Subjects,
-    node: string,
+    { clock, connection, subjects, nodeId }: Pick<Context, 'clock' | 'connection' | 'subjects' | 'nodeId'>,
     build: (sequence: number) => NodeStatus,
     onPublished: (status: NodeStatus) => void,
   ) {
@@ -281,7 +278,7 @@ export class StatusPublisher {
       // The NATS library throws if a message exceeds `max_payload`. In that case, the alarm `nats-max-payload` is still
       // visible in the log and in the metrics.
       if (Buffer.byteLength(text) <= (connection.info?.max_payload ?? Number.POSITIVE_INFINITY))
-        connection.publish(subjects.status(node), text);
+        connection.publish(subjects.status(nodeId), text);
       onPublished(status);
     };
     this.#stopTimer = clock.every(publishEveryMs, () => this.now());

@@ -240,7 +240,9 @@ export class Bootstrapper {
     bootstrapLock.take();
     try {
       await bootstrapLock.hold();
-      await Promise.all(others.map(({ node }) => this.#ask(node, plan.clusterId)));
+      await Promise.all(
+        others.map(({ node }) => this.#request(node, 'bootstrap.promise', { clusterId: plan.clusterId })),
+      );
       if (earlier.sign !== undefined) throw new QuorateError('cluster-exists', earlier.sign);
       await adopt(plan);
     } catch (error) {
@@ -266,10 +268,6 @@ export class Bootstrapper {
   async #tell(node: string, plan: ClusterPlan): Promise<void> {
     // `#complete` repeats this for founders that do not answer.
     await this.#request(node, 'bootstrap.begin', plan).catch(() => undefined);
-  }
-
-  async #ask(node: string, clusterId: string): Promise<void> {
-    await this.#request(node, 'bootstrap.promise', { clusterId });
   }
 
   #request(node: string, verb: PeerVerb, body: unknown): Promise<Uint8Array> {

@@ -4,14 +4,17 @@ import { decideStart, type StartAction } from '../../member/start/decide-start.j
 import { inspectDirectory } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';
 
-export type StartMode =
-  | 'blank'
-  | 'bootstrap'
-  | 'restore'
-  | 'begin-standalone'
-  | 'start-standalone'
-  | 'member'
-  | 'removed';
+const modeOfAction = {
+  'start-blank': 'blank',
+  'start-member': 'member',
+  'serve-as-removed': 'removed',
+  bootstrap: 'bootstrap',
+  restore: 'restore',
+  'begin-standalone': 'begin-standalone',
+  'start-standalone': 'start-standalone',
+} as const satisfies Record<Exclude<StartAction, 'recover'>, string>;
+
+export type StartMode = (typeof modeOfAction)[keyof typeof modeOfAction];
 
 /**
  * Returns the start mode, and the settings that have no effect on this directory (`ignored`). The caller must hold the
@@ -28,23 +31,7 @@ export function decideStartMode(config: ControllerConfig): { how: StartMode; ign
     recover: false,
   });
   if (outcome.outcome === 'refuse') throw new QuorateError(outcome.code, outcome.found, { remedy: outcome.remedy });
-  return { how: startModeOf(outcome.outcome), ignored: outcome.ignored };
-}
-
-function startModeOf(action: StartAction): StartMode {
-  switch (action) {
-    case 'start-blank':
-      return 'blank';
-    case 'start-member':
-      return 'member';
-    case 'serve-as-removed':
-      return 'removed';
-    case 'bootstrap':
-    case 'begin-standalone':
-    case 'start-standalone':
-    case 'restore':
-      return action;
-    case 'recover':
-      throw new QuorateError('ambiguous-state', 'starting a controller cannot begin a recovery; use `quorate recover`');
-  }
+  if (outcome.outcome === 'recover')
+    throw new QuorateError('ambiguous-state', 'starting a controller cannot begin a recovery; use `quorate recover`');
+  return { how: modeOfAction[outcome.outcome], ignored: outcome.ignored };
 }

@@ -13,7 +13,7 @@ import { DataDirectoryWatch } from './data-directory.js';
 import { DataLossWatch, idTakenOver } from './data-loss.js';
 import { DiskNews } from './disk.js';
 import { LogExtents } from './log-extent.js';
-import { ModelKeeper } from './model-keeper.js';
+import { keepDifferingModel } from './model-keeper.js';
 import { PayloadWatch } from './payload.js';
 import { idOfSuccessor, RivalClusters } from './rival-clusters.js';
 import { SenderWatch } from './senders.js';
@@ -52,7 +52,13 @@ export class Watches {
     this.logExtents = new LogExtents(context, { board: this.board });
     this.uninstalled = new UninstalledMembers(context);
     const versions = new VersionWatch(context);
-    for (const watch of [new TimelineWatch(context), versions, this.rivals, new ModelKeeper(context), this.uninstalled])
+    for (const watch of [
+      new TimelineWatch(context),
+      versions,
+      this.rivals,
+      { heard: keepDifferingModel(context) },
+      this.uninstalled,
+    ])
       this.board.onStatus((status) => watch.heard(status));
     context.signals.on('twinHeard', (status) => this.#heardTwin(status));
   }

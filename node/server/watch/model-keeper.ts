@@ -7,21 +7,14 @@ import { toQuorateError } from '../../../messaging/errors.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Context } from '../context/index.js';
 
-export class ModelKeeper {
-  readonly #context: Context;
-  #hasSaved = false;
-
-  constructor(context: Context) {
-    this.#context = context;
-  }
-
-  /** Called for every received status, including this controller's own. */
-  heard({ clusterId, alarms, raft }: NodeStatus): void {
-    const { state, storage, backupDirectory, log } = this.#context;
+/** Returns the listener for every received status, including this controller's own. */
+export function keepDifferingModel({ state, storage, backupDirectory, log }: Context): (status: NodeStatus) => void {
+  let hasSaved = false;
+  return ({ clusterId, alarms, raft }) => {
     if (state.now !== 'member' || clusterId !== state.clusterId() || raft?.role !== 'leader') return;
     const differs = alarms.some(({ code }) => code === 'model-differs');
-    const position = differs && !this.#hasSaved ? storage.model.meta()?.position : undefined;
-    this.#hasSaved = differs;
+    const position = differs && !hasSaved ? storage.model.meta()?.position : undefined;
+    hasSaved = differs;
     if (position === undefined) return;
     const name = `models-differ-e${position.timeline.epoch}-${position.index}.snapshot`;
     storage.createSnapshot(join(backupDirectory, name), 'automatic').then(
@@ -29,5 +22,5 @@ export class ModelKeeper {
       (error: unknown) =>
         log.warn('model-not-saved', 'the model was not saved', { error: toQuorateError(error).message }),
     );
-  }
+  };
 }

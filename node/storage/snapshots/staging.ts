@@ -3,6 +3,7 @@
  * size and checksum. Both survive a restart, so that a transfer resumes where it stopped. The checksum detects bytes
  * that were lost or damaged by a power loss.
  */
+
 import {
   closeSync,
   existsSync,
@@ -17,6 +18,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { syncFile, syncFolder } from '../../../messaging/util/atomic-file.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { emptyFolder, isNoRoom, sizeOf } from '../directory/files.js';
 import type { ChunkSource, SnapshotFile, StagedSnapshot, Staging, StagingMeta } from '../types.js';
 import { isVerdictOnFile } from './inspect.js';
@@ -61,11 +63,8 @@ export function stagedIn(folder: string): ChunkSource | null {
 }
 
 function readMeta(folder: string): StagingMeta | undefined {
-  try {
-    return metaSchema.parse(JSON.parse(readFileSync(join(folder, metaName), 'utf8')));
-  } catch {
-    return undefined; // The file is missing, or a crash left it incomplete, so the transfer starts again.
-  }
+  // The file is missing, or a crash left it incomplete, so the transfer starts again.
+  return tryOr(() => metaSchema.parse(JSON.parse(readFileSync(join(folder, metaName), 'utf8'))), undefined);
 }
 
 class FileStaging implements Staging {

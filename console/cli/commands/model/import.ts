@@ -5,6 +5,7 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
+import { tryOr } from '../../../../messaging/util/try-or.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { closedGate, entityRules } from '../../../model-files/cluster/entity-rules.js';
 import { later, pagesOf, readModel } from '../../../model-files/cluster/read-model.js';
@@ -177,11 +178,7 @@ async function fitted(file: Source, client: ApiClient, leader: NodeStatus, signa
 }
 
 function isRegularFile(path: string): boolean {
-  try {
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
+  return tryOr(() => statSync(path).isFile(), false);
 }
 
 function sumOf(counts: Readonly<Record<string, number>>): number {
