@@ -340,15 +340,17 @@ export class QuorateError extends Error {
   readonly remedy: string;
   readonly details: Readonly<Record<string, unknown>> | undefined;
 
+  /** A string in place of `options` is the remedy. */
   constructor(
     code: ErrorCode,
     message: string = errorTable[code].meaning,
-    options: { remedy?: string; details?: Readonly<Record<string, unknown>>; cause?: unknown } = {},
+    options: { remedy?: string; details?: Readonly<Record<string, unknown>>; cause?: unknown } | string = {},
   ) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
+    const { remedy, details, cause } = typeof options === 'string' ? { remedy: options } : options;
+    super(message, cause === undefined ? undefined : { cause });
     this.code = code;
-    this.remedy = options.remedy ?? errorTable[code].remedy;
-    this.details = options.details;
+    this.remedy = remedy ?? errorTable[code].remedy;
+    this.details = details;
   }
 
   static fromWire(error: WireError): QuorateError {

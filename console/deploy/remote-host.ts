@@ -164,9 +164,7 @@ export class RemoteHost {
     if (previous !== undefined) return previous;
     if (result.code !== refusedExitCode) throw failed(`the previous package of ${this.id} was not verified`, result);
     const [cause, remedy] = result.stderr.split('\n').slice(-2);
-    throw new QuorateError('check-failed', `${this.id} on ${this.planned.address} has no way back: ${cause}`, {
-      remedy,
-    });
+    throw new QuorateError('check-failed', `${this.id} on ${this.planned.address} has no way back: ${cause}`, remedy);
   }
 
   /** What the host itself sees of the cluster. */

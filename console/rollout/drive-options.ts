@@ -23,9 +23,6 @@ export function endedElsewhereError(): QuorateError {
   return new QuorateError(
     'rollout-failed',
     'the rollout is no longer in the model: a restore or another operator has ended it',
-    {
-      remedy:
-        'See `quorate rollout status` and `quorate model history`, and make the change again if it is still wanted.',
-    },
+    'See `quorate rollout status` and `quorate model history`, and make the change again if it is still wanted.',
   );
 }

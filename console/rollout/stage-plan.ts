@@ -349,9 +349,7 @@ function tooManyStoppedError(routers: readonly string[], input: StageInput): Quo
   return new QuorateError(
     'check-failed',
     `the change disables or deletes ${routers.length} ${nounOf(routers, input.routers)}s, or takes a config from them (${names}); no stage could notice if that does harm`,
-    {
-      remedy: `Nothing was changed. ${stopRemedy(routers, input)}`,
-    },
+    `Nothing was changed. ${stopRemedy(routers, input)}`,
   );
 }
 

@@ -31,9 +31,7 @@ export function requireStages(
     throw new QuorateError(
       'gate-closed',
       '--tolerate, --until-stage and --detach need the feature rollout-policy, which is not enabled yet',
-      {
-        remedy: `Nothing was changed. ${gateRemedy} Or leave out these flags.`,
-      },
+      `Nothing was changed. ${gateRemedy} Or leave out these flags.`,
     );
   if (gates.includes('staged-rollouts')) return;
   throw new QuorateError('gate-closed', 'stages need the feature staged-rollouts, which is not enabled yet', {

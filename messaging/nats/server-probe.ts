@@ -84,9 +84,7 @@ export async function probeServer(url: string, tls: TlsGiven | undefined, timeou
     throw new QuorateError(
       'nats-unreachable',
       `the server ${isFirst ? 'does not expect' : 'expects'} the TLS handshake first`,
-      {
-        remedy: isFirst ? 'Leave out --tls-first.' : 'Give --tls-first.',
-      },
+      isFirst ? 'Leave out --tls-first.' : 'Give --tls-first.',
     );
   }
 }

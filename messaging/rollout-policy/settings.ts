@@ -13,10 +13,7 @@ export function checkPolicy({ stages, bakeMs }: RolloutPolicy): void {
   throw new QuorateError(
     'usage',
     `a policy ${hasAll ? 'with all routers in its first stage' : 'without a bake time'} limits nothing`,
-    {
-      remedy:
-        'Give, for example, `--stages 1,25%,100% --bake 1m`. To remove the policy: `quorate rollout policy clear`.',
-    },
+    'Give, for example, `--stages 1,25%,100% --bake 1m`. To remove the policy: `quorate rollout policy clear`.',
   );
 }
 

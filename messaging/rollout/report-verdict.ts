@@ -159,9 +159,6 @@ export function skipRefusal(rollout: StagedRollout, target: number): QuorateErro
   return new QuorateError(
     'policy-violation',
     `the rollout policy requires stage ${open} of ${stages.length} to pass first`,
-    {
-      remedy:
-        'Nothing was changed. Continue with `quorate rollout resume`. In an emergency, run `quorate rollout promote --i-understand CLUSTER`.',
-    },
+    'Nothing was changed. Continue with `quorate rollout resume`. In an emergency, run `quorate rollout promote --i-understand CLUSTER`.',
   );
 }

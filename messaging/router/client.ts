@@ -733,9 +733,7 @@ class NatsRouterClient implements RouterClient {
 }
 
 function closedError(): QuorateError {
-  return new QuorateError('stopping', 'the router client is closed', {
-    remedy: 'Create a new client with connectRouter.',
-  });
+  return new QuorateError('stopping', 'the router client is closed', 'Create a new client with connectRouter.');
 }
 
 function emptyCounters(): Record<RouterCounter | 'handlerErrors', number> {

@@ -45,9 +45,7 @@ export function refuseLargePlan(plan: RolloutPlan, withoutStages?: string): void
   throw new QuorateError(
     'too-large',
     `the changes of this rollout have ${formatCount(bytes)} bytes; the limit is ${formatCount(planBytesMax)}`,
-    {
-      remedy: `Nothing was changed. Split the changed entities into ${parts} parts of similar size, and apply one after another, without --prune.${atOnce}`,
-    },
+    `Nothing was changed. Split the changed entities into ${parts} parts of similar size, and apply one after another, without --prune.${atOnce}`,
   );
 }
 

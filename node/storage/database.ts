@@ -120,9 +120,7 @@ function setJournalMode(database: Connection, path: string, mode: 'WAL' | 'DELET
   throw new QuorateError(
     'invalid-config',
     `The file system of ${path} cannot store a database safely (journal mode ${found}).`,
-    {
-      remedy: 'Give the controller a data directory on a local disk with --data-dir.',
-    },
+    'Give the controller a data directory on a local disk with --data-dir.',
   );
 }
 

@@ -58,7 +58,5 @@ export function routerHasKey(router: string): FolderError {
 }
 
 export function keyIsTaken({ role, name }: { readonly role: string; readonly name: string }): QuorateError {
-  return new QuorateError('already-exists', `this is the key of ${role} ${name}`, {
-    remedy: 'Give each identity its own key.',
-  });
+  return new QuorateError('already-exists', `this is the key of ${role} ${name}`, 'Give each identity its own key.');
 }

@@ -110,9 +110,7 @@ async function refuseIfEnded(client: ApiClient, { node }: KeyParameters, id: str
   throw new QuorateError(
     'operation-failed',
     `the key of ${node} is still valid: the operation ${id} has already ended`,
-    {
-      remedy: 'Run the command again, so that the checks are repeated.',
-    },
+    'Run the command again, so that the checks are repeated.',
   );
 }
 

@@ -65,9 +65,7 @@ export function examineForRecovery(facts: DirectoryFacts, given: GivenOwner): Re
     throw new QuorateError(
       'invalid-config',
       `The data directory ${facts.directory} does not record which controller and cluster it belongs to.`,
-      {
-        remedy: 'Give the id of the controller with --id, and the name of its cluster with --owner-cluster.',
-      },
+      'Give the id of the controller with --id, and the name of its cluster with --owner-cluster.',
     );
   }
   const { lastIndex, lastTerm, hardState } = facts.raft;

@@ -43,9 +43,7 @@ export class BackupCatalogue {
       throw new QuorateError(
         'not-found',
         `${name} is a link that leads to no file in the backup folders of ${nodeId}`,
-        {
-          remedy: `Copy the file itself into ${backupDirectory}, or name it on its own machine, without --node.`,
-        },
+        `Copy the file itself into ${backupDirectory}, or name it on its own machine, without --node.`,
       );
     throw new QuorateError('not-found', `${nodeId} has no snapshot ${name}`, {
       remedy: 'List the snapshots: `quorate snapshot list`.',

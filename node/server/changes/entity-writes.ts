@@ -116,8 +116,6 @@ export function partOfStamp(requestId: string, partOf: string | undefined): stri
   throw new QuorateError(
     'invalid-request',
     `the request id ${requestId} does not begin with ${partOf}, its \`partOf\``,
-    {
-      remedy: `Number the later changes of a command: ${partOf}-2, ${partOf}-3, and so on.`,
-    },
+    `Number the later changes of a command: ${partOf}-2, ${partOf}-3, and so on.`,
   );
 }

@@ -68,9 +68,7 @@ export function rowAt(meta: ModelMeta, text: string): { readonly row: number; re
     throw new QuorateError(
       'not-found',
       `the timeline of ${text} ended at ${formatPosition(positionOfRow(meta, span.through))}`,
-      {
-        remedy: listRemedy,
-      },
+      listRemedy,
     );
   return { row, isKept: row > span.after };
 }

@@ -207,9 +207,7 @@ function whole(row: ChangeRow, change: string): ChangeRow {
   throw new QuorateError(
     'not-found',
     `the values of the ${kind} ${name} in the change ${change} are not kept any more`,
-    {
-      remedy: `The history keeps the newest ${journalBytesMax / 2 ** 20} MiB of large values. Write the earlier values again with \`quorate apply\`, or restore a snapshot.`,
-    },
+    `The history keeps the newest ${journalBytesMax / 2 ** 20} MiB of large values. Write the earlier values again with \`quorate apply\`, or restore a snapshot.`,
   );
 }
 
@@ -311,10 +309,8 @@ function changedSince({ entity, type, by, index }: ChangeRow, meta: ModelMeta, o
   return new QuorateError(
     'version-mismatch',
     `the ${entity.kind} ${entity.name} was ${type} after that change, by ${by} at ${at}`,
-    {
-      remedy: overwrites
-        ? 'That write was made after the undo was planned. Repeat the undo to overwrite it too.'
-        : `Undo the later change of this ${entity.kind} first (\`quorate model undo ${at} --only\`), or overwrite it with --overwrite.`,
-    },
+    overwrites
+      ? 'That write was made after the undo was planned. Repeat the undo to overwrite it too.'
+      : `Undo the later change of this ${entity.kind} first (\`quorate model undo ${at} --only\`), or overwrite it with --overwrite.`,
   );
 }

@@ -65,9 +65,7 @@ export function decideKey(
     throw new QuorateError(
       'enrolment-refused',
       `router ${router} has ${replacedKeysMax} earlier keys that are still valid`,
-      {
-        remedy: "Revoke them with `quorate auth push` on the operator's machine, then try again.",
-      },
+      "Revoke them with `quorate auth push` on the operator's machine, then try again.",
     );
   const { role, name, alias, account, scope, generation } = by;
   const inherited = { role, name, alias, account, scope, generation };

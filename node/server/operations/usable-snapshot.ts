@@ -8,9 +8,7 @@ export function refuseUnusable(path: string, countByKind: Readonly<Record<string
     throw new QuorateError(
       'newer-schema',
       `${path} contains entities of kinds that this version does not know: ${unknown}.`,
-      {
-        remedy: 'Use the version that wrote it, or a newer one.',
-      },
+      'Use the version that wrote it, or a newer one.',
     );
   }
   if (Object.values(countByKind).every((count) => count === 0)) {

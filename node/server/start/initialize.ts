@@ -183,9 +183,7 @@ export async function refuseToBeTwin(context: Context): Promise<void> {
       throw new QuorateError(
         'nats-refused',
         `the NATS server does not allow these credentials to be used for the controller ${nodeId}`,
-        {
-          remedy: `Each controller needs its own credentials: \`quorate auth add controller ${shellOperands(nodeId)}\` creates a key, and explains how to use it.`,
-        },
+        `Each controller needs its own credentials: \`quorate auth add controller ${shellOperands(nodeId)}\` creates a key, and explains how to use it.`,
       );
     return undefined;
   });

@@ -98,8 +98,6 @@ function refuseUnlessBlank(facts: DirectoryFacts, { directory, cluster, nodeId, 
   throw new QuorateError(
     'not-blank',
     `the data directory ${directory} already belongs to ${held.node} of the cluster ${held.cluster}`,
-    {
-      remedy: `To restore into that cluster, start it, and run \`quorate restore ${shellWord(file.path)} ${shellOption('cluster', held.cluster ?? 'CLUSTER')}\`. To begin a new one here, make the directory blank first: \`quorate reset --data-dir ${shellWord(directory)}\`.`,
-    },
+    `To restore into that cluster, start it, and run \`quorate restore ${shellWord(file.path)} ${shellOption('cluster', held.cluster ?? 'CLUSTER')}\`. To begin a new one here, make the directory blank first: \`quorate reset --data-dir ${shellWord(directory)}\`.`,
   );
 }

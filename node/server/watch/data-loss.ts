@@ -57,9 +57,7 @@ export function idTakenOver({ nodeId, dataDirectory }: { nodeId: string; dataDir
   return new QuorateError(
     'id-in-use',
     `this data directory was removed from the cluster, and another controller has since joined as ${nodeId}`,
-    {
-      remedy: `Leave the other controller running. To use this machine again, make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\`, and start it with another --id.`,
-    },
+    `Leave the other controller running. To use this machine again, make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\`, and start it with another --id.`,
   );
 }
 

@@ -172,8 +172,6 @@ export function idOfSuccessor({ nodeId, dataDirectory }: { nodeId: string; dataD
   return new QuorateError(
     'id-in-use',
     `the cluster of this data directory was replaced, and a controller of its successor is running as ${nodeId}`,
-    {
-      remedy: `Leave the other controller running. To use this machine again, make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\` (a backup is kept), and start it with another --id.`,
-    },
+    `Leave the other controller running. To use this machine again, make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\` (a backup is kept), and start it with another --id.`,
   );
 }

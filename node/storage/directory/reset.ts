@@ -173,9 +173,7 @@ function makeBackupFolder(directory: string, now: number): string {
     throw new QuorateError(
       'invalid-config',
       `${backups} is on another file system, so the files cannot be moved there atomically.`,
-      {
-        remedy: `Copy ${directory} elsewhere, then reset it with --no-backup.`,
-      },
+      `Copy ${directory} elsewhere, then reset it with --no-backup.`,
     );
   }
   const name = `reset-${new Date(now).toISOString().replace(/[-:]|\.\d+/g, '')}`;

@@ -22,9 +22,7 @@ export type SnapshotAuthor = Pick<
  */
 export function writeSnapshot(copyTo: (path: string) => void, path: string, author: SnapshotAuthor): SnapshotFile {
   if (existsSync(path))
-    throw new QuorateError('invalid-request', `${path} exists already.`, {
-      remedy: 'Choose another file name.',
-    });
+    throw new QuorateError('invalid-request', `${path} exists already.`, 'Choose another file name.');
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   const unfinished = join(dirname(path), `.${basename(path)}.unfinished`);
   removeDatabase(unfinished);

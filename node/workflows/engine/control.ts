@@ -84,9 +84,7 @@ export type ResumeVerdict =
 export function judgeResume(workflow: Workflow | undefined, operation: Operation, requestId: string): ResumeVerdict {
   const refuse = (sentence: string, remedy: string): ResumeVerdict => ({
     type: 'refused',
-    error: new QuorateError('not-resumable', `the operation ${operation.id} cannot be resumed: ${sentence}`, {
-      remedy,
-    }),
+    error: new QuorateError('not-resumable', `the operation ${operation.id} cannot be resumed: ${sentence}`, remedy),
   });
   if (operation.resumptions?.some((each) => each.requestId === requestId) === true) return { type: 'nothing-to-do' };
   if (!isAsked(operation.parameters) && operation.state === 'failed')

@@ -52,9 +52,7 @@ export async function linksToKeep(access: Access, name: string): Promise<readonl
     throw new QuorateError(
       'check-failed',
       `it is not known which link leaf node ${name} uses, because not every NATS server answers; nothing was revoked`,
-      {
-        remedy: `Repeat this when the leaf node has connected, or when all servers answer (\`quorate status\`). ${ifStolen}`,
-      },
+      `Repeat this when the leaf node has connected, or when all servers answer (\`quorate status\`). ${ifStolen}`,
     );
   if (choice === 'not-installed')
     throw new QuorateError('check-failed', `leaf node ${name} does not use its newest link; nothing was revoked`, {

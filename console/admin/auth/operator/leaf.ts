@@ -57,9 +57,7 @@ export async function createLeaf(access: Access, given: NewLeaf, now: number): P
     throw new QuorateError(
       'too-large',
       `a leaf node carries at most ${leafRoutersMax} routers, not ${routers.length}`,
-      {
-        remedy: 'Divide them among several leaf nodes.',
-      },
+      'Divide them among several leaf nodes.',
     );
   const deployment = inOperatorMode(store.read(), 'a leaf node');
   const { cluster, trust } = deployment;

@@ -156,9 +156,7 @@ async function addNext(access: Access, who: Who, { kept, publicKey }: NextKey, n
     throw new QuorateError(
       'key-revoked',
       `another copy of the folder has revoked or replaced the key of ${who.role} ${who.name}`,
-      {
-        remedy: 'Use that copy, or run `quorate auth push` with it while the cluster has a quorum.',
-      },
+      'Use that copy, or run `quorate auth push` with it while the cluster has a quorum.',
     );
   refuseOverLimit(revocations, { ...revocations, ...revocationsOf(ended) }, false);
   const pair = publicKey === undefined ? createKeyPair() : { publicKey };

@@ -135,8 +135,6 @@ export function refuseIfRevoked(access: Access, key: RecordedKey): void {
     throw new QuorateError(
       'key-revoked',
       `the new key of ${key.role} ${key.name} was just revoked by another command`,
-      {
-        remedy: `See \`quorate auth list${flagsOf(access).dirAndNats}\`. If ${key.name} has no valid key and needs one, add it again.`,
-      },
+      `See \`quorate auth list${flagsOf(access).dirAndNats}\`. If ${key.name} has no valid key and needs one, add it again.`,
     );
 }

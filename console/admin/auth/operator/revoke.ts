@@ -50,9 +50,7 @@ function findKey(entries: readonly KeyEntry[], publicKey: string): Target {
     throw new QuorateError(
       'invalid-request',
       `this ${key.role} key delivers revocations, and cannot be revoked itself`,
-      {
-        remedy: 'If it was stolen, see "Replacing all keys" in docs/guides/security.md.',
-      },
+      'If it was stolen, see "Replacing all keys" in docs/guides/security.md.',
     );
   // Without its only key a controller is cut off, which needs the checks of `auth revoke controller`.
   const isOnlyKey =

@@ -89,9 +89,7 @@ function refuseForeignKey(access: Access, { role, name, dropOld }: RotateSetting
   throw new QuorateError(
     'not-found',
     `the seed of ${role} ${name} is not in this folder: its key was created elsewhere`,
-    {
-      remedy: `Revoke it, which disconnects ${name} until it has the new key, and add it again: \`quorate auth revoke ${role} ${shellOperands(name, dirAndNats)}\`, \`${again}\`.`,
-    },
+    `Revoke it, which disconnects ${name} until it has the new key, and add it again: \`quorate auth revoke ${role} ${shellOperands(name, dirAndNats)}\`, \`${again}\`.`,
   );
 }
 

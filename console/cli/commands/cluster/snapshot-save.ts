@@ -157,9 +157,7 @@ async function chooseController(
     throw new QuorateError(
       'unsupported-version',
       `${row.id} runs an older version, which cannot send ${since === byNameSince ? 'stored ' : ''}snapshots`,
-      {
-        remedy: `Upgrade it, or run \`quorate snapshot create ${shellOption('node', row.id)}\` and copy the file from its host.`,
-      },
+      `Upgrade it, or run \`quorate snapshot create ${shellOption('node', row.id)}\` and copy the file from its host.`,
     );
   return row.id;
 }
@@ -191,9 +189,7 @@ async function receive(
     throw new QuorateError(
       'snapshot-invalid',
       `the snapshot from ${node} does not match its checksum; nothing was saved`,
-      {
-        remedy: `Try again. If this happens again, check the disk of ${node}, and ask another controller with --node ID.`,
-      },
+      `Try again. If this happens again, check the disk of ${node}, and ask another controller with --node ID.`,
     );
 }
 

@@ -33,9 +33,7 @@ export async function recoverFrom(
     throw new QuorateError(
       'check-failed',
       `no blank controller of version 0.7.0 or later answers${given.node ? ` as ${given.node}` : ''}`,
-      {
-        remedy: 'Start one. On a stopped one, run `quorate restore --from FILE --id ID --data-dir DIR` instead.',
-      },
+      'Start one. On a stopped one, run `quorate restore --from FILE --id ID --data-dir DIR` instead.',
     );
   const { node } = chosen;
   const staging = { ...context, timeoutMs: given.timeoutMs, blank: node, dryRun: given.dryRun };

@@ -123,9 +123,7 @@ async function online(context: CommandContext, given: Given, client: ApiClient):
     throw new QuorateError(
       'better-survivor',
       `${listed(names)} ${names.length === 1 ? 'has' : 'have'} a newer log than ${chosen.node}`,
-      {
-        remedy: `Continue with the survivor that has the newest log: \`${commandFor(view.survivors[0] ?? chosen)}\`. To discard the newer entries: ${shellOption('leave-behind', names.join(','))}.`,
-      },
+      `Continue with the survivor that has the newest log: \`${commandFor(view.survivors[0] ?? chosen)}\`. To discard the newer entries: ${shellOption('leave-behind', names.join(','))}.`,
     );
   }
   const told = {

@@ -113,18 +113,14 @@ export const modelDiffCommand = defineCommand({
         throw new QuorateError(
           'not-found',
           `the values of the change ${formatPosition(found.position)} are not kept any more`,
-          {
-            remedy: `The history keeps only the newest large values. See the present ones: \`quorate model get ${kind} ${shellOperands(ref)}\`.`,
-          },
+          `The history keeps only the newest large values. See the present ones: \`quorate model get ${kind} ${shellOperands(ref)}\`.`,
         );
       const fields = fieldsOf(found);
       if (fields === null)
         throw new QuorateError(
           'not-found',
           `the version of the ${kind} ${ref} before ${formatPosition(found.position)} is not kept`,
-          {
-            remedy: `See the entity after the change: \`quorate model history ${kind} ${shellOperands(ref, ' --json')}\`.`,
-          },
+          `See the entity after the change: \`quorate model history ${kind} ${shellOperands(ref, ' --json')}\`.`,
         );
       if (out.json) return out.printJson({ change: found, fields });
       out.note(`${changeHead(found)}`);

@@ -86,9 +86,7 @@ function refuseUnconfirmed(given: ConfirmFlags & { readonly cluster: string }): 
     throw new QuorateError(
       'not-confirmed',
       `the cluster is ${given.cluster}, not ${given.understood}; nothing was changed`,
-      {
-        remedy: `To restore the model of ${given.cluster}, give ${inScript}.`,
-      },
+      `To restore the model of ${given.cluster}, give ${inScript}.`,
     );
   }
   if (given.yes && !given.dryRun && given.understood === undefined)

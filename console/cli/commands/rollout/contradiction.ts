@@ -17,8 +17,6 @@ export function contradiction(
   return new QuorateError(
     'rollout-running',
     `the unfinished rollout of ${title} by ${startedBy} is still changing the ${first.kind} ${first.name}${more} of these files`,
-    {
-      remedy: `Nothing was changed. To take that rollout back, run \`${rolloutCommand(context, 'abort')}\`, and repeat this command.`,
-    },
+    `Nothing was changed. To take that rollout back, run \`${rolloutCommand(context, 'abort')}\`, and repeat this command.`,
   );
 }

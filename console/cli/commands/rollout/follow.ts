@@ -96,9 +96,7 @@ export async function followRollout(
       throw new QuorateError(
         'rollout-failed',
         `a stage has failed, but ${ended.endedBy} completed the rollout at that moment`,
-        {
-          remedy: ended.position === null ? undefined : takeBack(context, ended.position),
-        },
+        ended.position === null ? undefined : takeBack(context, ended.position),
       );
     if (routers === undefined)
       out.warn(`${ended.endedBy} completed the rollout; this command did not see its last stage pass`);
