@@ -1,9 +1,11 @@
 /** Runs one of the agent's commands in a shell, with limits on its time and on the output that is kept. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
+import { tryOr } from '../../messaging/util/try-or.js';
 
 export interface ShellOptions {
   readonly env: NodeJS.ProcessEnv;
@@ -74,11 +76,8 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
 }
 
 function signalGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
-  try {
-    if (pid !== undefined) process.kill(-pid, signal);
-  } catch {
-    // The group has ended, or only processes of another user are left in it.
-  }
+  // This fails if the group has ended, or only processes of another user are left in it.
+  if (pid !== undefined) tryOr(() => process.kill(-pid, signal), undefined);
 }
 
 /** Lets the agent exit whatever the command has left behind. A daemon's output is still read, so that it can write. */

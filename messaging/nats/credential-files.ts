@@ -44,11 +44,8 @@ export function fileIdOf(file: string): string | undefined {
 export function renewable<T>(read: (last?: T) => T): () => T {
   let last = read();
   return () => {
-    try {
-      last = read(last);
-    } catch {
-      // The next attempt to connect reads the file again.
-    }
+    // If this fails, the next attempt to connect reads the file again.
+    last = tryOr(() => read(last), last);
     return last;
   };
 }

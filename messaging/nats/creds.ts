@@ -5,6 +5,7 @@ import * as z from 'zod';
 import { replaceFileSync } from '../util/atomic-file.js';
 import { tryOr } from '../util/try-or.js';
 import { publicKeyOf } from './nkeys.js';
+import type { ConnectionOptions } from './options.js';
 
 export interface Creds {
   readonly jwt: string;
@@ -63,13 +64,7 @@ export function holderOfCreds(
 }
 
 /** Whether these credentials can read only a router's own part of the model. */
-export function isOwnScopeKey({
-  creds,
-  credsFile,
-}: {
-  readonly creds?: string | undefined;
-  readonly credsFile?: string | undefined;
-} = {}): boolean {
+export function isOwnScopeKey({ creds, credsFile }: Pick<ConnectionOptions, 'creds' | 'credsFile'> = {}): boolean {
   return creds === undefined ? holderOfCreds(credsFile)?.scope === 'own' : hasOwnScope(userClaimsOf(creds));
 }
 

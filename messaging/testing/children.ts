@@ -49,11 +49,8 @@ function tellWatchdog(line: string): void {
 function endEverything(): void {
   for (const pid of pids) signalIfThere(pid, 'SIGKILL');
   for (const directory of directories) {
-    try {
-      rmSync(directory, { recursive: true, force: true });
-    } catch {
-      // A process may have written files while it was killed; the watchdog removes those.
-    }
+    // A process may have written files while it was killed; the watchdog removes those.
+    tryOr(() => rmSync(directory, { recursive: true, force: true }), undefined);
   }
 }
 

@@ -17,6 +17,10 @@ export function isUnderWay(operation: Operation): boolean {
   return operation.state === 'running' || operation.state === 'rolling-back';
 }
 
+export function storedOperations(store: Pick<ModelStore, 'records'>): Operation[] {
+  return store.records('operation').map(({ value }) => value.operation);
+}
+
 /**
  * Writes the record of an operation. The revision check prevents a former leader from overwriting the new leader's
  * record. The rule that only one operation runs at a time is enforced here, because commands have a definite order only

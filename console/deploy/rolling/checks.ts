@@ -1,4 +1,5 @@
 /** Decides whether an upgrade or a renewal may begin, and in which order it takes the hosts. All functions are pure. */
+
 import { X509Certificate } from 'node:crypto';
 import { featureGateNames, understandsGate } from '../../../messaging/feature-gates.js';
 import { fail, ok, warn } from '../../../messaging/operations/finding.js';
@@ -10,6 +11,7 @@ import { inOrder } from '../../../messaging/util/words.js';
 import type { HostsPlan } from '../../admin/auth/plan-file.js';
 import { isNewer } from '../../presentation/versions.js';
 import type { RemoteHost } from '../remote-host.js';
+import type { Members } from './restart.js';
 
 export const staleFolderRemedy =
   'This copy of the folder is probably out of date. Give --dir with the copy that was last used to change the deployment.';
@@ -132,15 +134,7 @@ export function gatesFinding(version: string, protocol: NodeStatus['protocol'], 
  */
 export function inRollingOrder<Host extends { readonly id: string }>(
   hosts: readonly Host[],
-  {
-    healthy,
-    withoutNats,
-    leader,
-  }: {
-    readonly healthy: readonly string[];
-    readonly withoutNats: readonly string[];
-    readonly leader: string | undefined;
-  },
+  { healthy, withoutNats, leader }: Pick<Members, 'healthy' | 'withoutNats' | 'leader'>,
 ): readonly Host[] {
   const rankOf = ({ id }: Host): number => {
     if (!healthy.includes(id)) return 0;

@@ -40,11 +40,8 @@ export class KeptModels {
   settle(file: string): void {
     if (!this.#unsettled.some((each) => each.file === file)) return;
     this.#unsettled = this.#unsettled.filter((each) => each.file !== file);
-    try {
-      writeFileSync(this.#pathOf(file + settledSuffix), '', { flag: 'wx' });
-    } catch {
-      // The next process reports the file again, and gets the same answer.
-    }
+    // If this fails, the next process reports the file again, and gets the same answer.
+    tryOr(() => writeFileSync(this.#pathOf(file + settledSuffix), '', { flag: 'wx' }), undefined);
   }
 
   /** Returns the path once the file is on disk. Its name depends on its contents, so it overwrites no other model. */

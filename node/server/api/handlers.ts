@@ -26,6 +26,7 @@ import {
   type Stamp,
   valuesSetBy,
 } from '../../model/index.js';
+import { storedOperations } from '../../model/operations.js';
 import { type Configuration, membersOf } from '../../raft/index.js';
 import type { CataloguedSnapshot, Storage } from '../../storage/index.js';
 import { inWords } from '../../workflows/index.js';
@@ -40,7 +41,7 @@ import type { Context } from '../context/index.js';
 import { ControllerKey } from '../enrolment/controller-key.js';
 import type { KeyRegister } from '../enrolment/register.js';
 import type { ServerAudit } from '../enrolment/server-audit.js';
-import { ServerTrials } from '../enrolment/server-trials.js';
+import { serverTrials } from '../enrolment/server-trials.js';
 import type { History } from '../history/index.js';
 import { pastRejections } from '../history/past-rejections.js';
 import type { RecentMetrics } from '../history/recent-metrics.js';
@@ -126,7 +127,6 @@ export function createHandlers(
   }
 
   const controllerKey = new ControllerKey(context, deps.replica);
-  const serverTrials = new ServerTrials(context);
   const repeats = new Idempotency(resultsRememberedMax);
   const counter = new ReportCounter(storage.model, () => clock.monotonicMs());
 
@@ -322,7 +322,7 @@ export function createHandlers(
     'key.get': () => controllerKey.describe(),
     'key.create': () => controllerKey.create(),
     'key.switch': (params) => controllerKey.switchTo(params),
-    'key.try': (keys) => serverTrials.run(keys),
+    'key.try': serverTrials(context),
     'key.list': (params) => deps.keyRegister.list(params),
     'key.record': ({ entries }, { from }) => {
       requireRegistrar(from, 'keys');
@@ -422,13 +422,8 @@ export function createHandlers(
     'operation.list': async ({ limit }) => {
       await readBarrier(replica());
       return () => {
-        const all = storage.model.records('operation').map(({ value }) => value.operation);
-        return {
-          operations: all
-            .sort((a, b) => b.startedAt - a.startedAt)
-            .slice(0, limit)
-            .map(inWords),
-        };
+        const newestFirst = storedOperations(storage.model).sort((a, b) => b.startedAt - a.startedAt);
+        return { operations: newestFirst.slice(0, limit).map(inWords) };
       };
     },
   };

@@ -3,10 +3,12 @@
  * emptied at every start, and is deleted when its client has finished or has stopped reading. A snapshot of the catalogue
  * is read where it is.
  */
+
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { type SnapshotFile, transferFolderName } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 import type { BackupCatalogue } from './catalogue.js';
@@ -103,10 +105,7 @@ export class SnapshotDownloads {
     const download = this.#open.get(id);
     this.#open.delete(id);
     this.#clients.delete(id);
-    try {
-      if (download?.isTemporary) rmSync(download.file.path, { force: true });
-    } catch {
-      // Ignore the error. A failing disk raises its own alarm, and the next start empties the folder.
-    }
+    // Ignore an error. A failing disk raises its own alarm, and the next start empties the folder.
+    if (download?.isTemporary) tryOr(() => rmSync(download.file.path, { force: true }), undefined);
   }
 }

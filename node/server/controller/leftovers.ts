@@ -1,7 +1,10 @@
 /** Reads from the model what is left to do after a recovery or a restore. Only the leader reports it. */
+
 import { absentHosts, isPushedAfter, noHosts } from '../../../messaging/registers/host-register.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { isGateRaised } from '../../model/index.js';
+import { storedOperations } from '../../model/operations.js';
 import type { Context } from '../context/index.js';
 import type { KeyRegister } from '../enrolment/register.js';
 import { scheduledCheck } from '../start/initialize-from-snapshot.js';
@@ -27,9 +30,7 @@ export class Leftovers {
     const isSuccessor = succeeds !== undefined;
     this.#hadBackups ??=
       isSuccessor &&
-      model
-        .records('operation')
-        .some(({ value }) => value.operation.findings.some(({ check }) => check === scheduledCheck));
+      storedOperations(model).some(({ findings }) => findings.some(({ check }) => check === scheduledCheck));
     const hasRegister = config.routerSigningKeyFile !== undefined && isGateRaised(model, 'host-register');
     const hosts = hasRegister ? (model.record('hosts', this.#readAccount()) ?? noHosts) : undefined;
     const ids = members.map(({ id }) => id);
@@ -46,7 +47,7 @@ export class Leftovers {
 
   #recoveryId(timeline: string | undefined): string | undefined {
     if (this.#recovery === undefined || this.#recovery.timeline !== timeline) {
-      const operations = this.#context.storage.model.records('operation').map(({ value }) => value.operation);
+      const operations = storedOperations(this.#context.storage.model);
       const recoveries = operations.filter(({ parameters }) => parameters.workflow === 'recover');
       this.#recovery = { timeline, id: recoveries.toSorted((a, b) => b.startedAt - a.startedAt)[0]?.id };
     }
@@ -54,11 +55,8 @@ export class Leftovers {
   }
 
   #readAccount(): string {
-    try {
-      this.#account ??= this.#register.account();
-    } catch {
-      // The key file may be in the middle of being replaced. The next status tries again.
-    }
+    // The key file may be in the middle of being replaced. The next status tries again.
+    this.#account ??= tryOr(() => this.#register.account(), undefined);
     return this.#account ?? '';
   }
 }

@@ -2,29 +2,22 @@
 
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import type { SnapshotServer } from '../../member/snapshot-transfer.js';
-import { type ApiServer, requestsMax } from '../api/index.js';
+import { requestsMax } from '../api/index.js';
 import type { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';
 import type { ServerAudit } from '../enrolment/server-audit.js';
 import type { ControllerFacts } from '../observe/index.js';
 import { buildStatus, StatusPublisher } from '../publish/status.js';
-import type { LocalReplica } from '../replica/local-replica.js';
 import type { StagedRollouts } from '../rollouts/staged-rollouts.js';
-import type { Watches } from '../watch/index.js';
 import type { Leftovers } from './leftovers.js';
-import type { Services } from './services.js';
+import type { ServiceDeps, Services } from './services.js';
 
-export interface ReportDeps {
-  readonly replica: LocalReplica;
-  readonly watches: Watches;
+export interface ReportDeps extends Omit<ServiceDeps, 'restoreFiles'> {
   readonly services: Services;
-  readonly api: ApiServer;
   readonly serverAudit: ServerAudit;
   readonly leftovers: Leftovers;
   readonly stagedRollouts: StagedRollouts;
   readonly backups: ScheduledBackups | undefined;
-  readonly snapshotServer: SnapshotServer;
 }
 
 export class Report {

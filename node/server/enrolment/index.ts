@@ -18,6 +18,7 @@ import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import { type EnrolmentReply, enrolmentRequestSchema, provenText } from '../../../messaging/schemas/enrolment.js';
 import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/subjects.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import type { RequestContext } from '../../member/callers/requests.js';
 import { isGateRaised } from '../../model/index.js';
 import type { Context } from '../context/index.js';
@@ -132,9 +133,6 @@ function refuse(message: Msg, error: unknown): void {
 }
 
 function answer(message: Msg, reply: EnrolmentReply): void {
-  try {
-    message.respond(JSON.stringify(reply));
-  } catch {
-    // The connection was closed meanwhile. The router asks the next leader.
-  }
+  // If the connection was closed meanwhile, the router asks the next leader.
+  tryOr(() => message.respond(JSON.stringify(reply)), undefined);
 }

@@ -10,21 +10,14 @@ import type { Context } from '../context/index.js';
 
 const connectMaxMs = 2_000;
 
-export class ServerTrials {
-  readonly #context: Context;
-  #isBusy = false;
-
-  constructor(context: Context) {
-    this.#context = context;
-  }
-
-  /**
-   * Runs the test, but only against the servers that this controller uses itself.
-   * @throws QuorateError `overloaded` while another test is running
-   */
-  async run(keys: TrialKeys): Promise<ApiResult<'key.try'>> {
-    if (this.#isBusy) throw new QuorateError('overloaded', 'another test of the NATS servers is running');
-    const { config, connections, cluster, nodeId } = this.#context;
+/**
+ * Returns a function that runs the test, but only against the servers that this controller uses itself. It throws a
+ * QuorateError `overloaded` while another test is running.
+ */
+export function serverTrials({ config, connections, cluster, nodeId }: Context) {
+  let isBusy = false;
+  return async (keys: TrialKeys): Promise<ApiResult<'key.try'>> => {
+    if (isBusy) throw new QuorateError('overloaded', 'another test of the NATS servers is running');
     const known = [...config.nats.servers, ...(connections.service.info?.connect_urls ?? [])];
     // Prefer the configured form of an address, because its scheme may ask for TLS.
     const servers = new Map(known.toReversed().map((server) => [addressOf(server), server]));
@@ -33,14 +26,14 @@ export class ServerTrials {
       tls: config.nats.tls,
       connectTimeoutMs: connectMaxMs,
     };
-    this.#isBusy = true;
+    isBusy = true;
     try {
       const trials = await Promise.all([...servers.values()].map((server) => tryRevocation(server, keys, options)));
       return {
         servers: trials.flatMap(({ name, state }) => (name === null ? [] : { name, refuses: state === 'applied' })),
       };
     } finally {
-      this.#isBusy = false;
+      isBusy = false;
     }
-  }
+  };
 }

@@ -7,7 +7,7 @@
 import { encode } from '@msgpack/msgpack';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { comparable, type Position } from '../../../messaging/position.js';
-import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import type { Replica } from '../../member/replica.js';
@@ -18,6 +18,7 @@ import type { Storage } from '../../storage/index.js';
 import { readLineage } from '../../storage/lineage.js';
 import type { Context } from '../context/index.js';
 import { isActive } from '../publish/status.js';
+import { memberRecordOf } from '../start/cluster-plan.js';
 import type { StatusBoard } from '../watch/status-board.js';
 import { hasDiverged } from './diverged-log.js';
 import { foreignAlarm } from './foreign-alarm.js';
@@ -279,14 +280,7 @@ export class LeaderDuties {
     const { replica } = this.#deps;
     if (this.#describing || (status.state !== 'member' && status.state !== 'standalone')) return;
     const held = storage.model.record('member', status.node);
-    const record: MemberRecord = {
-      id: status.node,
-      name: status.name,
-      version: status.version,
-      protocol: status.protocol,
-      addresses: status.addresses,
-      addedAt: held?.addedAt ?? clock.now(),
-    };
+    const record = memberRecordOf(status, held?.addedAt ?? clock.now());
     if (held !== undefined && JSON.stringify(held) === JSON.stringify({ ...held, ...record })) return;
     this.#describing = true;
     unlessPaused(replica, storage.model).propose(encodeCommand({ type: 'member.describe', member: record }), () => {

@@ -8,6 +8,7 @@ import { randomUUID } from 'node:crypto';
 import type { Operation } from '../../../messaging/schemas/operations.js';
 import type { Replica } from '../../member/replica.js';
 import { isGateRaised } from '../../model/index.js';
+import { storedOperations } from '../../model/operations.js';
 import { type ClusterLineage, readLineage } from '../../storage/lineage.js';
 import { fileOfThisCluster } from '../../workflows/checks/restore.js';
 import type { Context } from '../context/index.js';
@@ -75,12 +76,9 @@ export class Succession {
     const own = readLineage(storage);
     const objections = own.succeeds === undefined ? [] : (this.#deps.routers()?.objections() ?? []);
     if (objections.length === 0) return [];
-    const isJustRestored = storage.model
-      .records('operation')
-      .map(({ value }) => value.operation)
-      .some(
-        (operation) => restoresOtherCluster(operation) && Math.abs(clock.now() - operation.startedAt) < justRestoredMs,
-      );
+    const isJustRestored = storedOperations(storage.model).some(
+      (operation) => restoresOtherCluster(operation) && Math.abs(clock.now() - operation.startedAt) < justRestoredMs,
+    );
     return objections.filter((router) => isInherited(router, own, isJustRestored));
   }
 }

@@ -6,7 +6,6 @@
 
 import { processMetrics, storageMetrics } from './machine-metrics.js';
 import type { Metric, MetricTable } from './metric.js';
-import { natsMetrics } from './nats-metrics.js';
 import { controllerMetrics, latencyMetrics, raftMetrics, replicationMetrics } from './raft-metrics.js';
 import { messageMetrics, queueMetrics, routerMetrics } from './traffic-metrics.js';
 
@@ -15,7 +14,7 @@ const tables: Readonly<Record<string, MetricTable>> = {
   Raft: raftMetrics,
   Replication: replicationMetrics,
   Latency: latencyMetrics,
-  Messages: { ...natsMetrics, ...messageMetrics },
+  Messages: messageMetrics,
   Queues: queueMetrics,
   'Routers and events': routerMetrics,
   'Storage and backups': storageMetrics,

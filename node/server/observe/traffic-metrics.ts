@@ -1,9 +1,35 @@
-/** Metrics of messages, queues, routers and events. */
+/** Metrics of the NATS servers, messages, queues, routers and events. */
+import type { NatsServerStatus } from '../../../messaging/schemas/hosts.js';
 import type { RouterServiceCounters } from '../routers/index.js';
 import type { ControllerFacts, Queue } from './facts.js';
 import { byLabel, counted, counter, gauge, type MetricTable, mapped, of, one, type Sample } from './metric.js';
 
+const ofServers = (read: (server: NatsServerStatus) => number | undefined) =>
+  of(({ status }) =>
+    (status.natsServers ?? []).flatMap((server) => {
+      const value = read(server);
+      return value === undefined ? [] : [{ labels: { server: server.address }, value }];
+    }),
+  );
+
+const seconds = (ms: number | undefined): number | undefined => (ms === undefined ? undefined : ms / 1_000);
+
 export const messageMetrics: MetricTable = {
+  quorate_nats_server_up: gauge(
+    'Whether each NATS server answers, has a route to the others, and presents a valid certificate if it uses TLS',
+    ofServers(({ state }) => one(state === 'up')),
+    ['server'],
+  ),
+  quorate_nats_certificate_expiry_timestamp_seconds: gauge(
+    'Time at which the certificate of each NATS server expires',
+    ofServers(({ certificateExpiresAt }) => seconds(certificateExpiresAt)),
+    ['server'],
+  ),
+  quorate_nats_authority_expiry_timestamp_seconds: gauge(
+    'Time at which the certificate authority of each NATS server expires, in the copy of the server or of this controller',
+    ofServers(({ authorityExpiresAt }) => seconds(authorityExpiresAt)),
+    ['server'],
+  ),
   quorate_nats_connected: gauge(
     'Whether each connection to NATS is up: control (votes, heartbeats), bulk (entries, snapshots) or service (all other traffic)',
     ({ nats }) => byLabel('connection', mapped(nats.connections, one)),

@@ -1,4 +1,5 @@
 /** Actions of workflows on a running leader: see `node/workflows/actions.ts`. */
+
 import { decode, encode } from '@msgpack/msgpack';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import { isUnheard } from '../../../messaging/health/voters.js';
@@ -16,6 +17,7 @@ import {
   probeSchema,
 } from '../../member/transport/peer-messages.js';
 import { encodeMembershipContext, isUnderWay, type OperationRecord, raisedGates } from '../../model/index.js';
+import { storedOperations } from '../../model/operations.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { Actions } from '../../workflows/actions.js';
 import { inWords, workflowOf } from '../../workflows/all.js';
@@ -116,8 +118,8 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
     }
   }
 
-  function progressOf(status: RaftStatus): readonly ProgressView[] {
-    return status.role === 'leader' ? progressViews(status, sources.tickMs) : [];
+  function progressOf(status: RaftStatus | null): readonly ProgressView[] {
+    return status?.role === 'leader' ? progressViews(status, sources.tickMs) : [];
   }
 
   function leaderOf(status: RaftStatus) {
@@ -137,7 +139,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
     const answer: Probe = asked === null || asked === nodeId ? { type: 'none' } : await probe(asked);
     // Wait until all members have had time to answer a new leader. Before that, it is unknown whether they are alive.
     let status = replica.status();
-    while (status !== null && progressOf(status).some(isUnheard)) {
+    while (progressOf(status).some(isUnheard)) {
       await sleep(clock, firstAnswerMs);
       status = replica.status();
     }
@@ -159,15 +161,11 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
       configuration,
       members: storage.model.records('member').map(({ value }) => value),
       gates: raisedGates(storage.model),
-      progress: status === null ? [] : progressOf(status).filter(({ id }) => id !== nodeId),
+      progress: progressOf(status).filter(({ id }) => id !== nodeId),
       heard: board
         .all()
         .map((heard) => ({ status: heard.status, ageMs: now - heard.heardAtMs, twice: heard.strays > 1 })),
-      running:
-        storage.model
-          .records('operation')
-          .map(({ value }) => value.operation)
-          .find(isUnderWay) ?? null,
+      running: storedOperations(storage.model).find(isUnderWay) ?? null,
       probe: answer,
       mode: workflow.needs === 'mode' ? await modes.gather(depth) : null,
       adoption: workflow.needs === 'adoption' ? gatherAdoption(sources) : null,
@@ -197,10 +195,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
       const { lastIndex, commit } = replica.status() ?? { lastIndex: applied, commit: applied };
       return { lastIndex, commit, applied };
     },
-    progress: (node) => {
-      const status = replica.status();
-      return status === null ? undefined : progressOf(status).find(({ id }) => id === node);
-    },
+    progress: (node) => progressOf(replica.status()).find(({ id }) => id === node),
     snapshotProgress: (node) => sources.snapshotServer.progressOf(node),
     status: (node) => {
       const heard = board.get(node);

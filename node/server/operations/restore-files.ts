@@ -3,6 +3,7 @@
  * controller's backup folder or from another member. A few files are kept, so that a restore can wait for its
  * confirmation while others are checked. A file in the state `ready` has been fully read and verified by this process.
  */
+
 import { statfsSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { decode, encode } from '@msgpack/msgpack';
@@ -11,6 +12,7 @@ import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.
 import { chunkBytesMax, defaultPace, pullChunks } from '../../member/snapshot-transfer.js';
 import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../../member/transport/peer-messages.js';
 import { findKind, isUnderWay } from '../../model/index.js';
+import { storedOperations } from '../../model/operations.js';
 import type { NodeId } from '../../raft/index.js';
 import type { RestoreComparison, SnapshotFile, SnapshotManifest, Staging, StagingMeta } from '../../storage/index.js';
 import type { BackupCatalogue } from '../backups/catalogue.js';
@@ -251,10 +253,7 @@ export class RestoreFiles {
   }
 
   #restoring(): { readonly id: string; readonly sha256: string } | undefined {
-    const running = this.#context.storage.model
-      .records('operation')
-      .map(({ value }) => value.operation)
-      .find(isUnderWay);
+    const running = storedOperations(this.#context.storage.model).find(isUnderWay);
     return running?.parameters.workflow === 'restore'
       ? { id: running.id, sha256: running.parameters.sha256 }
       : undefined;

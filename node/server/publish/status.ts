@@ -24,13 +24,10 @@ import type { ControllerConfig } from '../config.js';
 import type { Context } from '../context/index.js';
 import type { AlarmCode } from './alarms.js';
 
-export interface StatusSources {
-  readonly config: ControllerConfig;
-  readonly version: string;
-  readonly clock: Clock;
+export interface StatusSources
+  extends Pick<Context, 'config' | 'version' | 'clock' | 'httpAddress' | 'ignoredSettings' | 'tickMs'> {
   readonly storage: Storage;
   readonly startedAt: number;
-  readonly httpAddress: string | null;
   readonly state: NodeState;
   /** The generation of this controller's id. It is also set during a join, before the generation has been stored. */
   readonly generation?: number | undefined;
@@ -49,13 +46,11 @@ export interface StatusSources {
   readonly alarms: readonly Alarm[];
   /** Whether this controller is able to subscribe to the subject on which the leader receives writes. */
   readonly leaderSubject?: 'untested' | 'works' | 'denied';
-  readonly ignoredSettings: readonly string[];
   readonly operation: string | null;
   readonly logTimeline: Timeline | null;
   readonly backup: BackupStatus | null;
   /** The information that the NATS server sends about itself. */
   readonly nats?: NatsConnection['info'];
-  readonly tickMs: number;
 }
 
 export function buildStatus(sources: StatusSources, sequence: number): NodeStatus {
@@ -210,15 +205,8 @@ function raftView(raft: RaftStatus, applied: number, tickMs: number): NodeStatus
 }
 
 function roleOf(raft: RaftStatus): RaftRole {
-  switch (raft.role) {
-    case 'leader':
-    case 'candidate':
-      return raft.role;
-    case 'preCandidate':
-      return 'pre-candidate';
-    case 'follower':
-      return raft.membership === 'learner' ? 'learner' : 'follower';
-  }
+  if (raft.role === 'preCandidate') return 'pre-candidate';
+  return raft.role === 'follower' && raft.membership === 'learner' ? 'learner' : raft.role;
 }
 
 export function progressViews(raft: RaftStatus, tickMs: number): ProgressView[] {

@@ -23,7 +23,7 @@ import * as z from 'zod';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { knowsEarlierCluster } from '../../../messaging/health/members.js';
 import { existingClusterRemedy } from '../../../messaging/health/two-clusters.js';
-import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Member } from '../../member/member.js';
 import { createTimeline } from '../../member/start/timeline.js';
@@ -33,7 +33,7 @@ import type { Requester } from '../../workflows/engine/control.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
 import type { BootstrapLock } from './bootstrap-lock.js';
-import { type ClusterPlan, unusedPlan } from './cluster-plan.js';
+import { type ClusterPlan, memberRecordOf, unusedPlan } from './cluster-plan.js';
 import type { EarlierCluster } from './earlier-cluster.js';
 import { successorState } from './initialize.js';
 
@@ -234,7 +234,7 @@ export class Bootstrapper {
     const plan: ClusterPlan = {
       clusterId: randomUUID(),
       timeline: createTimeline([]),
-      members: founders.map((status) => recordOf(status, addedAt)),
+      members: founders.map((status) => memberRecordOf(status, addedAt)),
     };
     const others = founders.filter(({ node }) => node !== nodeId);
     bootstrapLock.take();
@@ -306,8 +306,4 @@ function isFirst([first]: readonly NodeStatus[], nodeId: string): boolean {
 
 function waits(status: NodeStatus | undefined): boolean {
   return status?.state === 'blank' && status.clusterId === null && status.bootstrapExpect !== null;
-}
-
-function recordOf({ node, name, version, protocol, addresses }: NodeStatus, addedAt: number): MemberRecord {
-  return { id: node, name, version, protocol, addresses, addedAt };
 }

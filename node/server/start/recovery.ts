@@ -14,13 +14,7 @@
  * meantime.
  */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import {
-  isMoreUpToDate,
-  type RecoveryView,
-  type Survivor,
-  viewOfRecovery,
-} from '../../../messaging/operations/recovery.js';
-import type { Timeline } from '../../../messaging/position.js';
+import { isMoreUpToDate, viewOfRecovery } from '../../../messaging/operations/recovery.js';
 import type { ApiResult } from '../../../messaging/schemas/api.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { createTimelineUnasked } from '../../member/start/timeline.js';
@@ -78,8 +72,8 @@ export class Recovery {
     const startedAt = clock.now();
     this.#take(nodeId);
     try {
-      const { view, survivors, timelines } = await this.#judge(leaveBehind, fromRemoved);
-      const others = survivors.map(({ node }) => node).filter((node) => node !== nodeId);
+      const { view, timelines } = await this.#judge(leaveBehind, fromRemoved);
+      const others = view.survivors.map(({ node }) => node).filter((node) => node !== nodeId);
       await this.#askForPromises(others);
       // A leader may have been elected meanwhile.
       if (this.#deps.report.status().raft?.leader != null) throw new QuorateError('quorum-present');
@@ -125,14 +119,7 @@ export class Recovery {
     this.#claim = { by, untilMs: clock.monotonicMs() + claimMs };
   }
 
-  async #judge(
-    leaveBehind: readonly string[],
-    fromRemoved: boolean,
-  ): Promise<{
-    readonly view: RecoveryView;
-    readonly survivors: readonly Survivor[];
-    readonly timelines: readonly Timeline[];
-  }> {
+  async #judge(leaveBehind: readonly string[], fromRemoved: boolean) {
     const { nodeId, client } = this.#context;
     const { report } = this.#deps;
     const own = report.status();
@@ -156,7 +143,7 @@ export class Recovery {
       .filter((each) => each.clusterId === own.clusterId)
       .flatMap((each) => [each.position?.timeline ?? null, each.logTimeline])
       .filter((each) => each !== null);
-    return { view, survivors: view.survivors, timelines };
+    return { view, timelines };
   }
 
   async #askForPromises(others: readonly string[]): Promise<void> {

@@ -1,7 +1,9 @@
 /** The hashing thread: opens the model, waits for the signal to begin, and hashes the model. See `hash-model.ts`. */
+
 import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { type HashedModel, modelHashes } from '../../model/hash.js';
 import { openReadOnly, withDatabase } from '../database.js';
 import { cell, command, type HashJob, type HashMessage, type ModelHash, readyMaxMs } from './hash-model.js';
@@ -50,11 +52,8 @@ function untilAbandoned(model: HashedModel): HashedModel {
  */
 function giveWay(): void {
   if (process.platform !== 'linux') return;
-  try {
-    setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
-  } catch {
-    // A sandbox may forbid the call. Hashing then continues at normal priority.
-  }
+  // A sandbox may forbid the call. Hashing then continues at normal priority.
+  tryOr(() => setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL)), undefined);
 }
 
 function say(message: HashMessage): void {

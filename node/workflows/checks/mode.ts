@@ -115,8 +115,8 @@ export const natsAllows: Check = {
   }),
 };
 
-function routersUnderstand(indexType: IndexType): Check['answer'] {
-  return ({ routers }, { parameters }) => {
+function routersUnderstand(indexType: IndexType): Check {
+  const answer: Check['answer'] = ({ routers }, { parameters }) => {
     const leaveBehind = new Set(leftBehindBy(parameters));
     const unable = routers.filter(({ indexTypes }) => !(indexTypes ?? []).includes(indexType)).map(({ id }) => id);
     const unnamed = unable.filter((id) => !leaveBehind.has(id));
@@ -132,23 +132,15 @@ function routersUnderstand(indexType: IndexType): Check['answer'] {
       `${plural(routers.length, 'connected router')} ${routers.length === 1 ? 'supports' : 'support'} ${indexType} indexes`,
     );
   };
+  return { name: `routers-understand-${indexType}`, remedy: 'Upgrade them, or name them with --leave-behind.', answer };
 }
 
 export function leftBehindBy(parameters: WorkflowParameters | OperationParameters): readonly string[] {
   return parameters.workflow === 'migrate' || parameters.workflow === 'rollback' ? parameters.leaveBehind : [];
 }
 
-export const routersUnderstandRaft: Check = {
-  name: 'routers-understand-raft',
-  remedy: 'Upgrade them, or name them with --leave-behind.',
-  answer: routersUnderstand('raft'),
-};
-
-export const routersUnderstandLegacy: Check = {
-  name: 'routers-understand-legacy',
-  remedy: 'Upgrade them, or name them with --leave-behind.',
-  answer: routersUnderstand('legacy'),
-};
+export const routersUnderstandRaft = routersUnderstand('raft');
+export const routersUnderstandLegacy = routersUnderstand('legacy');
 
 export const migrationRollbackUnderstood = gateCheck('rollback-understood', 'rollback');
 

@@ -16,6 +16,9 @@ export interface Requester {
   readonly origin: string | null;
 }
 
+const unknownWorkflow = ({ parameters }: Operation) => `the leader does not know the workflow ${parameters.workflow}`;
+const transferRemedy = 'Transfer leadership to a member that runs the newer version: `quorate members transfer ID`.';
+
 export type CancelVerdict =
   | { readonly type: 'cancel'; readonly operation: Operation }
   /** The operation is already being undone, or has been undone. A repeated request gets this verdict. */
@@ -48,11 +51,7 @@ export function judgeCancel(
       break;
   }
   if (operation.cancellation !== undefined) return { type: 'nothing-to-do' };
-  if (workflow === undefined)
-    return refuse(
-      `the leader does not know the workflow ${operation.parameters.workflow}`,
-      'Transfer leadership to a member that runs the newer version: `quorate members transfer ID`.',
-    );
+  if (workflow === undefined) return refuse(unknownWorkflow(operation), transferRemedy);
   const beyond = stepsBegun(workflow, operation).find(({ noReturn }) => noReturn !== undefined);
   if (beyond?.noReturn !== undefined)
     return refuse(
@@ -100,11 +99,7 @@ export function judgeResume(workflow: Workflow | undefined, operation: Operation
     case 'failed':
       break;
   }
-  if (workflow === undefined)
-    return refuse(
-      `the leader does not know the workflow ${operation.parameters.workflow}`,
-      'Transfer leadership to a member that runs the newer version: `quorate members transfer ID`.',
-    );
+  if (workflow === undefined) return refuse(unknownWorkflow(operation), transferRemedy);
   if (workflow.repeatRemedy !== undefined)
     return refuse('it runs only together with the command that started it', workflow.repeatRemedy);
   if ((operation.resumptions?.length ?? 0) >= resumptionsMax)

@@ -1,32 +1,21 @@
 /** Pure functions that create and update an operation's record. */
 
 import type { QuorateError } from '../../../messaging/errors.js';
-import type {
-  Finding,
-  Impact,
-  Operation,
-  OperationParameters,
-  StepRecord,
-  WireError,
-} from '../../../messaging/index.js';
+import type { Finding, Operation, OperationParameters, StepRecord, WireError } from '../../../messaging/index.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Workflow } from '../definition.js';
 
 export type Phase = 'steps' | 'verifications';
 
-export function newOperation(given: {
-  readonly id: string;
+interface NewOperation
+  extends Pick<Operation, 'id' | 'parameters' | 'requestedBy' | 'origin' | 'runner' | 'before' | 'after'> {
   readonly workflow: Workflow;
-  readonly parameters: OperationParameters;
   readonly target: string;
-  readonly requestedBy: string;
-  readonly origin: string | null;
-  readonly runner: string;
   readonly at: number;
   readonly findings: readonly Finding[];
-  readonly before: Impact;
-  readonly after: Impact;
-}): Operation {
+}
+
+export function newOperation(given: NewOperation): Operation {
   const { workflow, parameters, target, at, findings, ...rest } = given;
   return {
     ...rest,

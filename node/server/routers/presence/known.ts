@@ -38,11 +38,11 @@ export function knownRouters(path: string, clusterId: () => string | null): Know
       }, []);
     },
     write(routers) {
-      try {
-        replaceFileSync(path, JSON.stringify({ clusterId: clusterId() ?? '', routers }), { isDisposable: true });
-      } catch {
-        // Ignore the error. A full disk raises its own alarm, and the file is written again later.
-      }
+      // Ignore an error. A full disk raises its own alarm, and the file is written again later.
+      tryOr(
+        () => replaceFileSync(path, JSON.stringify({ clusterId: clusterId() ?? '', routers }), { isDisposable: true }),
+        undefined,
+      );
     },
   };
 }

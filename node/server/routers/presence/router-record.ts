@@ -90,12 +90,7 @@ export interface Seen {
 }
 
 /** Number of routers in each state: online and up to date, online and behind, refused, and away. */
-export interface RouterStates {
-  readonly 'in-sync': number;
-  readonly behind: number;
-  readonly refused: number;
-  readonly away: number;
-}
+export type RouterStates = Readonly<Record<'in-sync' | 'behind' | 'refused' | 'away', number>>;
 
 /** The controller's current positions, against which the positions of routers are compared. */
 export interface Standing {
