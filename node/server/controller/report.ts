@@ -29,10 +29,13 @@ export class Report {
   constructor(context: Context, deps: ReportDeps) {
     this.#context = context;
     this.#deps = deps;
-    const { clock, signals } = context;
+    const { clock, connection, subjects, nodeId, signals } = context;
     this.#startedAt = clock.now();
     this.publisher = new StatusPublisher(
-      context,
+      clock,
+      connection,
+      subjects,
+      nodeId,
       (sequence) => this.status(sequence),
       (published) => {
         deps.watches.board.note(published);

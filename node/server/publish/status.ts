@@ -8,11 +8,13 @@ import { protocolVersion, supportedVersions } from '../../../messaging/protocol.
 import type {
   Alarm,
   BackupStatus,
+  Member,
   NodeState,
   NodeStatus,
   ProgressView,
   RaftRole,
 } from '../../../messaging/schemas/status.js';
+import type { Subjects } from '../../../messaging/subjects.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
@@ -21,13 +23,15 @@ import type { RaftStatus } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
 import { readLineage } from '../../storage/lineage.js';
 import type { ControllerConfig } from '../config.js';
-import type { Context } from '../context/index.js';
 import type { AlarmCode } from './alarms.js';
 
-export interface StatusSources
-  extends Pick<Context, 'config' | 'version' | 'clock' | 'httpAddress' | 'ignoredSettings' | 'tickMs'> {
+export interface StatusSources {
+  readonly config: ControllerConfig;
+  readonly version: string;
+  readonly clock: Clock;
   readonly storage: Storage;
   readonly startedAt: number;
+  readonly httpAddress: string | null;
   readonly state: NodeState;
   /** The generation of this controller's id. It is also set during a join, before the generation has been stored. */
   readonly generation?: number | undefined;
@@ -46,11 +50,13 @@ export interface StatusSources
   readonly alarms: readonly Alarm[];
   /** Whether this controller is able to subscribe to the subject on which the leader receives writes. */
   readonly leaderSubject?: 'untested' | 'works' | 'denied';
+  readonly ignoredSettings: readonly string[];
   readonly operation: string | null;
   readonly logTimeline: Timeline | null;
   readonly backup: BackupStatus | null;
   /** The information that the NATS server sends about itself. */
   readonly nats?: NatsConnection['info'];
+  readonly tickMs: number;
 }
 
 export function buildStatus(sources: StatusSources, sequence: number): NodeStatus {
@@ -209,6 +215,10 @@ function roleOf(raft: RaftStatus): RaftRole {
   return raft.role === 'follower' && raft.membership === 'learner' ? 'learner' : raft.role;
 }
 
+export function memberRecordOf({ node, name, version, protocol, addresses }: NodeStatus, addedAt: number): Member {
+  return { id: node, name, version, protocol, addresses, addedAt };
+}
+
 export function progressViews(raft: RaftStatus, tickMs: number): ProgressView[] {
   return raft.progress.map((each) => ({
     id: each.id,
@@ -254,7 +264,10 @@ export class StatusPublisher {
   #sequence = 0;
 
   constructor(
-    { clock, connection, subjects, nodeId }: Pick<Context, 'clock' | 'connection' | 'subjects' | 'nodeId'>,
+    clock: Clock,
+    connection: NatsConnection,
+    subjects: Subjects,
+    node: string,
     build: (sequence: number) => NodeStatus,
     onPublished: (status: NodeStatus) => void,
   ) {
@@ -266,7 +279,7 @@ export class StatusPublisher {
       // The NATS library throws if a message exceeds `max_payload`. In that case, the alarm `nats-max-payload` is still
       // visible in the log and in the metrics.
       if (Buffer.byteLength(text) <= (connection.info?.max_payload ?? Number.POSITIVE_INFINITY))
-        connection.publish(subjects.status(nodeId), text);
+        connection.publish(subjects.status(node), text);
       onPublished(status);
     };
     this.#stopTimer = clock.every(publishEveryMs, () => this.now());

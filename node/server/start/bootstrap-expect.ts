@@ -31,9 +31,10 @@ import type { PeerVerb } from '../../member/transport/index.js';
 import type { InitialState } from '../../storage/index.js';
 import type { Requester } from '../../workflows/engine/control.js';
 import type { Context } from '../context/index.js';
+import { memberRecordOf } from '../publish/status.js';
 import type { StatusBoard } from '../watch/status-board.js';
 import type { BootstrapLock } from './bootstrap-lock.js';
-import { type ClusterPlan, memberRecordOf, unusedPlan } from './cluster-plan.js';
+import { type ClusterPlan, unusedPlan } from './cluster-plan.js';
 import type { EarlierCluster } from './earlier-cluster.js';
 import { successorState } from './initialize.js';
 

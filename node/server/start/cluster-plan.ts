@@ -1,7 +1,7 @@
 /** The plan of a new cluster. Every founder writes the same plan to its storage. */
 import * as z from 'zod';
 import { timelineSchema } from '../../../messaging/position.js';
-import { type Member, memberSchema, type NodeStatus } from '../../../messaging/schemas/status.js';
+import { memberSchema } from '../../../messaging/schemas/status.js';
 import type { ModelMeta } from '../../model/store.js';
 import type { Storage } from '../../storage/index.js';
 
@@ -26,8 +26,4 @@ export function unusedPlan({ model, raft }: Storage): ClusterPlan | undefined {
 /** Whether no entry has been added since the cluster was founded or its timeline began. */
 export function isUnused({ position, journalStart }: ModelMeta, lastIndex: number): boolean {
   return position.index === journalStart && lastIndex <= position.index;
-}
-
-export function memberRecordOf({ node, name, version, protocol, addresses }: NodeStatus, addedAt: number): Member {
-  return { id: node, name, version, protocol, addresses, addedAt };
 }
