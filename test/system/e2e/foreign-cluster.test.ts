@@ -1,6 +1,7 @@
 /** Two clusters with the same name never merge: the later one is refused, or stands aside. Real processes. */
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
+import { featureGateNames } from '../../../messaging/feature-gates.js';
 import type { Alarm } from '../../../messaging/index.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
@@ -29,8 +30,8 @@ test('a second cluster with the same name refuses to start, and never merges wit
   t.regex(second.stderr, /already exists: n\d.*quorate members join n9/s);
 
   const alone = await startQuorate(argumentsFor(elsewhere.url, '--bootstrap'), { name: 'n9' });
-  // Wait until that cluster is fully in use.
-  await alone.waitForLog('raised a feature gate');
+  // After its last gate, that cluster writes nothing more, so it is known to be empty when it stops.
+  await alone.waitForLog(`"gate":"${featureGateNames.at(-1)}"`);
   await alone.stop();
   const refused = await callQuorate(argumentsFor(here.url));
   t.is(refused.code, 1);
