@@ -2,6 +2,8 @@
  * Lists the snapshots on the controllers, and describes the transfer of a snapshot to the leader before a restore.
  * Pure.
  */
+
+import { basename } from 'node:path';
 import { QuorateError } from '../../messaging/errors.js';
 import { type ApiResult, backupNameSchema, type SnapshotView } from '../../messaging/schemas/api.js';
 import { byText, formatBytes, listed, plural } from './format.js';
@@ -14,18 +16,20 @@ export interface ListedSnapshot extends SnapshotView {
 
 /**
  * The snapshots of all controllers, newest first. Controllers that share a directory all list the same files; each such file is
- * shown once, for the controller that wrote it.
+ * shown once, for the controller that wrote it if that lists it.
  */
 export function mergedSnapshots(
   byNode: Iterable<readonly [string, readonly SnapshotView[]]>,
 ): readonly ListedSnapshot[] {
   const all = [...byNode].flatMap(([node, views]) => views.map((view) => ({ node, ...view })));
-  const ids = new Set(all.map(snapshotId));
-  return all
-    .filter(
-      ({ node, name, createdBy }) =>
-        createdBy === null || createdBy === node || !ids.has(snapshotId({ node: createdBy, name })),
-    )
+  const files = Map.groupBy(all, ({ node, path, sizeBytes, createdAt, createdBy }) =>
+    JSON.stringify([basename(path), sizeBytes, createdAt, createdBy ?? node]),
+  );
+  return [...files.values()]
+    .flatMap((same) => {
+      const shown = same.find(({ node, createdBy }) => node === createdBy) ?? same[0];
+      return same.filter(({ node }) => node === shown?.node);
+    })
     .sort((one, other) => (other.createdAt ?? 0) - (one.createdAt ?? 0) || byText(snapshotId(one), snapshotId(other)));
 }
 

@@ -135,7 +135,9 @@ export function settingsOf(database: Connection): { readonly journalMode: string
 
 /** Opens for reading, without checks or changes. */
 export function openReadOnly(path: string): Connection {
-  return translate(path, () => new Database(path, { timeout: busyTimeoutMs, readonly: true, fileMustExist: true }));
+  // The driver trims the path, and would open another file. SQLite ignores a final slash.
+  const exact = path === path.trimEnd() ? path : `${path}/`;
+  return translate(path, () => new Database(exact, { timeout: busyTimeoutMs, readonly: true, fileMustExist: true }));
 }
 
 /**

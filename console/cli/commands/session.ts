@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { ApiClient } from '../../../messaging/api-client.js';
-import { QuorateError } from '../../../messaging/errors.js';
+import { errorTable, QuorateError } from '../../../messaging/errors.js';
 import { sortOutAddresses } from '../../../messaging/nats/address.js';
 import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/connection.js';
 import { lackSentence, lacksOf } from '../../../messaging/nats/security.js';
@@ -14,6 +14,7 @@ import { readTextFile } from '../../../messaging/util/text-file.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { listed } from '../../../messaging/util/words.js';
 import { folderFlags } from '../../admin/auth/folder-flags.js';
+import { refuseReadOnly } from '../../admin/read-only.js';
 import type { clientSettings, connectionSettings } from '../config/common.js';
 import type { SettingTable, SettingValues } from '../config/setting.js';
 import { refuseWrongName } from '../output/confirm.js';
@@ -96,6 +97,9 @@ export async function withSession<T>(
       connection,
     });
   } catch (error) {
+    // NATS does not say why it refuses a request, so the advice would be to check credentials that are correct.
+    if (error instanceof QuorateError && error.remedy.includes(errorTable['nats-refused'].remedy))
+      await refuseReadOnly(connection, { cluster: given.cluster, as: given.as });
     throw withClusterName(error, given.cluster);
   } finally {
     await connection.close();

@@ -1,11 +1,13 @@
 /**
  * The snapshots that a controller keeps: in `backups/` of its data directory, and in the folder of its schedule. Listing,
- * verifying, saving and restoring all find them here. If both folders have a name, it means the file in `backups/`.
+ * verifying, saving and restoring all find them here. If both folders have a name, it means the file in `backups/`, and the other file gets a suffix.
  */
 import { basename, relative, resolve, sep } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { type CataloguedSnapshot, findSnapshot, listSnapshots, type SnapshotFile } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
+
+const shadowedSuffix = ' (backup-dir)';
 
 export class BackupCatalogue {
   readonly #context: Context;
@@ -26,16 +28,20 @@ export class BackupCatalogue {
       .catch((error: unknown) => [
         { path, name: basename(path), sizeBytes: 0, manifest: null, problem: toQuorateError(error).message },
       ]);
-    return [...(await this.#local()), ...(scheduled ?? [])];
+    const local = this.#isShared ? [] : await listSnapshots(this.#context.backupDirectory);
+    const named = (each: CataloguedSnapshot) =>
+      this.#findLocal(each.name) === null ? each : { ...each, name: each.name + shadowedSuffix };
+    return [...local, ...(scheduled ?? []).map(named)];
   }
 
   /** Reads the whole file. @throws QuorateError `not-found`, `snapshot-invalid`, or the failure of the folder */
   async verify(name: string): Promise<SnapshotFile> {
     const { storage, nodeId, backupDirectory } = this.#context;
-    const local = this.#isShared ? null : findSnapshot(backupDirectory, name);
+    const local = this.#findLocal(name);
     if (local?.type === 'file') return storage.inspectSnapshot(local.path);
     // A link in `backups/` may lead to a file of the schedule.
-    const wanted = local === null ? name : this.#inFolder(local.path);
+    const plain = name.endsWith(shadowedSuffix) ? name.slice(0, -shadowedSuffix.length) : name;
+    const wanted = local === null ? (this.#findLocal(plain) ? plain : name) : this.#inFolder(local.path);
     const found = (wanted !== undefined && (await this.#folder?.run('find', wanted))) || local;
     const inFolder = found?.type === 'file' ? this.#inFolder(found.path) : undefined;
     if (this.#folder !== undefined && inFolder !== undefined) return this.#folder.run('verify', inFolder);
@@ -67,7 +73,7 @@ export class BackupCatalogue {
     return resolve(this.#context.backupDirectory) === this.#folder?.directory;
   }
 
-  async #local(): Promise<readonly CataloguedSnapshot[]> {
-    return this.#isShared ? [] : listSnapshots(this.#context.backupDirectory);
+  #findLocal(name: string) {
+    return this.#isShared ? null : findSnapshot(this.#context.backupDirectory, name);
   }
 }

@@ -2,7 +2,7 @@
 import { copyFileSync, linkSync, mkdirSync, readdirSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test from 'ava';
-import { unprunedNote } from '../../../console/presentation/snapshots.js';
+import { mergedSnapshots, unprunedNote } from '../../../console/presentation/snapshots.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { SnapshotView } from '../../../messaging/schemas/api.js';
 import { cataloguedMax } from '../../../node/storage/snapshots/catalogue.js';
@@ -30,7 +30,17 @@ const forging = 'a\n✔ forged \u001b[2J';
 test.after.always(() => cluster.end());
 
 test.serial('a snapshot can be listed, verified, saved and restored by any name', async (t) => {
-  const odd = ['first-journal', 'first-wal', 'my backup (1).db', '备份', '007', '-x', 'n'.repeat(255), forging];
+  const odd = [
+    'first-journal',
+    'first-wal',
+    'my backup (1).db',
+    '备份',
+    '007',
+    '-x',
+    'spaced ',
+    'n'.repeat(255),
+    forging,
+  ];
   const names = ['first', 'latest', 'nightly', 'old'];
   for (const [folder, prefix] of [
     [backups, ''],
@@ -85,6 +95,33 @@ test.serial('no name leads out of the folders, or forges a line', async (t) => {
   const { stdout, stderr } = await quorate('snapshot', 'list');
   t.regex(stderr, /damaged a/);
   t.notRegex(stdout + stderr, /^✔ forged/m);
+});
+
+test.serial('files with nearly the same name, or the same name in both folders, stay apart', async (t) => {
+  const verify = (name: string) => api.request('snapshot.verify', { name }, { node });
+  writeFileSync(join(backups, 'first '), 'garbage');
+  await t.throwsAsync(verify('first '), { code: 'snapshot-invalid' });
+  const other = await create('other');
+  copyFileSync(other.path, join(scheduled, 'first'));
+  const names = (await listed()).filter((name) => /^first( \(|$)/.test(name));
+  const found = await Promise.all(names.map(verify));
+  t.deepEqual(
+    found.map(({ sha256 }) => sha256),
+    [first.sha256, other.sha256],
+  );
+});
+
+test('a file in a shared folder is listed once, and hides no other file of its name', (t) => {
+  const file = (createdBy: string, createdAt: number) =>
+    ({ name: 'x', path: '/x', createdBy, createdAt }) as SnapshotView;
+  const holders = (one: SnapshotView, other: SnapshotView) =>
+    mergedSnapshots([
+      ['n1', [one]],
+      ['n2', [other]],
+    ]).map((each) => each.node);
+  t.deepEqual(holders(file('n2', 1), file('n2', 1)), ['n2']);
+  t.deepEqual(holders(file('old', 1), file('old', 1)), ['n1']);
+  t.deepEqual(holders(file('n1', 2), file('n1', 1)), ['n1', 'n2']);
 });
 
 test.serial('a snapshot is found behind more files than are listed', async (t) => {

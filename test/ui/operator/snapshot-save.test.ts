@@ -165,6 +165,7 @@ for (const [mode, start] of Object.entries(modes))
       }
       const refused = await run(rita, 'upgrade', 'n1');
       t.regex(refused.stderr, /^error: rita has read-only access.*With --dry-run/su);
+      t.regex((await run(rita, 'snapshot', 'create')).stderr, /^error: rita has read-only access/mu);
       for (const more of [['--dry-run'], []])
         t.regex(
           (await run(rita, 'restore', 'any', '--node', 'n1', ...more)).stderr,
