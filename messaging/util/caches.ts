@@ -35,3 +35,13 @@ export function cached<Key extends {}, Value extends {}>(
   cache.set(key, made);
   return made;
 }
+
+/** Computes a value once for each object, and keeps it for as long as the object lives. */
+export function memoized<Key extends object, Value extends {}>(make: (key: Key) => Value): (key: Key) => Value {
+  const known = new WeakMap<Key, Value>();
+  return (key) => {
+    const value = known.get(key) ?? make(key);
+    known.set(key, value);
+    return value;
+  };
+}

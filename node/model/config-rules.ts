@@ -10,16 +10,13 @@ import { typeOfConfig } from '../../messaging/kinds/config.js';
 import { canonicalJson } from '../../messaging/model/entity-hash.js';
 import type { Refusal } from '../../messaging/model/rules.js';
 import type { Entity } from '../../messaging/schemas/model.js';
+import { memoized } from '../../messaging/util/caches.js';
 import { type EntityCommand, subjectOf } from './commands.js';
 import type { EntityStore } from './store.js';
 
-const hashes = new WeakMap<Entity, string>();
-
-export function schemaSha256Of(type: Entity): string {
-  const hash = hashes.get(type) ?? createHash('sha256').update(canonicalJson(type.spec['schema'])).digest('hex');
-  hashes.set(type, hash);
-  return hash;
-}
+export const schemaSha256Of = memoized((type: Entity): string =>
+  createHash('sha256').update(canonicalJson(type.spec['schema'])).digest('hex'),
+);
 
 /**
  * Returns the config rule that the command would violate, if any.

@@ -19,7 +19,7 @@ import { Heading, roomTaken } from './components/heading.js';
 import { cutSpans, justify, Line, type Span, type Spans, widthOf } from './components/line.js';
 import { Lines } from './components/lines.js';
 import { sparklineSpans } from './components/spark.js';
-import { filterSpans, moreSpans, TableView, useRowsInSight } from './components/table.js';
+import { filterSpans, keyHintSpans, moreSpans, TableView, useRowsInSight } from './components/table.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { hostsInfo } from './hosts.js';
 
@@ -140,11 +140,7 @@ function Reasons({ quickFixes, notes, layout }: Pick<OverviewData, 'quickFixes' 
 
 /** One line for the problems that did not fit and for the notes, with the key that shows them all. */
 function othersSpans({ width, keyOf }: Viewport, hidden: number, notes: readonly QuickFix[]): Spans {
-  const hint: Spans = [
-    { text: ' (key ', tone: 'dim' },
-    { text: keyOf('screen-7'), tone: 'key' },
-    { text: ')', tone: 'dim' },
-  ];
+  const hint = keyHintSpans(keyOf('screen-7'));
   if (hidden > 0) return [{ text: `   … ${formatCount(hidden + notes.length)} more`, tone: 'dim' }, ...hint];
   if (notes.length === 0) return [];
   const title = ` ${glyphs.info} ${plural(notes.length, 'note')}:`;
@@ -174,12 +170,7 @@ function incidentSpans({ keyOf }: Viewport, last: LastIncident | null): Spans {
   if (last === null) return [];
   const tone = last.lasts ? 'warn' : 'dim';
   const key = keyOf('history');
-  const hint: Spans = [
-    { text: ' (key ', tone },
-    { text: key, tone: 'key' },
-    { text: ')', tone },
-  ];
-  return [{ ...joinPhrases([' ', last]), tone }, ...(key === '' ? [] : hint)];
+  return [{ ...joinPhrases([' ', last]), tone }, ...(key === '' ? [] : keyHintSpans(key, tone))];
 }
 
 function membersInfo(facts: Facts): Spans {

@@ -170,9 +170,13 @@ export function moreSpans(list: ShownList, height: number, key: string, width: n
   if (hidden <= 0) return [];
   const count = height === 0 ? 'show all' : `${formatCount(hidden)} more`;
   const fits = cells(`  … ${count} (key 3)`) <= width;
+  return [{ text: fits ? `  … ${count}` : '  …', tone: 'dim' }, ...keyHintSpans(key)];
+}
+
+export function keyHintSpans(key: string, tone: Span['tone'] = 'dim'): Spans {
   return [
-    { text: fits ? `  … ${count} (key ` : '  … (key ', tone: 'dim' },
+    { text: ' (key ', tone },
     { text: key, tone: 'key' },
-    { text: ')', tone: 'dim' },
+    { text: ')', tone },
   ];
 }

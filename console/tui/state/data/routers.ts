@@ -1,5 +1,6 @@
 /** The list of routers, read from the leader in pages. */
 
+import { memoized } from '../../../../messaging/util/caches.js';
 import { isRejecting } from '../../../presentation/columns/routers.js';
 import { byText } from '../../../presentation/format.js';
 import { routersMax, routersPageLimit, routersPollMs, routersPollMsPerRouter } from '../limits.js';
@@ -39,30 +40,13 @@ export function takeRouters(
   return [{ ...state, routers: answered({ ...held, views, pages: [] }, now, pauseMs) }, []];
 }
 
-interface RouterCounts {
-  readonly online: number;
-  readonly inSync: number;
-  readonly refused: number;
-  readonly missing: number;
-  readonly rejecting: number;
-  /** Routers that are refused or unhealthy, reject a change, or hold a model that differs. */
-  readonly failing: number;
-}
-
 /** Caches the counts for each list of routers, so that they are not recomputed for every frame. */
-const routerCounts = new WeakMap<RouterData['views'], RouterCounts>();
-
-export function countRouters(views: RouterData['views']): RouterCounts {
-  const known = routerCounts.get(views);
-  if (known !== undefined) return known;
-  const counts = {
-    online: views.filter((view) => view.online).length,
-    inSync: views.filter((view) => view.inSync).length,
-    missing: views.filter((view) => view.missing).length,
-    refused: views.filter((view) => view.refused !== null).length,
-    rejecting: views.filter(isRejecting).length,
-    failing: views.filter((view) => routerTrouble(view) === 'bad').length,
-  };
-  routerCounts.set(views, counts);
-  return counts;
-}
+export const countRouters = memoized((views: RouterData['views']) => ({
+  online: views.filter((view) => view.online).length,
+  inSync: views.filter((view) => view.inSync).length,
+  missing: views.filter((view) => view.missing).length,
+  refused: views.filter((view) => view.refused !== null).length,
+  rejecting: views.filter(isRejecting).length,
+  /** Routers that are refused or unhealthy, reject a change, or hold a model that differs. */
+  failing: views.filter((view) => routerTrouble(view) === 'bad').length,
+}));

@@ -1,5 +1,6 @@
 import { basename } from 'node:path';
 import { membersOf } from '../../../../messaging/health/members.js';
+import { memoized } from '../../../../messaging/util/caches.js';
 import { formatBytes, listed } from '../../../presentation/format.js';
 import {
   type ListedSnapshot,
@@ -34,17 +35,15 @@ export interface SnapshotRow extends ListedSnapshot {
 }
 
 /** Caches the rows of each answer, so that they are not filtered and sorted again for every frame. */
-const rowsOf = new WeakMap<SnapshotData['byNode'], readonly SnapshotRow[]>();
+const rowsOf = memoized((byNode: SnapshotData['byNode']) =>
+  mergedSnapshots([...byNode].map(([node, { views }]) => [node, views]))
+    .slice(0, snapshotsMax)
+    .map((each) => ({ ...each, id: snapshotId(each) })),
+);
 
 /** Snapshots, newest first. */
 export function snapshotRows({ snapshots }: Pick<State, 'snapshots'>): readonly SnapshotRow[] {
-  const known = rowsOf.get(snapshots.byNode);
-  if (known !== undefined) return known;
-  const rows = mergedSnapshots([...snapshots.byNode].map(([node, { views }]) => [node, views]))
-    .slice(0, snapshotsMax)
-    .map((each) => ({ ...each, id: snapshotId(each) }));
-  rowsOf.set(snapshots.byNode, rows);
-  return rows;
+  return rowsOf(snapshots.byNode);
 }
 
 /** The controllers whose snapshots are unknown, because they are silent or their answer has failed. */

@@ -2,8 +2,10 @@
  * Reads the whole journal, page by page, while the list of changes is open. Later reads begin at the newest change, and
  * end where they reach the rows that are already listed.
  */
+
 import { formatPosition } from '../../../../messaging/position.js';
 import type { PastChange } from '../../../../messaging/schemas/changes.js';
+import { memoized } from '../../../../messaging/util/caches.js';
 import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { newestChange } from '../../../presentation/columns/routers.js';
 import { formatCount } from '../../../presentation/format.js';
@@ -80,15 +82,10 @@ export function unsearchedChanges({ changes: { rows, more, next, reading, error 
 }
 
 /** Caches the texts, because the filter is applied again after every page. */
-const searchTexts = new WeakMap<PastChange, string>();
-
-export function changeSearchText(row: PastChange): string {
+export const changeSearchText = memoized((row: PastChange): string => {
   const { position, by, entity } = row;
-  const text =
-    searchTexts.get(row) ?? `${formatPosition(position)} ${by} ${changeText(row)} ${entity.id} ${entity.name}`;
-  searchTexts.set(row, text);
-  return text;
-}
+  return `${formatPosition(position)} ${by} ${changeText(row)} ${entity.id} ${entity.name}`;
+});
 
 /** Reads the list only while its screen is open, and only if it is incomplete or the model has changed. */
 export function pollChanges(state: State): Step<State> {

@@ -79,14 +79,4 @@ function* partOf(graph: ModelGraph, router: string, withConfigs: boolean): Work<
   return [yield* collect(own), ...found].map(({ layer }) => layer);
 }
 
-/** Computes a value once for each layer. */
-export function perLayer<Value>(make: (layer: Layer) => Value): (layer: Layer) => Value {
-  const known = new WeakMap<Layer, Value>();
-  return (layer) => {
-    const value = known.get(layer) ?? make(layer);
-    known.set(layer, value);
-    return value;
-  };
-}
-
 const bytesOfLayer = ({ members }: Found, key: string): number => key.length + members.size * memberBytes;

@@ -6,11 +6,12 @@ import { byKindAndId } from '../../../../messaging/model/entity-hash.js';
 import { formatSum, sumOf } from '../../../../messaging/model/entity-sum.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { ReceivedPages } from '../../../../messaging/schemas/router.js';
+import { memoized } from '../../../../messaging/util/caches.js';
 import { serviceLimits as limits } from '../limits.js';
-import { type Layer, perLayer } from './layers.js';
+import type { Layer } from './layers.js';
 import { inSlices, runInSlices, type Work } from './slices.js';
 
-export const inPageOrder = perLayer((layer) => runInSlices(mergeSort(layer)));
+export const inPageOrder = memoized((layer: Layer) => runInSlices(mergeSort(layer)));
 
 function* mergeSort(layer: Layer): Work<Layer> {
   if (layer.length <= limits.sliceEntities) {
@@ -32,7 +33,7 @@ function* mergeSort(layer: Layer): Work<Layer> {
 const stride = 8;
 
 /** The sums of the first 0, `stride`, 2 × `stride`, … entities. They are shared, because many loads break off together. */
-const runningSums = perLayer(async (layer) => {
+const runningSums = memoized(async (layer: Layer) => {
   const sums = [0n];
   let [sum, count] = [0n, 0];
   await inSlices(layer, (entity) => {

@@ -4,9 +4,9 @@ import { formatSum, termOf } from '../../../../messaging/model/entity-sum.js';
 import type { ModelGraph } from '../../../../messaging/model/graph.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { ModelReport, ModelSum, RouterView } from '../../../../messaging/schemas/router.js';
-import { cached, sizedCache } from '../../../../messaging/util/caches.js';
+import { cached, memoized, sizedCache } from '../../../../messaging/util/caches.js';
 import { serviceLimits as limits } from '../limits.js';
-import { type Layer, layersOf, perLayer } from '../sync/layers.js';
+import { type Layer, layersOf } from '../sync/layers.js';
 import { inSlices } from '../sync/slices.js';
 import { mayPredateConfigs, pythonHashOf } from './older-hashes.js';
 
@@ -19,10 +19,10 @@ export class ExpectedContents {
   /** Most entities do not change from one position to the next. */
   readonly #terms = sizedCache<Entity, bigint>(limits.digestsCacheBytes, () => termBytes);
   readonly #texts = sizedCache<Entity, string>(limits.digestsCacheBytes, ({ length }) => length);
-  readonly #sorted = perLayer((layer) => layer.toSorted(byKindAndId));
-  readonly #wholeHash = perLayer((layer) => hashOf(this.#sorted(layer), hashedText));
-  readonly #pythonHash = perLayer((layer) => pythonHashOf([...layer]));
-  readonly #sum = perLayer(async (layer) => {
+  readonly #sorted = memoized((layer: Layer) => layer.toSorted(byKindAndId));
+  readonly #wholeHash = memoized((layer: Layer) => hashOf(this.#sorted(layer), hashedText));
+  readonly #pythonHash = memoized((layer: Layer) => pythonHashOf([...layer]));
+  readonly #sum = memoized(async (layer: Layer) => {
     let sum = 0n;
     await inSlices(layer, (entity) => {
       sum += cached(this.#terms, entity, termOf);
