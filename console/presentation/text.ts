@@ -74,7 +74,7 @@ export function cut(text: string, width: number): string {
 
 /** Cuts a single name in the middle, because names often differ at the end. */
 export function cutMiddle(text: string, width: number): string {
-  return cutNames([text], width)[0] ?? '';
+  return nameCutter([])(text, width);
 }
 
 /**
@@ -82,15 +82,22 @@ export function cutMiddle(text: string, width: number): string {
  * begins to differ from the others, then the words around those places, and then as much of both ends as fits.
  */
 export function cutNames(names: readonly string[], width: number): readonly string[] {
-  if (width < 3 || names.every((name) => cells(name) <= width)) return names.map((name) => cut(name, width));
-  const all = names.map((name) => graphemes(clean(name)));
-  return all.map((letters) => {
-    if (cells(letters.join('')) <= width) return letters.join('');
+  const cutName = nameCutter(names);
+  return names.map((name) => cutName(name, width));
+}
+
+/** Like `cutNames`, but cuts one name at a time, because only a few of thousands of names may be shown. */
+export function nameCutter(names: readonly string[]): (name: string, width: number) => string {
+  let all: readonly (readonly string[])[] | undefined;
+  return (name, width) => {
+    if (width < 3 || cells(name) <= width) return cut(name, width);
+    all ??= names.map((other) => graphemes(clean(other)));
+    const letters = graphemes(clean(name));
     const differences = new Set(all.map((other) => letters.findIndex((letter, at) => letter !== other[at])));
     const places = [...differences].filter((at) => at >= 0).sort((a, b) => b - a);
     const ends = letters.map((_, turn) => (turn % 2 === 0 ? letters.length - 1 - turn / 2 : (turn - 1) / 2));
     return keptLetters(letters, [...places, ...places.flatMap((at) => wordAround(letters, at)), ...ends], width);
-  });
+  };
 }
 
 /** Maximum number of letters that are kept on each side of a difference, so that a long word leaves room for the ends. */

@@ -241,6 +241,11 @@ export function keepersOf(facts: ClusterFacts): readonly MemberRow[] {
   return membersOf(facts).filter((row) => row.record !== null && row.record.status.state !== 'blank');
 }
 
+/** The controllers that still prune their own backups: the members, and a standalone controller. */
+export function prunerIds(rows: readonly MemberRow[]): readonly string[] {
+  return rows.flatMap((row) => (row.membership === 'none' && row.record?.status.state !== 'standalone' ? [] : row.id));
+}
+
 /** Whether this blank controller refuses to form a cluster, because it has seen evidence of an earlier one. */
 export function knowsEarlierCluster({ alarms }: NodeStatus): boolean {
   return alarms.some(({ code }) => code === 'earlier-cluster');

@@ -16,7 +16,7 @@ import { paletteCommands } from '../state/commands/palette.js';
 import { kindsOf } from '../state/data/model-data.js';
 import { followsUndo, outcomeShown } from '../state/data/rollout.js';
 import { contextsOf } from '../state/input/keys.js';
-import { isTooSmall } from '../state/layout.js';
+import { isTooSmall, unprunedLines } from '../state/layout.js';
 import { columnsMin, rowsMin } from '../state/limits.js';
 import { type Facts, placeOf, type State, withView } from '../state/state.js';
 import { themeFor } from '../theme.js';
@@ -179,6 +179,7 @@ function Screen({ state }: { readonly state: State }) {
         <Backups
           pane={paneOf(state, 'snapshots')}
           schedules={paneOf(state, 'backups')}
+          note={unprunedLines(state)}
           facts={factsOf(state)}
           snapshots={state.snapshots}
         />

@@ -29,6 +29,7 @@ import type {
 import { unheardText } from '../state/unknown.js';
 import { Heading, roomTaken } from './components/heading.js';
 import { Line, type Span, type Spans } from './components/line.js';
+import { Lines } from './components/lines.js';
 import { ListScreen, type Pane } from './components/list-screen.js';
 import { moreSpans, TableView, useRowsInSight } from './components/table.js';
 import { useViewport, type Viewport } from './components/viewport.js';
@@ -117,7 +118,8 @@ export function Backups({
   schedules,
   facts,
   snapshots,
-}: Props<{ schedules: Pane; facts: Facts; snapshots: SnapshotData }>) {
+  note,
+}: Props<{ schedules: Pane; facts: Facts; snapshots: SnapshotData; note: readonly string[] }>) {
   const { width, keyOf } = useViewport();
   const info = schedulesInfo(facts);
   const height = useRowsInSight(schedules.list, schedules.height);
@@ -126,7 +128,7 @@ export function Backups({
     <Box flexDirection="column">
       <Heading title="Schedules" info={[...info, ...more]} width={width} />
       <TableView list={schedules.list} width={width} height={height} active={false} />
-      <Line spans={[]} width={width} />
+      <Lines lines={note.map((line) => [{ text: `  ${line}` }])} width={width} height={note.length + 1} />
       <ListScreen pane={pane} title="Snapshots" info={snapshotsInfo(facts, snapshots)} />
     </Box>
   );

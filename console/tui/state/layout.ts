@@ -1,15 +1,17 @@
 /** Divides the rows of the screen. The reducer needs the sizes for paging and scrolling, the screens for drawing. */
 
 import { insecurityOf } from '../../../messaging/health/insecurity.js';
-import { keepersOf, membersOf } from '../../../messaging/health/members.js';
+import { keepersOf, membersOf, prunerIds } from '../../../messaging/health/members.js';
 import { phraseOf } from '../../../messaging/health/reason.js';
 import type { Reason } from '../../../messaging/health/reasons.js';
 import type { Phrase } from '../../../messaging/util/phrase.js';
 import { nameOf } from '../../presentation/labelled-routers.js';
+import { unprunedNote } from '../../presentation/snapshots.js';
 import { cells, wrap, wrapPhrase } from '../../presentation/text.js';
 import { type QuickFix, quickFixesOf } from './actions/quick-fixes.js';
 import { outcomeShown } from './data/rollout.js';
 import { routerRows } from './data/router-entities.js';
+import { snapshotRows } from './data/snapshots.js';
 import { columnsMin, rowsMin } from './limits.js';
 import { shownRows } from './lists/rows.js';
 import type { ListName, State } from './state.js';
@@ -128,7 +130,7 @@ function roomOf(state: State, name: ListName): number {
     case 'backups':
       return schedulesRows(state);
     case 'snapshots':
-      return Math.max(1, body - schedulesRows(state) - 5);
+      return Math.max(1, body - schedulesRows(state) - unprunedLines(state).length - 5);
     case 'members':
     case 'routers':
     case 'changes':
@@ -150,6 +152,12 @@ function roomOf(state: State, name: ListName): number {
 function schedulesRows(state: State): number {
   const half = Math.ceil(bodyRows(state) / 2) - headed - gap;
   return Math.max(1, Math.min(half, keepersOf(state).length));
+}
+
+/** The note below the schedules about the backups of former members. */
+export function unprunedLines(state: State): readonly string[] {
+  const note = unprunedNote(snapshotRows(state), prunerIds(membersOf(state)));
+  return note === undefined ? [] : wrap(note, state.size.columns - flashIndent);
 }
 
 /** A reason on the overview, wrapped like the flash message. */
@@ -195,11 +203,12 @@ export interface OverviewLayout {
 
 /** Warnings that describe how the cluster was set up, and that the header shows anyway. */
 const permanentCodes: readonly string[] = ['insecure', 'single-voter'];
-const progressCodes: readonly string[] = ['operation-running', 'rollout-running'];
+/** Notes that the operator has to follow or act on. */
+const pressingCodes: readonly string[] = ['operation-running', 'rollout-running', 'routers-offline'];
 
 /** Whether a reason needs no action now, and shares one line with the other such notes in a terminal of this size. */
 export function isCollapsed({ level, code }: Reason, size: Size): boolean {
-  if (size.rows >= roomyRowsMin || progressCodes.includes(code)) return false;
+  if (size.rows >= roomyRowsMin || pressingCodes.includes(code)) return false;
   return level === 'info' || permanentCodes.includes(code);
 }
 

@@ -39,9 +39,9 @@ import { frameOf } from './frame.js';
 test('health problems are listed with numbered quick fixes, and a disconnected console offers none', (t) => {
   t.deepEqual(
     quickFixesOf(degradedState()).map(({ reason, command, number }) => `${reason.code}: m${number} ${command}`),
-    ['member-silent: m1 actions n3', 'waits-to-join: m2 join n4', 'routers-offline: m3 routers offline'],
+    ['member-silent: m1 actions n3', 'routers-offline: m2 routers offline', 'waits-to-join: m3 join n4'],
   );
-  t.is(selectedRow(stateAfter(degradedState(), ...keys('m', '3')), 'routers')?.id, 'edge-fra-2');
+  t.is(selectedRow(stateAfter(degradedState(), ...keys('m', '2')), 'routers')?.id, 'edge-fra-2');
   t.deepEqual(
     quickFixesOf(noQuorumState()).map(({ reason, command, number }) => `${reason.code}: m${number} ${command}`),
     ['no-quorum: m1 actions n1', 'member-silent: m1 actions n1', 'member-silent: m2 actions n3'],
@@ -53,7 +53,7 @@ test('health problems are listed with numbered quick fixes, and a disconnected c
 });
 
 test('a quick fix opens a plan or a menu, and starts no operation', (t) => {
-  const [state, effects] = reduceAll(degradedState(), keys('m', '2'));
+  const [state, effects] = reduceAll(degradedState(), keys('m', '3'));
   t.deepEqual(dialogOf(state)?.parameters, { workflow: 'join', node: 'n4', role: 'voter' });
   t.deepEqual(
     effects.flatMap((effect) => (effect.type === 'request' ? [effect.request.verb] : [])),

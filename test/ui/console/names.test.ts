@@ -102,6 +102,28 @@ test('routers are shown by names that differ, and not by their ids, at each size
     }
 });
 
+test('a name in the sentence of an event keeps the part in which it differs from the names of other routers', (t) => {
+  const numbers = [123, 124, 223];
+  const patterns = [
+    'production-europe-west-frankfurt-store-0#-edge-router-primary',
+    '東京都千代田区丸の内第#号機ルーター本番環境',
+  ];
+  for (const pattern of patterns) {
+    const routers = numbers.map((n) => entityOf('router', `r${n}`, { name: pattern.replace('#', String(n)) }));
+    const online = routers.map(({ id }, index) => routerEvent(id, true, index * 1_000));
+    const written = routers.map((router, index) => changeEvent(18_300 + index, router, (3 - index) * 60_000));
+    const healthy = healthyState({ columns: 80, rows: 24 });
+    const routerEntities = { ...healthy.routerEntities, entities: routers };
+    const named = { ...healthy, routerEntities, events: { ...healthy.events, rows: [] } };
+    for (const events of [online, written])
+      for (const key of ['1', '5', '0']) {
+        const frame = frameOf(stateAfter(named, { type: 'events', events }, ...keys(key)));
+        const lines = frame.split('\n').filter((line) => /\d:\d\d .*….* (online|created)/u.test(line));
+        for (const number of numbers) t.is(lines.filter((line) => line.includes(String(number))).length, 1, frame);
+      }
+  }
+});
+
 test('at 80 columns, long names get the room of columns that are empty', (t) => {
   const state = namedState({ columns: 80, rows: 24 });
   const model = withEntities(state, entities, ...keys('4'));

@@ -58,7 +58,7 @@ test('a click opens a tab, and selects a row of the overview, at each size', (t)
   for (const size of sizes) {
     const state = degradedState(size);
     t.is(placeOf(clickOn(clickOn(state, '2 C'), '7 Attention')).screen, 'attention');
-    t.is(clickOn(state, 'edge-fra-1').view.lists['overview.routers'].id, 'edge-fra-1');
+    t.is(clickOn(state, 'edge-ams-1').view.lists['overview.routers'].id, 'edge-ams-1');
     t.like(placeOf(clickOn(clickOn(state, 'edge-fra-2 offline'), 'edge-fra-2 offline')), { screen: 'event' });
   }
 });

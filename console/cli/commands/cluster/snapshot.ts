@@ -1,6 +1,7 @@
 /** `quorate snapshot`: writes, lists and verifies snapshots of the model. */
 import { resolve } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
+import { prunerIds } from '../../../../messaging/health/members.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import type { SnapshotView } from '../../../../messaging/schemas/api.js';
 import { readCluster } from '../../../admin/cluster-view.js';
@@ -107,10 +108,7 @@ export const snapshotListCommand = defineSessionCommand({
       problems = problemsOf(json);
       const lines =
         json.snapshots.length === 0 ? [] : tableLines(out, json.snapshots, printedColumns(out, listColumns, null));
-      const members = rows.flatMap((row) =>
-        row.membership === 'none' && row.record?.status.state !== 'standalone' ? [] : row.id,
-      );
-      const note = lines.length === 0 ? 'No snapshots were found.' : unprunedNote(json.snapshots, members);
+      const note = lines.length === 0 ? 'No snapshots were found.' : unprunedNote(json.snapshots, prunerIds(rows));
       return {
         json,
         lines,

@@ -1,5 +1,6 @@
 /** Maps each reason that needs attention to the command that repairs it, or shows more about it. */
 
+import { worstFirst } from '../../../../messaging/health/judge.js';
 import { mayJoin, membersOf } from '../../../../messaging/health/members.js';
 import type { Reason } from '../../../../messaging/health/reasons.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
@@ -42,7 +43,10 @@ export function reasonsOf(state: State): readonly Reason[] {
       only ? `\`quorate model undo ${change} --only\` in a shell` : commandHint(paletteKey, `undo ${change}`),
     list: commandHint(paletteKey, 'routers'),
   });
-  return withOperation(aimed(found, state.origin.flags), operationsOf(state)[0], wallTime(state));
+  const all = withOperation(aimed(found, state.origin.flags), operationsOf(state)[0], wallTime(state));
+  // Offline routers come before the other notes, because their users are affected now.
+  const rank = ({ code }: Reason): number => (code === 'routers-offline' ? 0 : 1);
+  return worstFirst(all.toSorted((a, b) => rank(a) - rank(b)));
 }
 
 /** Remedies in the order of the reasons, worst first. */

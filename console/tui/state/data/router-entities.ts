@@ -1,8 +1,11 @@
 /** Reads the routers' entities, which hold their names and their tags. */
+
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
+import { boundedCache, cached, memoized } from '../../../../messaging/util/caches.js';
 import { byText } from '../../../presentation/format.js';
 import { type LabelledRouter, labelledRouters, nameOf } from '../../../presentation/labelled-routers.js';
+import { nameCutter } from '../../../presentation/text.js';
 import { entitiesPageLimit, modelPollMs, routerNamesPollMs, routersMax, routersPollMsPerRouter } from '../limits.js';
 import { routerTrouble, troubledFirst } from '../lists/trouble.js';
 import type { Answer, Step } from '../messages.js';
@@ -49,32 +52,34 @@ export function takeRouterEntities(
   return [withEntities(state, answered({ ...held, entities: pages, reading: null }, now, pauseMs)), []];
 }
 
-const namesById = new WeakMap<readonly Entity[], ReadonlyMap<string, string>>();
+const namesById = memoized((entities: readonly Entity[]) => new Map(entities.map(({ id, name }) => [id, name])));
 
 /** The name of a router in the model, or its id if the model has no such router. */
 export function routerName({ routerEntities: { entities } }: State, id: string): string {
-  const names = namesById.get(entities) ?? new Map(entities.map((entity) => [entity.id, entity.name]));
-  namesById.set(entities, names);
-  return names.get(id) ?? id;
+  return namesById(entities).get(id) ?? id;
 }
 
-interface Joined {
-  readonly entities: readonly Entity[];
-  readonly rows: readonly LabelledRouter[];
-}
+const cutsMax = 1_024;
+
+/** Cuts a name so that it differs from those of all these routers. The cuts are cached, because there may be thousands. */
+export const routerNameCutter = memoized((entities: readonly Entity[]) => {
+  const cutName = nameCutter(entities.map(({ name }) => name));
+  const cuts = boundedCache<string, string>(cutsMax);
+  return (name: string, width: number) => cached(cuts, `${width} ${name}`, () => cutName(name, width));
+});
 
 /**
  * Caches the joined rows, so that unchanged inputs return the same array. A new array would make the list filter and
  * sort its rows again.
  */
-const joined = new WeakMap<readonly RouterView[], Joined>();
+const joined = memoized((views: readonly RouterView[]) =>
+  memoized((entities: readonly Entity[]) => {
+    const byName = labelledRouters(views, entities).toSorted((a, b) => byText(nameOf(a), nameOf(b)));
+    return troubledFirst(byName, routerTrouble);
+  }),
+);
 
 /** The routers with their entities: those with a problem first, and then by name. */
 export function routerRows({ routers: { views }, routerEntities: { entities } }: State): readonly LabelledRouter[] {
-  const known = joined.get(views);
-  if (known?.entities === entities) return known.rows;
-  const byName = labelledRouters(views, entities).toSorted((a, b) => byText(nameOf(a), nameOf(b)));
-  const rows = troubledFirst(byName, routerTrouble);
-  joined.set(views, { entities, rows });
-  return rows;
+  return joined(views)(entities);
 }

@@ -1,10 +1,9 @@
 /** Columns of the lists of events. The command line prints events as lines instead. */
 import type { Column } from '../../../presentation/columns/column.js';
-import type { EventRow } from '../../../presentation/event-row.js';
+import { type EventRow, isWrite } from '../../../presentation/event-row.js';
 import { formatClock, formatTime } from '../../../presentation/format.js';
-import { cutMiddle } from '../../../presentation/text.js';
 import { glyphs, levelWords } from '../../../presentation/tones.js';
-import { routerName } from '../data/router-entities.js';
+import { routerName, routerNameCutter } from '../data/router-entities.js';
 import type { HistoryRow, State } from '../state.js';
 
 /** The source of an event, by its name if it is a router. */
@@ -15,9 +14,14 @@ export function sourceName(row: HistoryRow, state: State): string {
 
 /** The sentence with the name of its router, and without the position in the log, which the details show. */
 function listedSentence(row: HistoryRow, state: State): string {
-  const words = row.sentence.replace(/ at r\d+@\d+$/u, '').split(' ');
+  const sentence = row.sentence.replace(/ at r\d+@\d+$/u, '');
+  const cutName = routerNameCutter(state.routerEntities.entities);
   // A long name must leave room for the rest of the sentence.
-  const name = cutMiddle(sourceName(row, state), Math.max(24, state.size.columns - 70));
+  const shown = (name: string): string => cutName(name, Math.max(24, state.size.columns - 70));
+  const written = isWrite(row) ? (row.event.finalState ?? row.event.initialState) : null;
+  if (written?.kind === 'router') return sentence.replace(written.name, shown);
+  const name = shown(sourceName(row, state));
+  const words = sentence.split(' ');
   const at = words.findIndex((word) => word === row.source || word === `${row.source}:`);
   return words.map((word, index) => (index === at ? name + word.slice(row.source.length) : word)).join(' ');
 }
