@@ -100,15 +100,18 @@ export const snapshotListCommand = defineSessionCommand({
     const { out } = context;
     let problems: readonly string[] = [];
     const show = async (): Promise<Shown> => {
-      const { rows } = await readCluster(client, given.cluster);
-      const asked =
-        given.node !== undefined ? [given.node] : rows.flatMap((row) => (row.record === null ? [] : row.id));
+      const readRows = async () => (await readCluster(client, given.cluster)).rows;
+      const rows = given.node === undefined ? await readRows() : undefined;
+      const asked = rows?.flatMap((row) => (row.record === null ? [] : row.id)) ?? [given.node ?? ''];
       if (asked.length === 0) throw new QuorateError('no-responders');
       const json = await listSnapshots(client, asked);
       problems = problemsOf(json);
       const lines =
         json.snapshots.length === 0 ? [] : tableLines(out, json.snapshots, printedColumns(out, listColumns, null));
-      const note = lines.length === 0 ? 'No snapshots were found.' : unprunedNote(json.snapshots, prunerIds(rows));
+      // With --node, the other controllers are awaited only if the listing has scheduled backups of theirs.
+      const suspected = unprunedNote(json.snapshots, rows ? prunerIds(rows) : asked);
+      const unpruned = suspected && !rows ? unprunedNote(json.snapshots, prunerIds(await readRows())) : suspected;
+      const note = lines.length === 0 ? 'No snapshots were found.' : unpruned;
       return {
         json,
         lines,
