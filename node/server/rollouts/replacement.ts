@@ -17,7 +17,7 @@ export function failuresOfStalled(stalled: Stage, policy: Pick<PolicyGuard, 'cha
  * data, so they get the new data first.
  * @throws QuorateError `invalid-request` if the plan would leave staged data behind, or take it from a router
  */
-export function replacementOf(stalled: Stage, plan: RolloutPlan, policy: Pick<PolicyGuard, 'changeOf'>) {
+export function replacementOf(stalled: Stage, plan: RolloutPlan) {
   const staged = stagedRoutersIn(stalled);
   const [written, later] = [plan.writes.flatMap(({ kind, id }) => (kind === 'config' ? id : [])), plan.stages.slice(1)];
   const holders = new Set([...staged.values()].flatMap((routers) => [...routers]));
@@ -25,5 +25,5 @@ export function replacementOf(stalled: Stage, plan: RolloutPlan, policy: Pick<Po
     throw new QuorateError('invalid-request', 'the plan does not fit the staged data of the rollout that it replaces');
   const { id, title, revision, halted } = stalled.rollout;
   const replaced = { id, title, revision, halted: halted !== undefined };
-  return { replaced, holders: [...holders], failures: failuresOfStalled(stalled, policy) };
+  return { replaced, holders: [...holders] };
 }

@@ -4,7 +4,7 @@
  */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
-import type { Position } from '../../../messaging/position.js';
+import { formatPosition, type Position } from '../../../messaging/position.js';
 import { endOfRollout, rolloutEventOf } from '../../../messaging/rollout/events.js';
 import {
   isRefusedWrite,
@@ -16,6 +16,7 @@ import { idsOf } from '../../../messaging/rollout-policy/admission.js';
 import { exposedTo, failuresAfter, failuresWith } from '../../../messaging/rollout-policy/failed-changes.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import {
+  type FailedChange,
   isPaused,
   isUnfinished,
   type RolloutPlan,
@@ -24,6 +25,7 @@ import {
   type StagedRollout,
 } from '../../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { boundedCache, cached } from '../../../messaging/util/caches.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import { propose, readBarrier, refusalOf, requireMeta } from '../../member/callers/requests.js';
@@ -65,6 +67,7 @@ export class StagedRollouts {
   readonly #judge: StageJudge;
   readonly #rollCall = new RollCall();
   #plan: { readonly id: string; readonly plan: RolloutPlan } | undefined;
+  readonly #failures = boundedCache<string, FailedChange[]>(1);
   /** When this leader first saw the current rollout. */
   #seen = { key: '', atMs: 0 };
   /** Requests that change the rollout run one at a time, so that a retry does not compete with its first attempt. */
@@ -118,11 +121,8 @@ export class StagedRollouts {
       const found = this.#record();
       if (found?.id === given.id) return found;
       const stalled = found?.id === replaces ? this.#stalled(leading) : undefined;
-      const {
-        failures = found?.failures,
-        replaced,
-        holders = [],
-      } = stalled ? replacementOf(stalled, plan, leading.policy) : {};
+      const { replaced, holders } = stalled ? replacementOf(stalled, plan) : {};
+      const failures = stalled ? this.#failuresOf(stalled, leading) : found?.failures;
       const admitted = leading.policy.admit({ ...given, plan, retry, holders }, failures, leading.overridesPolicy);
       const stages = plan.stages.map((routers) => routers.length);
       const begun = { revision: 1, state: 'running', stage: 0, written: 0, position: null } as const;
@@ -193,7 +193,7 @@ export class StagedRollouts {
     const stalled = details ? this.#stalled(leading) : undefined;
     const more = {
       ...(details && { details: { stages, entities: writes.map(entityKey) } }),
-      ...(stalled && { stalled: { failures: failuresOfStalled(stalled, leading.policy) } }),
+      ...(stalled && { stalled: { failures: this.#failuresOf(stalled, leading) } }),
     };
     return { rollout, driven: this.#isDriven(rollout), progress: judged?.progress ?? null, ...more };
   }
@@ -214,6 +214,12 @@ export class StagedRollouts {
     return hasStalled(rollout, this.#undrivenMs(leading, rollout))
       ? { rollout, plan: this.#planOf(rollout), model }
       : undefined;
+  }
+
+  /** This reads all routers, and clients poll, so the result is kept until the model changes. */
+  #failuresOf(stalled: Stage, { policy }: LeaderContext): FailedChange[] {
+    const key = formatPosition(requireMeta(this.#storage.model).position);
+    return cached(this.#failures, key, () => failuresOfStalled(stalled, policy));
   }
 
   /** A new leader cannot know when the rollout was last driven, so it counts from its own first look. */
