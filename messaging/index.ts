@@ -7,12 +7,7 @@
  * This file lists the names that are meant for users, as docs/reference/library.md does. The others are in internal.ts.
  */
 
-export { type ApiClient, type ApiClientOptions, createApiClient, type RequestOptions } from './api-client.js';
-export { type ErrorCode, isRetryable, QuorateError } from './errors.js';
-export * from './internal.js';
-export { isKnownEntity, type KnownEntity, type KnownKind } from './kinds/known-entity.js';
-export { type ConnectionOptions, type NatsConnection as Connection, openConnection } from './nats/connection.js';
-export type { Position } from './position.js';
+export { type ApiClient, type ApiClientOptions, createApiClient, type RequestOptions } from './clients/api/client.js';
 export {
   type ApplyHandler,
   type ConfigContext,
@@ -32,7 +27,12 @@ export {
   type StaleModel,
   type TypedModelView,
   typedModel,
-} from './router/index.js';
-export type { ApiParams, ApiResult, ApiVerb } from './schemas/api.js';
-export type { Entity, EntityDraft, EntityPatch } from './schemas/model.js';
-export type { Endpoint, EndpointList } from './schemas/router.js';
+} from './clients/router/index.js';
+export * from './internal.js';
+export { type ConnectionOptions, type NatsConnection as Connection, openConnection } from './nats/connection.js';
+export { type ErrorCode, isRetryable, QuorateError } from './wire/errors.js';
+export { isKnownEntity, type KnownEntity, type KnownKind } from './wire/kinds/known-entity.js';
+export type { Position } from './wire/position.js';
+export type { ApiParams, ApiResult, ApiVerb } from './wire/schemas/api.js';
+export type { Entity, EntityDraft, EntityPatch } from './wire/schemas/model.js';
+export type { Endpoint, EndpointList } from './wire/schemas/router.js';

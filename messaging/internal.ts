@@ -4,67 +4,18 @@
  */
 
 /** @internal */
-export { type ForeignConnection, type ForeignMessage, parseJson } from './api-client.js';
+export { type ForeignConnection, type ForeignMessage, parseJson } from './clients/api/client.js';
 /** @internal */
 export {
-  errorCodes,
-  errorTable,
-  isErrorCode,
-  toQuorateError,
-  validate,
-  type WireError,
-  wireErrorSchema,
-} from './errors.js';
-/** @internal */
-export { type FeatureGate, featureGateNames, featureGates, isFeatureGate, understandsGate } from './feature-gates.js';
-/** @internal */
-export { type Incident, incidentsOf, inSeconds, isOutage, writesDuring } from './history/incidents.js';
-/** @internal */
-export { eventKeyOf, type HistoryKind, historyKindOf, historyKinds } from './history/kinds.js';
-/** @internal */
-export {
-  type HistoryQuery,
-  historyPages,
-  incidentKinds,
-  isWithoutHistory,
-  readHistory,
-  readIncidents,
-  withoutHistory,
-} from './history/read.js';
-/** @internal */
-export {
-  identifierPattern,
-  identifierSchema,
-  isIdentifier,
-  newRequestId,
-  nodeIdSchema,
-  nthRequestId,
-  requestIdSchema,
-  reservedNodeIds,
-  toIdentifier,
-} from './identifiers.js';
-/** @internal */
-export { configOf } from './kinds/config.js';
-/** @internal */
-export {
-  type CompareOptions,
-  compareModels,
-  type HashGroup,
-  type ModelComparison,
-  minorityOf,
-} from './model/comparison.js';
-/** @internal */
-export { byKindAndId, canonicalJson, EntityHash, entitiesSha256, hashedText } from './model/entity-hash.js';
-/** @internal */
-export {
-  attributesOf,
-  type PolicySide,
-  policySides,
-  type Selection,
-  type Semantic,
-  selectionOf,
-  selects,
-} from './model/selection.js';
+  decideEndpoints,
+  type EndpointDecision,
+  type EndpointRule,
+  endpointFileName,
+  modelFileName,
+  type RouterAgentConfig,
+  realClock,
+  runRouterAgent,
+} from './clients/router/index.js';
 /** @internal */
 export { asRequestError } from './nats/connection.js';
 /** @internal */
@@ -78,6 +29,26 @@ export {
   type Subscription,
 } from './nats/legacy-v2-connection.js';
 /** @internal */
+export { type Incident, incidentsOf, inSeconds, isOutage, writesDuring } from './rules/history/incidents.js';
+/** @internal */
+export {
+  type HistoryQuery,
+  historyPages,
+  incidentKinds,
+  isWithoutHistory,
+  readHistory,
+  readIncidents,
+  withoutHistory,
+} from './rules/history/read.js';
+/** @internal */
+export {
+  type CompareOptions,
+  compareModels,
+  type HashGroup,
+  type ModelComparison,
+  minorityOf,
+} from './rules/model/comparison.js';
+/** @internal */
 export {
   isMoreUpToDate,
   type KeptByRecovery,
@@ -85,7 +56,57 @@ export {
   type RecoveryView,
   type Survivor,
   viewOfRecovery,
-} from './operations/recovery.js';
+} from './rules/operations/recovery.js';
+/** @internal */
+export { type ApplyState, applyStateOf, hasReached, rolloutText } from './rules/rollout/reports.js';
+/** @internal */
+export { softwareVersion } from './version.js';
+/** @internal */
+export {
+  errorCodes,
+  errorTable,
+  isErrorCode,
+  toQuorateError,
+  validate,
+  type WireError,
+  wireErrorSchema,
+} from './wire/errors.js';
+/** @internal */
+export {
+  type FeatureGate,
+  featureGateNames,
+  featureGates,
+  isFeatureGate,
+  understandsGate,
+} from './wire/feature-gates.js';
+/** @internal */
+export { eventKeyOf, type HistoryKind, historyKindOf, historyKinds } from './wire/history-kinds.js';
+/** @internal */
+export {
+  identifierPattern,
+  identifierSchema,
+  isIdentifier,
+  newRequestId,
+  nodeIdSchema,
+  nthRequestId,
+  requestIdSchema,
+  reservedNodeIds,
+  toIdentifier,
+} from './wire/identifiers.js';
+/** @internal */
+export { configOf } from './wire/kinds/config.js';
+/** @internal */
+export {
+  attributesOf,
+  type PolicySide,
+  policySides,
+  type Selection,
+  type Semantic,
+  selectionOf,
+  selects,
+} from './wire/kinds/selection.js';
+/** @internal */
+export { byKindAndId, canonicalJson, EntityHash, entitiesSha256, hashedText } from './wire/model/entity-hash.js';
 /** @internal */
 export {
   comparable,
@@ -100,7 +121,7 @@ export {
   relateTimelines,
   type Timeline,
   timelineSchema,
-} from './position.js';
+} from './wire/position.js';
 /** @internal */
 export {
   agreeVersion,
@@ -111,7 +132,7 @@ export {
   supportedVersions,
   type VersionRange,
   versionRangeSchema,
-} from './protocol.js';
+} from './wire/protocol.js';
 /** @internal */
 export {
   decodeConfChange,
@@ -127,20 +148,7 @@ export {
   type WireConfChange,
   type WireEntry,
   type WireOutcome,
-} from './raft-codec.js';
-/** @internal */
-export { type ApplyState, applyStateOf, hasReached, rolloutText } from './rollout/reports.js';
-/** @internal */
-export {
-  decideEndpoints,
-  type EndpointDecision,
-  type EndpointRule,
-  endpointFileName,
-  modelFileName,
-  type RouterAgentConfig,
-  realClock,
-  runRouterAgent,
-} from './router/index.js';
+} from './wire/raft-codec.js';
 /** @internal */
 export {
   type ApiBatchAnswer,
@@ -161,7 +169,7 @@ export {
   stagedStateSchema,
   takesLong,
   uploadChunkBytesMax,
-} from './schemas/api.js';
+} from './wire/schemas/api.js';
 /** @internal */
 export {
   type ChangeCount,
@@ -177,7 +185,7 @@ export {
   undoObstacleSchema,
   undoPlanSchema,
   undoStepSchema,
-} from './schemas/changes.js';
+} from './wire/schemas/changes.js';
 /** @internal */
 export {
   type AlertEvent,
@@ -192,9 +200,9 @@ export {
   type QuorateEvent,
   type RouterEvent,
   routerEventSchema,
-} from './schemas/events.js';
+} from './wire/schemas/events.js';
 /** @internal */
-export { type HistoryPage, historyPageSchema, historyParamsSchema } from './schemas/history.js';
+export { type HistoryPage, historyPageSchema, historyParamsSchema } from './wire/schemas/history.js';
 /** @internal */
 export {
   documentFields,
@@ -209,7 +217,7 @@ export {
   modelChangeSchema,
   type SpecFieldType,
   specFields,
-} from './schemas/model.js';
+} from './wire/schemas/model.js';
 /** @internal */
 export {
   type Beginning,
@@ -243,7 +251,7 @@ export {
   type WorkflowName,
   type WorkflowParameters,
   workflowParametersSchema,
-} from './schemas/operations.js';
+} from './wire/schemas/operations.js';
 /** @internal */
 export {
   type Applied,
@@ -259,7 +267,7 @@ export {
   rolloutListedMax,
   rolloutParamsSchema,
   rolloutSchema,
-} from './schemas/rollout.js';
+} from './wire/schemas/rollout.js';
 /** @internal */
 export {
   addressesMax,
@@ -291,7 +299,7 @@ export {
   type SyncRequest,
   syncReplySchema,
   syncRequestSchema,
-} from './schemas/router.js';
+} from './wire/schemas/router.js';
 /** @internal */
 export {
   type Alarm,
@@ -314,7 +322,7 @@ export {
   raftRoleSchema,
   type SilentMember,
   silentMemberSchema,
-} from './schemas/status.js';
+} from './wire/schemas/status.js';
 /** @internal */
 export {
   anyControllerQueue,
@@ -331,6 +339,4 @@ export {
   subjectRest,
   subjectsOf,
   subjectToken,
-} from './subjects.js';
-/** @internal */
-export { softwareVersion } from './version.js';
+} from './wire/subjects.js';

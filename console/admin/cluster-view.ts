@@ -1,8 +1,9 @@
 /** The cluster as the command line sees it: the collected statuses, and the health that the console also shows. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiClient } from '../../messaging/api-client.js';
-import { type Health, judgeHealth } from '../../messaging/health/judge.js';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import type { NatsConnection } from '../../messaging/nats/connection.js';
+import { type Health, judgeHealth } from '../../messaging/rules/health/judge.js';
 import {
   type ClusterFacts,
   type HeardStatus,
@@ -10,11 +11,10 @@ import {
   isOvertaken,
   type MemberRow,
   membersOf,
-} from '../../messaging/health/members.js';
-import type { NatsConnection } from '../../messaging/nats/connection.js';
-import type { OperationView } from '../../messaging/schemas/operations.js';
-import type { NodeStatus } from '../../messaging/schemas/status.js';
+} from '../../messaging/rules/health/members.js';
 import { currentMoment, steadyNow } from '../../messaging/util/steady-time.js';
+import type { OperationView } from '../../messaging/wire/schemas/operations.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 
 export interface ClusterView {
   readonly facts: ClusterFacts;

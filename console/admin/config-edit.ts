@@ -1,6 +1,6 @@
 /** Changes some settings of a config file that the operator may have edited. */
 import { parseDocument } from 'yaml';
-import { QuorateError } from '../../messaging/errors.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { spellingsIn, startsWith, valueAt, writtenKeys } from './config-keys.js';
 
 /**

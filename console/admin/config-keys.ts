@@ -3,7 +3,7 @@
  * `node.backup.keep: 3` may also be written as `node: { backup.keep: 3 }`. The name of an agent's rule keeps its dots.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { isJsonMap, type JsonMap } from '../../messaging/kinds/document.js';
+import { isJsonMap, type JsonMap } from '../../messaging/wire/kinds/document.js';
 
 /** One value of the file. */
 export interface Spelling {

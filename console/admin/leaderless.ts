@@ -4,16 +4,21 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { ApiClient } from '../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../messaging/errors.js';
-import { existingClusterRemedy } from '../../messaging/health/two-clusters.js';
-import { planChanged } from '../../messaging/operations/confirmed-plan.js';
-import { fail, ok, warn } from '../../messaging/operations/finding.js';
-import { impactOf } from '../../messaging/operations/impact.js';
-import { type RecoveryView, type Survivor, viewOfRecovery } from '../../messaging/operations/recovery.js';
-import type { Beginning, ConfirmedPlan, OperationPlan, OperationView } from '../../messaging/schemas/operations.js';
-import type { NodeStatus } from '../../messaging/schemas/status.js';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { existingClusterRemedy } from '../../messaging/rules/health/two-clusters.js';
+import { planChanged } from '../../messaging/rules/operations/confirmed-plan.js';
+import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
+import { impactOf } from '../../messaging/rules/operations/impact.js';
+import { type RecoveryView, type Survivor, viewOfRecovery } from '../../messaging/rules/operations/recovery.js';
 import { pollUntil } from '../../messaging/util/poll.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import type {
+  Beginning,
+  ConfirmedPlan,
+  OperationPlan,
+  OperationView,
+} from '../../messaging/wire/schemas/operations.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { allRouters } from '../model-files/cluster/read-routers.js';
 import { countsInWords, formatTime, listed, plural } from '../presentation/format.js';
 import { mayBeLost } from '../presentation/recovery.js';

@@ -2,12 +2,13 @@
  * Finds out whether NATS permits an operator to change the cluster, so that a read-only operator is not asked for a
  * confirmation in vain.
  */
-import { QuorateError } from '../../messaging/errors.js';
-import { newRequestId } from '../../messaging/identifiers.js';
+
 import type { NatsConnection } from '../../messaging/nats/connection.js';
 import { natsFailureOf } from '../../messaging/nats/failure.js';
-import type { ApiVerb } from '../../messaging/schemas/api.js';
-import { subjectsOf } from '../../messaging/subjects.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { newRequestId } from '../../messaging/wire/identifiers.js';
+import type { ApiVerb } from '../../messaging/wire/schemas/api.js';
+import { subjectsOf } from '../../messaging/wire/subjects.js';
 
 export interface Operator {
   readonly cluster: string;

@@ -4,10 +4,10 @@ import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiClient } from '../../messaging/api-client.js';
-import { QuorateError } from '../../messaging/errors.js';
-import { uploadChunkBytesMax } from '../../messaging/schemas/api.js';
-import type { WorkflowParameters } from '../../messaging/schemas/operations.js';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { uploadChunkBytesMax } from '../../messaging/wire/schemas/api.js';
+import type { WorkflowParameters } from '../../messaging/wire/schemas/operations.js';
 import { harmless } from '../presentation/text.js';
 
 export type RestoreParameters = Extract<WorkflowParameters, { readonly workflow: 'restore' }>;

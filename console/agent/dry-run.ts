@@ -1,10 +1,10 @@
 /** Renders and checks the files of a rule, and compares them with the present ones. It changes none of them. */
 import { promises } from 'node:fs';
 import { join } from 'node:path';
-import type { JsonMap } from '../../messaging/kinds/document.js';
-import { contentOf } from '../../messaging/router/config/config-store.js';
-import { dataKeyOf, revisionOf } from '../../messaging/router/config/variants.js';
-import { reasonOf } from '../../messaging/util/text-file.js';
+import { contentOf } from '../../messaging/clients/router/config/config-store.js';
+import { dataKeyOf, revisionOf } from '../../messaging/clients/router/config/variants.js';
+import { reasonOf } from '../../messaging/files/text-file.js';
+import type { JsonMap } from '../../messaging/wire/kinds/document.js';
 import { RuleCommands, type RuleContext } from './commands.js';
 import { differingPaths, type FileVersion, readSet } from './file-version.js';
 import { readRecord } from './record.js';

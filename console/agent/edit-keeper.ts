@@ -1,8 +1,8 @@
 /** Replaces the files of a rule, and first copies any contents that the agent has not written itself. */
 import { promises } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { replaceFile } from '../../messaging/util/atomic-file.js';
-import { makeDirectory } from '../../messaging/util/make-directory.js';
+import { replaceFile } from '../../messaging/files/atomic-file.js';
+import { makeDirectory } from '../../messaging/files/make-directory.js';
 import type { RuleContext } from './commands.js';
 import { differingPaths, type FileSet, readSet, writeVersion } from './file-version.js';
 import { lostPath, withContents } from './record.js';

@@ -1,6 +1,6 @@
 /** Finds the configs of a rule whose newest data has no effect on its files, so that this router is no test of them. */
 import { isDeepStrictEqual } from 'node:util';
-import { dataOfType, withDataOfType } from '../../messaging/router/config/data-by-type.js';
+import { dataOfType, withDataOfType } from '../../messaging/clients/router/config/data-by-type.js';
 import { sha256Of } from './file-version.js';
 import type { SavedSet } from './record.js';
 

@@ -3,8 +3,8 @@ import assert from 'node:assert';
 import { createHash } from 'node:crypto';
 import { chmodSync, lstatSync, promises, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { replaceFile, syncFolder } from '../../messaging/util/atomic-file.js';
-import { makeDirectory } from '../../messaging/util/make-directory.js';
+import { replaceFile, syncFolder } from '../../messaging/files/atomic-file.js';
+import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { outputBytesMax } from './shell.js';
 
 /** An id of -1 stands for the agent's own. Where a version can be null, null means that the file does not exist. */

@@ -5,8 +5,8 @@
  * or a path.
  */
 import { resolve } from 'node:path';
-import type { RenderingHandler } from '../../messaging/router/config/config-handler.js';
-import type { RouterClient } from '../../messaging/router/index.js';
+import type { RenderingHandler } from '../../messaging/clients/router/config/config-handler.js';
+import type { RouterClient } from '../../messaging/clients/router/index.js';
 import type { RuleContext } from './commands.js';
 import { ManagedFiles } from './managed-files.js';
 import type { ApplyRules } from './rule.js';

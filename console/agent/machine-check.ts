@@ -1,7 +1,8 @@
 /** Checks a rule against this machine at the start, so that a mistake does not first appear as a rejected config. */
-import { QuorateError } from '../../messaging/errors.js';
+
+import { reasonOf } from '../../messaging/files/text-file.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
-import { reasonOf } from '../../messaging/util/text-file.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { idOf } from '../deploy/system.js';
 import { type FileVersion, permittedOwner, refuseUnmanageable } from './file-version.js';
 import type { FileRule } from './rule.js';

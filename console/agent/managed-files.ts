@@ -4,14 +4,14 @@
  * A `render` may write further files, so the last one before a check or a reload has the data that is being loaded.
  */
 import { existsSync, statSync } from 'node:fs';
-import { blame } from '../../messaging/router/config/blame.js';
-import type { ApplyCall } from '../../messaging/router/config/config-handler.js';
-import { changedKeysByType, keysByType } from '../../messaging/router/config/data-by-type.js';
-import { noConfig } from '../../messaging/router/config/guard-state.js';
-import type { RouterLogCodeName } from '../../messaging/router/log-codes.js';
+import { blame } from '../../messaging/clients/router/config/blame.js';
+import type { ApplyCall } from '../../messaging/clients/router/config/config-handler.js';
+import { changedKeysByType, keysByType } from '../../messaging/clients/router/config/data-by-type.js';
+import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
+import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes.js';
+import { reasonOf } from '../../messaging/files/text-file.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
-import { reasonOf } from '../../messaging/util/text-file.js';
 import { abortAfter, endingOf, RuleCommands, type RuleContext, succeeds } from './commands.js';
 import { EditKeeper } from './edit-keeper.js';
 import { effectsOf, effectsOfOneType } from './effects.js';

@@ -5,8 +5,9 @@
 import { promises } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { isNotFound, parseOrUndefined, replaceFile } from '../../messaging/util/atomic-file.js';
-import { makeDirectory } from '../../messaging/util/make-directory.js';
+import { isNotFound, replaceFile } from '../../messaging/files/atomic-file.js';
+import { makeDirectory } from '../../messaging/files/make-directory.js';
+import { parseOrUndefined } from '../../messaging/util/try-or.js';
 import { type FileSet, type FileVersion, readSet, sha256Of } from './file-version.js';
 
 export const inlineBytesMax = 64 * 1024;

@@ -1,4 +1,4 @@
-import type { ConfigTypes } from '../../messaging/router/config/effective-config.js';
+import type { ConfigTypes } from '../../messaging/clients/router/config/effective-config.js';
 
 export interface FileRule {
   /** An absolute path. */

@@ -3,9 +3,9 @@
  * The commands themselves are in commands/.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { toQuorateError } from '../../messaging/errors.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { softwareVersion } from '../../messaging/version.js';
+import { toQuorateError } from '../../messaging/wire/errors.js';
 import { type Command, defineGroup, type ExitCode, usageError } from './commands/command.js';
 import { type Completion, completeWords, type Question } from './commands/help/completion.js';
 import { renderHelp } from './commands/help/help.js';

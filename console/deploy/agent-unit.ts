@@ -1,7 +1,7 @@
 /** The changes to the router's unit that an agent needs, because it writes other programs' files and runs commands. */
 import { dirname } from 'node:path';
-import { fail } from '../../messaging/operations/finding.js';
-import type { Finding } from '../../messaging/schemas/operations.js';
+import { fail } from '../../messaging/rules/operations/finding.js';
+import type { Finding } from '../../messaging/wire/schemas/operations.js';
 
 export interface AgentInstallation {
   /** The files that the agent writes. Symbolic links are already followed. */

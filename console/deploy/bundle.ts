@@ -3,9 +3,9 @@
  * to that host.
  */
 import * as z from 'zod';
-import { QuorateError } from '../../messaging/errors.js';
-import { identifierSchema, nodeIdSchema } from '../../messaging/identifiers.js';
-import { parseOrUndefined } from '../../messaging/util/atomic-file.js';
+import { parseOrUndefined } from '../../messaging/util/try-or.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { identifierSchema, nodeIdSchema } from '../../messaging/wire/identifiers.js';
 import { hostSchema } from '../admin/auth/host.js';
 
 const fileSchema = (name: RegExp) => z.object({ name: z.string().regex(name), text: z.string(), secret: z.boolean() });

@@ -4,10 +4,10 @@
  */
 
 import { chmodSync, lchownSync, lstatSync, readFileSync, type Stats, statSync, utimesSync } from 'node:fs';
-import { QuorateError } from '../../messaging/errors.js';
-import { replaceFileSync, syncFolder } from '../../messaging/util/atomic-file.js';
-import { makeDirectory } from '../../messaging/util/make-directory.js';
-import { reasonOf } from '../../messaging/util/text-file.js';
+import { replaceFileSync, syncFolder } from '../../messaging/files/atomic-file.js';
+import { makeDirectory } from '../../messaging/files/make-directory.js';
+import { reasonOf } from '../../messaging/files/text-file.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { withSettings } from '../admin/config-edit.js';
 import { runsReplacedProgram } from './programs.js';
 import type { HostFile, Ownership, Service } from './services.js';

@@ -1,6 +1,6 @@
 /** The read-only operator as which root on a host looks at the cluster. Each host has its own, which is revoked with it. */
 import { existsSync } from 'node:fs';
-import { readTextFile } from '../../messaging/util/text-file.js';
+import { readTextFile } from '../../messaging/files/text-file.js';
 import { identityOf, wasRevoked } from '../admin/auth/deployment.js';
 import { operatorMode } from '../admin/auth/keys.js';
 import { hasHostOperator, hostOperatorOf } from '../admin/auth/plan-file.js';

@@ -3,9 +3,9 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { parseAllDocuments, stringify } from 'yaml';
-import { QuorateError } from '../../messaging/errors.js';
+import { readTextFile } from '../../messaging/files/text-file.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
-import { readTextFile } from '../../messaging/util/text-file.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { serversOf } from '../admin/auth/deployment.js';
 import { folderFlags } from '../admin/auth/folder-flags.js';
 import { controllerFiles, type FileText, natsHostFiles } from '../admin/auth/operator/index.js';

@@ -1,7 +1,7 @@
 /** Recognises a controller that `quorate deploy` has set up, by the settings and files that every release installs. */
 import { existsSync } from 'node:fs';
 import { hostOf } from '../../messaging/nats/address.js';
-import type { Place } from '../../messaging/schemas/hosts.js';
+import type { Place } from '../../messaging/wire/schemas/hosts.js';
 import * as at from './layout.js';
 
 interface Settings {

@@ -3,9 +3,9 @@ import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import * as z from 'zod';
-import { QuorateError } from '../../messaging/errors.js';
-import { parseOrUndefined } from '../../messaging/util/atomic-file.js';
-import { reasonOf } from '../../messaging/util/text-file.js';
+import { reasonOf } from '../../messaging/files/text-file.js';
+import { parseOrUndefined } from '../../messaging/util/try-or.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 
 export interface PackageFile {
   readonly version: string;

@@ -1,5 +1,5 @@
-import { QuorateError } from '../../messaging/errors.js';
 import { shellOperands, shellOption, shellWord } from '../../messaging/util/shell-word.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import type { Deployment } from '../admin/auth/deployment.js';
 import { FolderError } from '../admin/auth/folder-flags.js';
 import { type HostsPlan, type PlannedHost, stayingHosts } from '../admin/auth/plan-file.js';

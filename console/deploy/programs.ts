@@ -1,9 +1,9 @@
 /** Chooses the paths by which units name Node and nats-server, and notices when another program is behind them. */
 import { accessSync, closeSync, constants, openSync, readlinkSync, readSync, realpathSync, statSync } from 'node:fs';
 import { delimiter, dirname, join, resolve } from 'node:path';
-import { fail } from '../../messaging/operations/finding.js';
-import type { Finding } from '../../messaging/schemas/operations.js';
+import { fail } from '../../messaging/rules/operations/finding.js';
 import { tryOr } from '../../messaging/util/try-or.js';
+import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { systemFolders } from './system.js';
 
 function isProgram(file: string): boolean {

@@ -1,12 +1,19 @@
 /** Judges whether the cluster keeps its quorum while a host is stopped. All functions are pure. */
-import { toQuorateError } from '../../messaging/errors.js';
-import { configurationOf } from '../../messaging/health/members.js';
-import { statusesOf } from '../../messaging/health/places.js';
-import { isFullBy, lacksSpace, majoritiesOf, spareVoters, spareVotersWithout } from '../../messaging/health/voters.js';
-import { fail, ok, warn } from '../../messaging/operations/finding.js';
-import type { Finding } from '../../messaging/schemas/operations.js';
-import type { ConfigurationView, NodeStatus } from '../../messaging/schemas/status.js';
+
+import { configurationOf } from '../../messaging/rules/health/members.js';
+import { statusesOf } from '../../messaging/rules/health/places.js';
+import {
+  isFullBy,
+  lacksSpace,
+  majoritiesOf,
+  spareVoters,
+  spareVotersWithout,
+} from '../../messaging/rules/health/voters.js';
+import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
 import { inOrder } from '../../messaging/util/words.js';
+import { toQuorateError } from '../../messaging/wire/errors.js';
+import type { Finding } from '../../messaging/wire/schemas/operations.js';
+import type { ConfigurationView, NodeStatus } from '../../messaging/wire/schemas/status.js';
 import type { ClusterView } from '../admin/cluster-view.js';
 
 const check = 'quorum-without-it';

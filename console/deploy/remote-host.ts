@@ -4,11 +4,11 @@
  */
 import { join } from 'node:path';
 import * as z from 'zod';
-import { QuorateError } from '../../messaging/errors.js';
-import { nodeStatusSchema } from '../../messaging/schemas/status.js';
-import { parseOrUndefined } from '../../messaging/util/atomic-file.js';
+import { readTextFile } from '../../messaging/files/text-file.js';
 import { pollUntil } from '../../messaging/util/poll.js';
-import { readTextFile } from '../../messaging/util/text-file.js';
+import { parseOrUndefined } from '../../messaging/util/try-or.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { nodeStatusSchema } from '../../messaging/wire/schemas/status.js';
 import type { PlannedHost } from '../admin/auth/plan-file.js';
 import { packageRoot } from '../place.js';
 import { recordSchema } from './host-checks.js';

@@ -1,22 +1,22 @@
 /** The reservation with which a command on a host stops the voter of that host. It needs only the controller's key. */
 import { decode, encode } from '@msgpack/msgpack';
-import type { ApiClient } from '../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../messaging/errors.js';
-import { configurationOf } from '../../messaging/health/members.js';
-import { majoritiesOf } from '../../messaging/health/voters.js';
-import { newRequestId } from '../../messaging/identifiers.js';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
 import type { NatsConnection } from '../../messaging/nats/connection.js';
 import { requestPeer } from '../../messaging/nats/peer-request.js';
+import { configurationOf } from '../../messaging/rules/health/members.js';
+import { majoritiesOf } from '../../messaging/rules/health/voters.js';
+import { pollLast, retryWhile } from '../../messaging/util/poll.js';
+import { shellOperands } from '../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { newRequestId } from '../../messaging/wire/identifiers.js';
 import {
   type ReservationState,
   reservationLeaseMs,
   reservationPrefixes,
   reservationRenewalMs,
   reservationStateSchema,
-} from '../../messaging/schemas/reservation.js';
-import { subjectsOf } from '../../messaging/subjects.js';
-import { pollLast, retryWhile } from '../../messaging/util/poll.js';
-import { shellOperands } from '../../messaging/util/shell-word.js';
+} from '../../messaging/wire/schemas/reservation.js';
+import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { type ClusterView, readCluster } from '../admin/cluster-view.js';
 
 export interface HostSession {

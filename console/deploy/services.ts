@@ -1,9 +1,9 @@
 /** Describes the services of a host as data: users, folders, files and units. Changes nothing. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { readTextFile } from '../../messaging/files/text-file.js';
 import { laterAuthority } from '../../messaging/nats/authority-renewal.js';
 import { userClaimsOf } from '../../messaging/nats/creds.js';
-import { readTextFile } from '../../messaging/util/text-file.js';
 import { routerConfig } from '../admin/auth/router-config.js';
 import type { EnrolmentToken } from '../admin/auth/token.js';
 import { withSettings } from '../admin/config-edit.js';

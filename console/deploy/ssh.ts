@@ -3,9 +3,9 @@
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Writable } from 'node:stream';
-import { QuorateError } from '../../messaging/errors.js';
+import { reasonOf } from '../../messaging/files/text-file.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
-import { reasonOf } from '../../messaging/util/text-file.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { systemFolders } from './system.js';
 
 export interface Login {

@@ -1,14 +1,14 @@
 /** Waits for evidence that the services of a host work. */
 
-import { createApiClient } from '../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../messaging/errors.js';
+import { createApiClient } from '../../messaging/clients/api/client.js';
 import { openConnection } from '../../messaging/nats/connection.js';
-import { ok, warn } from '../../messaging/operations/finding.js';
-import type { Finding } from '../../messaging/schemas/operations.js';
-import type { NodeStatus } from '../../messaging/schemas/status.js';
-import { subjectsOf } from '../../messaging/subjects.js';
+import { ok, warn } from '../../messaging/rules/operations/finding.js';
 import { hasLogField } from '../../messaging/util/log-line.js';
 import { pollUntil } from '../../messaging/util/poll.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import type { Finding } from '../../messaging/wire/schemas/operations.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import { subjectsOf } from '../../messaging/wire/subjects.js';
 import type { Bundle } from './bundle.js';
 import { removeSetting } from './changes.js';
 import * as at from './layout.js';

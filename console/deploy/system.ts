@@ -1,8 +1,8 @@
 /** Runs the system programs that an installation needs: the systemd tools, and the tools that manage users. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { QuorateError } from '../../messaging/errors.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { packageRoot } from '../place.js';
 import { unitFolder } from './layout.js';
 

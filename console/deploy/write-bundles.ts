@@ -1,7 +1,7 @@
 /** Generates the keys and the bundles for the hosts of a plan. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readTextFile } from '../../messaging/util/text-file.js';
+import { readTextFile } from '../../messaging/files/text-file.js';
 import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../admin/auth/deployment.js';
 import { entriesOf, withEntries } from '../admin/auth/key-entries.js';
 import { addIdentity, controllerFiles, natsHostFiles, setHosts } from '../admin/auth/operator/index.js';

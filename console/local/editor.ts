@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { QuorateError } from '../../messaging/errors.js';
-import { readTextFile } from '../../messaging/util/text-file.js';
+import { readTextFile } from '../../messaging/files/text-file.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 
 export async function editText(text: string, fileName: string, env: NodeJS.ProcessEnv): Promise<string> {
   const editor = env['VISUAL'] || env['EDITOR'] || 'vi';

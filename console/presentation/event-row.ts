@@ -1,7 +1,7 @@
 /** Turns an event into one line, with its meaning, severity and source. */
-import { eventKeyOf } from '../../messaging/history/kinds.js';
-import { formatPosition } from '../../messaging/position.js';
-import type { EntityChangeEvent, QuorateEvent } from '../../messaging/schemas/events.js';
+import { eventKeyOf } from '../../messaging/wire/history-kinds.js';
+import { formatPosition } from '../../messaging/wire/position.js';
+import type { EntityChangeEvent, QuorateEvent } from '../../messaging/wire/schemas/events.js';
 import { formatCount } from './format.js';
 import { clean } from './text.js';
 import { type Level, levelWords } from './tones.js';

@@ -1,9 +1,9 @@
 /** The differences between two versions of an entity, field by field. Pure. */
 
-import { isJsonMap, shortened } from '../../messaging/kinds/document.js';
-import { canonicalJson } from '../../messaging/model/entity-hash.js';
-import { ownValue } from '../../messaging/model/patch.js';
-import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
+import { ownValue } from '../../messaging/rules/model/patch.js';
+import { isJsonMap, shortened } from '../../messaging/wire/kinds/document.js';
+import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
+import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
 
 /** One field that a change affects; a missing value is undefined. */
 export interface FieldChange {

@@ -1,7 +1,8 @@
 /** Formats numbers, durations and times for operators. Pure: the caller passes the time. */
-import { formatPosition, type Position } from '../../messaging/position.js';
+
 import type { Phrase } from '../../messaging/util/phrase.js';
 import { formatClock, formatCount, formatDuration } from '../../messaging/util/words.js';
+import { formatPosition, type Position } from '../../messaging/wire/position.js';
 
 export {
   byText,

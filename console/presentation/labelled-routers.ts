@@ -3,9 +3,9 @@
  * Pure.
  */
 
-import type { Selector } from '../../messaging/model/selector.js';
-import type { Entity } from '../../messaging/schemas/model.js';
-import type { RouterView } from '../../messaging/schemas/router.js';
+import type { Selector } from '../../messaging/rules/model/selector.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
+import type { RouterView } from '../../messaging/wire/schemas/router.js';
 
 /** `entity` is absent if the model has no router with this id. */
 export type LabelledRouter = RouterView & { readonly entity?: Entity };

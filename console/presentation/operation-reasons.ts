@@ -3,10 +3,10 @@
  * with a running operation. Used by the console and by `quorate status`.
  */
 
-import { worstFirst } from '../../messaging/health/judge.js';
-import { awaitedRestart, restarterOf } from '../../messaging/health/operator-wait.js';
-import type { Reason } from '../../messaging/health/reasons.js';
-import { isResumable, type OperationView } from '../../messaging/schemas/operations.js';
+import { worstFirst } from '../../messaging/rules/health/judge.js';
+import { awaitedRestart, restarterOf } from '../../messaging/rules/health/operator-wait.js';
+import type { Reason } from '../../messaging/rules/health/reasons.js';
+import { isResumable, type OperationView } from '../../messaging/wire/schemas/operations.js';
 import { capital } from './format.js';
 import { operationTitle } from './workflow-names.js';
 

@@ -3,9 +3,15 @@
  * lay them out. A state or an outcome that only a newer version knows is shown as neutral. Pure.
  */
 
-import type { ClusterFacts } from '../../messaging/health/members.js';
-import type { Finding, Impact, OperationPlan, OperationView, StepRecord } from '../../messaging/schemas/operations.js';
+import type { ClusterFacts } from '../../messaging/rules/health/members.js';
 import { type Moment, wallTime } from '../../messaging/util/steady-time.js';
+import type {
+  Finding,
+  Impact,
+  OperationPlan,
+  OperationView,
+  StepRecord,
+} from '../../messaging/wire/schemas/operations.js';
 import { capital, formatCount, formatDuration, formatTime, plural } from './format.js';
 import { ofName } from './of-name.js';
 import { glyphs, type Level } from './tones.js';

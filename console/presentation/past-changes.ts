@@ -1,6 +1,6 @@
 /** Past changes of the model in words, for the command line and the console. */
-import { nextOfConfig } from '../../messaging/kinds/config.js';
-import type { ChangeCount, Content, PastChange, UndoPlan, UndoStep } from '../../messaging/schemas/changes.js';
+import { nextOfConfig } from '../../messaging/wire/kinds/config.js';
+import type { ChangeCount, Content, PastChange, UndoPlan, UndoStep } from '../../messaging/wire/schemas/changes.js';
 import { cutToDifference, type FieldChange, fieldChanges, inDetail } from './field-changes.js';
 import { plural } from './format.js';
 import { clean } from './text.js';

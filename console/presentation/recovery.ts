@@ -4,10 +4,10 @@ import {
   keptByRecovery,
   type RecoveryView,
   type Survivor,
-} from '../../messaging/operations/recovery.js';
-import { namesText } from '../../messaging/rollout/reports.js';
-import type { RouterView } from '../../messaging/schemas/router.js';
-import type { NodeStatus } from '../../messaging/schemas/status.js';
+} from '../../messaging/rules/operations/recovery.js';
+import { namesText } from '../../messaging/rules/rollout/reports.js';
+import type { RouterView } from '../../messaging/wire/schemas/router.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { formatDuration, listed, plural } from './format.js';
 import { isNewer } from './versions.js';
 

@@ -1,14 +1,14 @@
 /** Turns the problems of routers into health reasons, for the console and `quorate status`. Pure. */
 
-import { worstFirst } from '../../messaging/health/judge.js';
-import { type ClusterFacts, isFresh, leaderOf } from '../../messaging/health/members.js';
-import type { Reason } from '../../messaging/health/reasons.js';
-import { formatPosition } from '../../messaging/position.js';
-import { namesText, type RouterReason, reasonsText } from '../../messaging/rollout/reports.js';
-import type { Rejections } from '../../messaging/schemas/rollout.js';
-import type { RolloutSummary } from '../../messaging/schemas/stages.js';
-import type { NodeStatus } from '../../messaging/schemas/status.js';
+import { worstFirst } from '../../messaging/rules/health/judge.js';
+import { type ClusterFacts, isFresh, leaderOf } from '../../messaging/rules/health/members.js';
+import type { Reason } from '../../messaging/rules/health/reasons.js';
+import { namesText, type RouterReason, reasonsText } from '../../messaging/rules/rollout/reports.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
+import { formatPosition } from '../../messaging/wire/position.js';
+import type { Rejections } from '../../messaging/wire/schemas/rollout.js';
+import type { RolloutSummary } from '../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { plural } from './format.js';
 import { pausedText, stageText } from './stages.js';
 

@@ -1,5 +1,5 @@
 /** The entities that a restore would change, in words. */
-import type { OperationPlan } from '../../messaging/schemas/operations.js';
+import type { OperationPlan } from '../../messaging/wire/schemas/operations.js';
 
 const verbs = { created: 'restores', updated: 'changes', deleted: 'deletes' } as const;
 

@@ -4,8 +4,8 @@
  */
 
 import { basename } from 'node:path';
-import { QuorateError } from '../../messaging/errors.js';
-import { type ApiResult, backupNameSchema, type SnapshotView } from '../../messaging/schemas/api.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { type ApiResult, backupNameSchema, type SnapshotView } from '../../messaging/wire/schemas/api.js';
 import { byText, formatBytes, listed, plural } from './format.js';
 import { clean } from './text.js';
 

@@ -1,11 +1,11 @@
 /** Describes a staged rollout, for the command line and the console. Pure. */
 
-import { excusedText } from '../../messaging/rollout/report-verdict.js';
-import { outcomeText } from '../../messaging/rollout/reports.js';
-import { policyText } from '../../messaging/rollout-policy/settings.js';
-import type { StagedRollout, StageProgress } from '../../messaging/schemas/stages.js';
-import type { NodeStatus } from '../../messaging/schemas/status.js';
+import { excusedText } from '../../messaging/rules/rollout/report-verdict.js';
+import { outcomeText } from '../../messaging/rules/rollout/reports.js';
+import { policyText } from '../../messaging/rules/rollout-policy/settings.js';
 import { formatDuration } from '../../messaging/util/words.js';
+import type { StagedRollout, StageProgress } from '../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { formatAge, plural } from './format.js';
 import { clean } from './text.js';
 

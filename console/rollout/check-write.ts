@@ -1,13 +1,13 @@
 /** Plans the writes of the console's dialogs. Nothing is changed. */
 
-import type { ApiClient } from '../../messaging/api-client.js';
-import { QuorateError } from '../../messaging/errors.js';
-import { ModelGraph } from '../../messaging/model/graph.js';
-import { checkVersion } from '../../messaging/model/rules.js';
-import { withClusterName } from '../../messaging/rollout-policy/override-remedy.js';
-import type { PendingWrite } from '../../messaging/rollout-policy/pending-writes.js';
-import type { ApiResult } from '../../messaging/schemas/api.js';
-import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { checkVersion } from '../../messaging/rules/model/rules.js';
+import { withClusterName } from '../../messaging/rules/rollout-policy/override-remedy.js';
+import type { PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { ModelGraph } from '../../messaging/wire/model/graph.js';
+import type { ApiResult } from '../../messaging/wire/schemas/api.js';
+import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
 import { type Draft, entityRules } from '../model-files/cluster/entity-rules.js';
 import { readModel } from '../model-files/cluster/read-model.js';
 import { TrialModel } from '../model-files/cluster/trial-model.js';

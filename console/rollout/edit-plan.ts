@@ -1,12 +1,12 @@
 /** Turns edits, an undo or single writes into the change that `planWrite` judges. */
 
 import { createHash } from 'node:crypto';
-import type { ApiClient } from '../../messaging/api-client.js';
-import { configIdsOf, withoutNext } from '../../messaging/kinds/config.js';
-import { canonicalJson } from '../../messaging/model/entity-hash.js';
-import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
-import { afterWrites, type PendingWrite } from '../../messaging/rollout-policy/pending-writes.js';
-import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { afterWrites, type PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
+import { configIdsOf, withoutNext } from '../../messaging/wire/kinds/config.js';
+import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
+import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
+import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { type Draft, entityRules } from '../model-files/cluster/entity-rules.js';
 import { readModel } from '../model-files/cluster/read-model.js';

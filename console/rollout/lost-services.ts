@@ -1,9 +1,10 @@
 /** Finds the routers that a change takes services from. Access policies give a router its services. Pure. */
-import { entityKey } from '../../messaging/model/entity-key.js';
-import { haveSameLinks, isEntity, ModelGraph } from '../../messaging/model/graph.js';
-import { namesText } from '../../messaging/rollout/reports.js';
-import { isDisabledRouter } from '../../messaging/rollout/router-effects.js';
-import type { Entity } from '../../messaging/schemas/model.js';
+
+import { namesText } from '../../messaging/rules/rollout/reports.js';
+import { isDisabledRouter } from '../../messaging/rules/rollout/router-effects.js';
+import { entityKey } from '../../messaging/wire/model/entity-key.js';
+import { haveSameLinks, isEntity, ModelGraph } from '../../messaging/wire/model/graph.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { byText, plural } from '../presentation/format.js';
 
 export interface LostServices {

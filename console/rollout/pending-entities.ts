@@ -1,7 +1,7 @@
 /** Finds the entities that an unfinished rollout has yet to change. A file that matches one now will not later. Pure. */
-import { nextOfConfig } from '../../messaging/kinds/config.js';
-import { entityKey } from '../../messaging/model/entity-key.js';
-import type { Entity } from '../../messaging/schemas/model.js';
+import { nextOfConfig } from '../../messaging/wire/kinds/config.js';
+import { entityKey } from '../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { UnfinishedRollout } from './start.js';
 
 export function pendingEntities(

@@ -1,7 +1,7 @@
 /** Describes the stages of a change before it is made, for the command line and the console. Pure. */
 
-import { namesText } from '../../messaging/rollout/reports.js';
-import { exposedTo, repetitionText } from '../../messaging/rollout-policy/failed-changes.js';
+import { namesText } from '../../messaging/rules/rollout/reports.js';
+import { exposedTo, repetitionText } from '../../messaging/rules/rollout-policy/failed-changes.js';
 import { formatCount, plural } from '../presentation/format.js';
 import { bakeText } from '../presentation/stages.js';
 import { clean } from '../presentation/text.js';

@@ -3,20 +3,24 @@
  * unfinished rollout forbids it, and what the operator must be warned of. It changes nothing, and prints nothing.
  */
 
-import type { ApiClient } from '../../messaging/api-client.js';
-import { type QuorateError, toQuorateError } from '../../messaging/errors.js';
-import { configIdsOf } from '../../messaging/kinds/config.js';
-import { entityKey } from '../../messaging/model/entity-key.js';
-import { namesText } from '../../messaging/rollout/reports.js';
-import { routerEffects } from '../../messaging/rollout/router-effects.js';
-import type { StageSize } from '../../messaging/rollout/stage-sizes.js';
-import { idsOf, isWellIn } from '../../messaging/rollout-policy/admission.js';
-import { limitedRouters, routersById } from '../../messaging/rollout-policy/allowance.js';
-import { repeatedChange, repetitionRefusal, skippedRouters } from '../../messaging/rollout-policy/failed-changes.js';
-import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
-import type { RouterView } from '../../messaging/schemas/router.js';
-import type { FailedChange } from '../../messaging/schemas/stages.js';
-import type { NodeStatus } from '../../messaging/schemas/status.js';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { namesText } from '../../messaging/rules/rollout/reports.js';
+import { routerEffects } from '../../messaging/rules/rollout/router-effects.js';
+import type { StageSize } from '../../messaging/rules/rollout/stage-sizes.js';
+import { idsOf, isWellIn } from '../../messaging/rules/rollout-policy/admission.js';
+import { limitedRouters, routersById } from '../../messaging/rules/rollout-policy/allowance.js';
+import {
+  repeatedChange,
+  repetitionRefusal,
+  skippedRouters,
+} from '../../messaging/rules/rollout-policy/failed-changes.js';
+import { type QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { configIdsOf } from '../../messaging/wire/kinds/config.js';
+import { entityKey } from '../../messaging/wire/model/entity-key.js';
+import type { CurrentPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
+import type { RouterView } from '../../messaging/wire/schemas/router.js';
+import type { FailedChange } from '../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { settledRouters } from '../model-files/cluster/read-routers.js';
 import type { DriveSettings } from './drive.js';

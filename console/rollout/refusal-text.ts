@@ -1,11 +1,11 @@
 /** Words that the refusals of the planner and of the rollout policy share. Pure. */
 
-import { QuorateError } from '../../messaging/errors.js';
-import { namesText } from '../../messaging/rollout/reports.js';
-import { routersById } from '../../messaging/rollout-policy/allowance.js';
-import type { StagedRollout } from '../../messaging/schemas/stages.js';
-import type { NodeStatus } from '../../messaging/schemas/status.js';
+import { namesText } from '../../messaging/rules/rollout/reports.js';
+import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
 import { formatDuration, plural } from '../../messaging/util/words.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 

@@ -1,7 +1,7 @@
 /** Prepares an `apply` that takes the place of a stalled rollout, as a new revision does in Kubernetes. Pure. */
-import { nextOfConfig, withoutNext } from '../../messaging/kinds/config.js';
-import { entityKey } from '../../messaging/model/entity-key.js';
-import type { Entity } from '../../messaging/schemas/model.js';
+import { nextOfConfig, withoutNext } from '../../messaging/wire/kinds/config.js';
+import { entityKey } from '../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { fieldChanges } from '../presentation/field-changes.js';
 import type { Change } from './edit-plan.js';

@@ -6,23 +6,30 @@
  * - New configs and config types concern nobody until something refers to them, so they are written first.
  * - Everything else reaches all routers at once, and is written with the last stage.
  */
-import { QuorateError } from '../../messaging/errors.js';
-import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
-import { findKind } from '../../messaging/kinds/index.js';
-import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
-import { ModelGraph } from '../../messaging/model/graph.js';
-import { ownValue, patchBetween } from '../../messaging/model/patch.js';
-import { handlesType, ignoresSuccessor, ignoresType, isTroubled, namesText } from '../../messaging/rollout/reports.js';
-import { type RouterEffect, routerEffects } from '../../messaging/rollout/router-effects.js';
-import { countOf, withoutFinalAll } from '../../messaging/rollout/stage-sizes.js';
-import { routersById } from '../../messaging/rollout-policy/allowance.js';
-import { exposedTo, type RepeatedChange } from '../../messaging/rollout-policy/failed-changes.js';
+
+import { ownValue, patchBetween } from '../../messaging/rules/model/patch.js';
+import {
+  handlesType,
+  ignoresSuccessor,
+  ignoresType,
+  isTroubled,
+  namesText,
+} from '../../messaging/rules/rollout/reports.js';
+import { type RouterEffect, routerEffects } from '../../messaging/rules/rollout/router-effects.js';
+import { countOf, withoutFinalAll } from '../../messaging/rules/rollout/stage-sizes.js';
+import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
+import { exposedTo, type RepeatedChange } from '../../messaging/rules/rollout-policy/failed-changes.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { configIdsOf, typeOfConfig } from '../../messaging/wire/kinds/config.js';
+import { findKind } from '../../messaging/wire/kinds/index.js';
+import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
+import { ModelGraph } from '../../messaging/wire/model/graph.js';
 import {
   type FailedChange,
   type PlannedWrite,
   type RolloutPlan,
   refuseLargePlan,
-} from '../../messaging/schemas/stages.js';
+} from '../../messaging/wire/schemas/stages.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { nounOf, stopRemedy } from './refusal-text.js';
 import { type FleetChange, fleetOf, splitStages } from './split-stages.js';

@@ -1,11 +1,11 @@
 /** Finds an unfinished rollout, and starts a new one. */
 import { createHash } from 'node:crypto';
-import type { ApiClient } from '../../messaging/api-client.js';
-import { gateRemedy, QuorateError } from '../../messaging/errors.js';
-import { newRequestId } from '../../messaging/identifiers.js';
-import type { ApiParams } from '../../messaging/schemas/api.js';
-import { isUnfinished, type RolloutView, type StagedRollout } from '../../messaging/schemas/stages.js';
-import type { NodeStatus } from '../../messaging/schemas/status.js';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { gateRemedy, QuorateError } from '../../messaging/wire/errors.js';
+import { newRequestId } from '../../messaging/wire/identifiers.js';
+import type { ApiParams } from '../../messaging/wire/schemas/api.js';
+import { isUnfinished, type RolloutView, type StagedRollout } from '../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { plural } from '../presentation/format.js';
 import type { DriveSettings } from './drive.js';

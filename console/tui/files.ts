@@ -3,9 +3,9 @@
 
 import { existsSync, promises, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { QuorateError } from '../../messaging/errors.js';
-import { replaceFile } from '../../messaging/util/atomic-file.js';
-import { readTextFile } from '../../messaging/util/text-file.js';
+import { replaceFile } from '../../messaging/files/atomic-file.js';
+import { readTextFile } from '../../messaging/files/text-file.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { userFolder } from '../local/user-folders.js';
 import { invisibleCause, parseYaml, yamlError } from '../model-files/yaml/typed-yaml.js';
 import { YamlProblem } from '../model-files/yaml/yaml-checks.js';

@@ -4,7 +4,7 @@
  * that names its position.
  */
 import * as z from 'zod';
-import { QuorateError } from '../../messaging/errors.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { didYouMean } from '../presentation/suggest.js';
 import { graphemes } from '../presentation/text.js';
 import { type Binding, bindings, contexts, type Keymap, keymapOf } from './key-bindings.js';

@@ -1,6 +1,7 @@
 /** Decides which addresses a controller gives to routers. Routers of every release must be able to use each of them. */
-import { addressesMax } from '../schemas/router.js';
+
 import { listed } from '../util/words.js';
+import { addressesMax } from '../wire/schemas/router.js';
 import { isWebSocket, sortOutAddresses } from './address.js';
 
 export interface Advertised {

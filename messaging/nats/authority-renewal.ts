@@ -4,8 +4,8 @@
  * not matter who presents it. This lets a client return even though its own copy expired while it was offline.
  */
 import { X509Certificate } from 'node:crypto';
-import { dayMs } from '../health/limits.js';
-import { readTextFile } from '../util/text-file.js';
+import { readTextFile } from '../files/text-file.js';
+import { dayMs } from '../util/time-units.js';
 import { tryOr } from '../util/try-or.js';
 import { authorityNamePrefix, certificatePattern, certificatesOf, expiryOf } from './certificates.js';
 import type { ConnectionOptions } from './options.js';

@@ -17,7 +17,7 @@ import {
   tokenAuthenticator,
   usernamePasswordAuthenticator,
 } from 'nats';
-import { QuorateError } from '../errors.js';
+import { QuorateError } from '../wire/errors.js';
 import { asksForTls, sortOutAddresses, urlOf } from './address.js';
 import { learnRenewals } from './authority-renewal.js';
 import { readCreds, readSecret, readSeed, renewable, tlsMaterial } from './credential-files.js';

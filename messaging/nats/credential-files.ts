@@ -6,10 +6,10 @@
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
-import { QuorateError } from '../errors.js';
+import { readTextFile } from '../files/text-file.js';
 import { shellWord } from '../util/shell-word.js';
-import { readTextFile } from '../util/text-file.js';
 import { tryOr } from '../util/try-or.js';
+import { QuorateError } from '../wire/errors.js';
 import { withRenewals } from './authority-renewal.js';
 import { certificatePattern } from './certificates.js';
 import { formatCreds, parseCreds } from './creds.js';

@@ -2,7 +2,7 @@
 
 import { readFileSync, statSync } from 'node:fs';
 import * as z from 'zod';
-import { replaceFileSync } from '../util/atomic-file.js';
+import { replaceFileSync } from '../files/atomic-file.js';
 import { tryOr } from '../util/try-or.js';
 import { publicKeyOf } from './nkeys.js';
 import type { ConnectionOptions } from './options.js';

@@ -1,7 +1,7 @@
 /** Finds when the credentials of a connection expire, so that they can be renewed in time. */
 
 import * as z from 'zod';
-import { readTextFile } from '../util/text-file.js';
+import { readTextFile } from '../files/text-file.js';
 import { tryOr } from '../util/try-or.js';
 import { certificatesOf } from './certificates.js';
 import type { TlsFiles } from './credential-files.js';

@@ -1,5 +1,5 @@
 /** The options of a connection to NATS. */
-import type { QuorateError } from '../errors.js';
+import type { QuorateError } from '../wire/errors.js';
 
 export interface ConnectionOptions {
   /**

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NatsConnection } from 'nats';
-import type { QuorateError } from '../errors.js';
+import type { QuorateError } from '../wire/errors.js';
 
 /** Shorter outages, such as a move to another server, need no explanation. */
 const firstTrialAfterMs = 1_000;

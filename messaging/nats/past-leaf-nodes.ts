@@ -3,7 +3,7 @@
  * old list of servers leads to one if it runs at the address of a removed host.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { leafServerName } from '../registers/host-register.js';
+import { leafServerName } from '../wire/schemas/hosts.js';
 import { addressOf } from './address.js';
 import { type ConnectionOptions, type NatsConnection, openConnection } from './connection.js';
 

@@ -1,7 +1,7 @@
 /** A request to a controller, made with the key of a controller. */
 
-import { QuorateError, validate, wireErrorSchema } from '../errors.js';
-import { parseOrUndefined } from '../util/atomic-file.js';
+import { parseOrUndefined } from '../util/try-or.js';
+import { QuorateError, validate, wireErrorSchema } from '../wire/errors.js';
 import { asRequestError, type NatsConnection } from './connection.js';
 
 /** The first byte of a reply between controllers, which marks it as a success or an error. */

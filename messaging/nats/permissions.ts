@@ -3,7 +3,7 @@
  * error. `quorate auth` writes the rules into the configuration of nats-server, and docs/reference/protocol.md is generated from
  * them.
  */
-import { type ApiVerb, apiVerbs } from '../schemas/api.js';
+import { type ApiVerb, apiVerbs } from '../wire/schemas/api.js';
 import {
   anyControllerQueue,
   lanes,
@@ -12,7 +12,7 @@ import {
   routerVerbs,
   type Subjects,
   subjectPatternsOf,
-} from '../subjects.js';
+} from '../wire/subjects.js';
 
 /** A client of NATS, with the names on which its permissions depend. */
 export type Principal =

@@ -2,8 +2,8 @@
 import type { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import type { NatsServerStatus } from '../schemas/hosts.js';
-import { readTextFile } from '../util/text-file.js';
+import { readTextFile } from '../files/text-file.js';
+import type { NatsServerStatus } from '../wire/schemas/hosts.js';
 import { addressOf } from './address.js';
 import { certificatesOf, expiryOf } from './certificates.js';
 import type { ConnectionOptions } from './options.js';

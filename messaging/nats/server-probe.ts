@@ -9,8 +9,8 @@ import { connect, isIP, type Socket } from 'node:net';
 import { finished } from 'node:stream/promises';
 import { type DetailedPeerCertificate, type SecureContext, connect as secure, TLSSocket } from 'node:tls';
 import * as z from 'zod';
-import { QuorateError } from '../errors.js';
-import { parseOrUndefined } from '../util/atomic-file.js';
+import { parseOrUndefined } from '../util/try-or.js';
+import { QuorateError } from '../wire/errors.js';
 import { isWebSocket, parseAddress } from './address.js';
 
 const infoSchema = z.object({

@@ -3,7 +3,7 @@
  * socket, because Node's own WebSocket accepts neither a certificate authority nor a client certificate.
  */
 import { type NatsConnection, type ConnectionOptions as NatsOptions, wsconnect } from 'nats';
-import { QuorateError } from '../errors.js';
+import { QuorateError } from '../wire/errors.js';
 import { isWebSocket } from './address.js';
 
 /**

@@ -1,8 +1,8 @@
 /** The interface of a test cluster, for use in the tests of a router. */
-import type { ApiClient } from '../api-client.js';
-import type { RouterOptions } from '../router/client-api.js';
-import type { EntityDraft } from '../schemas/model.js';
-import type { Rollout } from '../schemas/rollout.js';
+import type { ApiClient } from '../clients/api/client.js';
+import type { RouterOptions } from '../clients/router/client-api.js';
+import type { EntityDraft } from '../wire/schemas/model.js';
+import type { Rollout } from '../wire/schemas/rollout.js';
 
 export interface ClusterOptions {
   /** Number of voters, named n1, n2 and so on; 1 to 9. Default: 3, or 1 with `standalone`. */

@@ -3,14 +3,14 @@
  * any client, this class learns the controllers' state only over NATS.
  */
 
-import { type ApiClient, createApiClient } from '../api-client.js';
-import { QuorateError } from '../errors.js';
+import { type ApiClient, createApiClient } from '../clients/api/client.js';
 import type { NatsConnection } from '../nats/connection.js';
-import type { ApiParams } from '../schemas/api.js';
-import { findingSchema, type OperationView } from '../schemas/operations.js';
-import type { RouterView } from '../schemas/router.js';
-import type { NodeStatus } from '../schemas/status.js';
 import { retryWhile } from '../util/poll.js';
+import { QuorateError } from '../wire/errors.js';
+import type { ApiParams } from '../wire/schemas/api.js';
+import { findingSchema, type OperationView } from '../wire/schemas/operations.js';
+import type { RouterView } from '../wire/schemas/router.js';
+import type { NodeStatus } from '../wire/schemas/status.js';
 import { type Launch, type LaunchOptions, type Managed, managedProcess, type TestProcess } from './managed-process.js';
 import type { NatsServer } from './nats.js';
 import { endOf, type RunningProcess, seeLog, tailOf } from './process.js';

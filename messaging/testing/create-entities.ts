@@ -1,7 +1,7 @@
-import type { ApiClient } from '../api-client.js';
-import { toQuorateError } from '../errors.js';
-import type { EntityDraft } from '../schemas/model.js';
+import type { ApiClient } from '../clients/api/client.js';
 import { retryWhile } from '../util/poll.js';
+import { toQuorateError } from '../wire/errors.js';
+import type { EntityDraft } from '../wire/schemas/model.js';
 
 /**
  * Longest wait for the feature gates, which a new leader raises only after it has learned the versions of all members.

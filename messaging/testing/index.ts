@@ -3,8 +3,9 @@
  * the controllers of this package as processes on free loopback ports. Processes and directories are cleaned up by
  * `close`, or at the latest when the test's process ends, even if it is killed.
  */
-import { QuorateError } from '../errors.js';
+
 import { openConnection } from '../nats/connection.js';
+import { QuorateError } from '../wire/errors.js';
 import { LocalCluster } from './cluster.js';
 import type { Cluster, ClusterOptions } from './cluster-api.js';
 import { ClusterProcesses } from './cluster-processes.js';

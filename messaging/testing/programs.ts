@@ -2,7 +2,7 @@
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { QuorateError } from '../errors.js';
+import { QuorateError } from '../wire/errors.js';
 
 /** The root folder of the package, given that this file runs as `dist/messaging/testing/programs.js`. */
 const packageRoot = fileURLToPath(new URL('../../..', import.meta.url));

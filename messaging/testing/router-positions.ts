@@ -2,11 +2,11 @@
  * Moves `model.position` of a directed router over the changes that did not concern it, without waiting for its next
  * regular contact. This works through NATS, so the router may run in another process.
  */
-import { parseJson } from '../api-client.js';
-import { comparable } from '../position.js';
-import { protocolVersion } from '../protocol.js';
-import { type Heartbeat, heartbeatSchema, type RouterDirect, type RouterView } from '../schemas/router.js';
-import { subjectsOf } from '../subjects.js';
+import { parseJson } from '../clients/api/client.js';
+import { comparable } from '../wire/position.js';
+import { protocolVersion } from '../wire/protocol.js';
+import { type Heartbeat, heartbeatSchema, type RouterDirect, type RouterView } from '../wire/schemas/router.js';
+import { subjectsOf } from '../wire/subjects.js';
 import type { ClusterProcesses } from './cluster-processes.js';
 import { eventually } from './wait.js';
 

@@ -6,3 +6,8 @@ export function tryOr<Result, Fallback>(work: () => Result, fallback: Fallback):
     return fallback;
   }
 }
+
+/** Undefined if the text is not JSON. */
+export function parseOrUndefined(text: string): unknown {
+  return tryOr(() => JSON.parse(text), undefined);
+}

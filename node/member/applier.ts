@@ -2,8 +2,8 @@
  * Applies committed entries to the model in order, and reports each entry exactly once. Three things interrupt this: a
  * restore swaps the model, a snapshot replaces it, and a full disk rolls back the changes that were not yet written.
  */
-import { QuorateError } from '../../messaging/errors.js';
-import type { VersionRange } from '../../messaging/protocol.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import type { VersionRange } from '../../messaging/wire/protocol.js';
 import { applyBatch, judgeRestore, type Outcome, refuseGatesBeyond, restoreIn } from '../model/index.js';
 import {
   type Entry,

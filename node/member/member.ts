@@ -7,8 +7,8 @@
  * `node/raft/index.ts` specifies this order. Only the disk can block a turn. If the disk is slow, syncs move to the
  * background and turns continue (`BackgroundWrites`).
  */
-import { QuorateError } from '../../messaging/errors.js';
-import { supportedVersions, type VersionRange } from '../../messaging/protocol.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { supportedVersions, type VersionRange } from '../../messaging/wire/protocol.js';
 import { refuseGatesBeyond } from '../model/index.js';
 import {
   type ConfChange,

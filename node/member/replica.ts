@@ -3,7 +3,7 @@
  * (`member.ts`), or a standalone controller (`standalone.ts`). Code that only writes, reads and waits does not need to
  * know which one it uses.
  */
-import type { QuorateError } from '../../messaging/errors.js';
+import type { QuorateError } from '../../messaging/wire/errors.js';
 import type { ConfChange, Entry, Index, Leadership, NodeId, RaftStatus } from '../raft/index.js';
 import type { AppliedEntry, ProposalCallback } from './callers/proposals.js';
 import type { ReadCallback } from './callers/reads.js';

@@ -6,7 +6,7 @@
  * A member that has staged the restore file builds the new model from it. A member that was down and has no file
  * fetches a snapshot from a member that has applied the entry. It keeps its log, which may extend beyond that snapshot.
  */
-import { QuorateError } from '../../messaging/errors.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { type ModelMeta, metaAfterRestore, type RestoreCommand } from '../model/index.js';
 import type { Entry, Index, NodeId } from '../raft/index.js';
 import type { StagedSnapshot, Storage } from '../storage/index.js';

@@ -5,9 +5,9 @@
 
 import { decode, encode } from '@msgpack/msgpack';
 import * as z from 'zod';
-import { QuorateError, validate } from '../../messaging/errors.js';
-import { relateTimelines } from '../../messaging/position.js';
 import { boundedCache } from '../../messaging/util/caches.js';
+import { QuorateError, validate } from '../../messaging/wire/errors.js';
+import { relateTimelines } from '../../messaging/wire/position.js';
 import type { Index, NodeId } from '../raft/index.js';
 import type { SnapshotFile, StagedSnapshot, Staging, Storage } from '../storage/index.js';
 import type { Clock } from './clock.js';

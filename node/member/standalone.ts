@@ -6,7 +6,7 @@
  *
  * It needs a model store that can sync its commits. `decide-start.ts` decides whether a controller is standalone.
  */
-import { QuorateError, toQuorateError } from '../../messaging/errors.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { applyBatch, judgeRestore, metaAfterRestore, type RestoreCommand, restoreIn } from '../model/index.js';
 import type { ConfChange, Entry, Index, Leadership, NodeId } from '../raft/index.js';
 import type { ControllerStorage } from '../storage/index.js';

@@ -5,7 +5,7 @@
  *
  * This file checks only rules that depend on the rest of the model: ids and names must be unused, versions must match,
  * referenced entities must exist, deleted entities must not be referenced, and the total number of an entity's tags is
- * limited. The form of a command was validated before it was proposed (`prepare.ts` and `messaging/kinds/kind.ts`
+ * limited. The form of a command was validated before it was proposed (`prepare.ts` and `messaging/wire/kinds/kind.ts`
  * explain why that is enough).
  *
  * Each request id has one outcome. The journal records both changes and refusals, and a command with a known id gets
@@ -15,14 +15,14 @@
  * entity id or a version, the id check (`already-exists`) or the version check still refuses it.
  */
 
-import type { FeatureGate } from '../../messaging/feature-gates.js';
-import type { Timeline } from '../../messaging/position.js';
-import { supportedVersions, type VersionRange } from '../../messaging/protocol.js';
-import type { Entity } from '../../messaging/schemas/model.js';
-import type { Operation } from '../../messaging/schemas/operations.js';
-import type { RolloutPolicy } from '../../messaging/schemas/rollout-policy.js';
-import type { StagedRollout } from '../../messaging/schemas/stages.js';
-import type { Member } from '../../messaging/schemas/status.js';
+import type { FeatureGate } from '../../messaging/wire/feature-gates.js';
+import type { Timeline } from '../../messaging/wire/position.js';
+import { supportedVersions, type VersionRange } from '../../messaging/wire/protocol.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
+import type { Operation } from '../../messaging/wire/schemas/operations.js';
+import type { RolloutPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
+import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
+import type { Member } from '../../messaging/wire/schemas/status.js';
 import { applyConfChange, type ConfChange, type Configuration, type Entry, membersOf } from '../raft/index.js';
 import {
   type Command,

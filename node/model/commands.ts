@@ -14,19 +14,19 @@
  */
 
 import { Decoder, Encoder } from '@msgpack/msgpack';
-import { QuorateError } from '../../messaging/errors.js';
-import { featureGates } from '../../messaging/feature-gates.js';
-import { usesConfigs } from '../../messaging/kinds/config.js';
-import type { Spec } from '../../messaging/kinds/index.js';
-import type { Timeline } from '../../messaging/position.js';
-import { supportedVersions } from '../../messaging/protocol.js';
-import type { HostRegister } from '../../messaging/schemas/hosts.js';
-import type { KeyEntry } from '../../messaging/schemas/keys.js';
-import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
-import type { Operation } from '../../messaging/schemas/operations.js';
-import type { PolicyChange } from '../../messaging/schemas/rollout-policy.js';
-import type { RolloutPlan, StagedRollout } from '../../messaging/schemas/stages.js';
-import type { Member } from '../../messaging/schemas/status.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { featureGates } from '../../messaging/wire/feature-gates.js';
+import { usesConfigs } from '../../messaging/wire/kinds/config.js';
+import type { Spec } from '../../messaging/wire/kinds/index.js';
+import type { Timeline } from '../../messaging/wire/position.js';
+import { supportedVersions } from '../../messaging/wire/protocol.js';
+import type { HostRegister } from '../../messaging/wire/schemas/hosts.js';
+import type { KeyEntry } from '../../messaging/wire/schemas/keys.js';
+import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
+import type { Operation } from '../../messaging/wire/schemas/operations.js';
+import type { PolicyChange } from '../../messaging/wire/schemas/rollout-policy.js';
+import type { RolloutPlan, StagedRollout } from '../../messaging/wire/schemas/stages.js';
+import type { Member } from '../../messaging/wire/schemas/status.js';
 import type { Divergence, LostHistoryRecord } from './store.js';
 
 /** Metadata that is attached to every write request. */

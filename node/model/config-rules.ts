@@ -6,11 +6,11 @@
  * has been replaced in the meantime.
  */
 import { createHash } from 'node:crypto';
-import { typeOfConfig } from '../../messaging/kinds/config.js';
-import { canonicalJson } from '../../messaging/model/entity-hash.js';
-import type { Refusal } from '../../messaging/model/rules.js';
-import type { Entity } from '../../messaging/schemas/model.js';
+import type { Refusal } from '../../messaging/rules/model/rules.js';
 import { memoized } from '../../messaging/util/caches.js';
+import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
+import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { type EntityCommand, subjectOf } from './commands.js';
 import type { EntityStore } from './store.js';
 

@@ -2,7 +2,7 @@
  * Records that routers held data which the cluster lacks. The records are replicated, so their alarms survive restarts,
  * elections, new timelines and the routers themselves, until an operator settles them.
  */
-import type { HistoryMark } from '../../messaging/history/mark.js';
+import type { HistoryMark } from '../../messaging/wire/history-mark.js';
 import type { Divergence, ModelStore } from './store.js';
 
 /** Maximum number of records of each kind. */

@@ -1,8 +1,6 @@
 /** Creates, updates and deletes entities. Each function returns the change to record, or the refusal. */
 import { hash } from 'node:crypto';
-import { findKind, type KindDefinition } from '../../messaging/kinds/index.js';
-import { canonicalJson } from '../../messaging/model/entity-hash.js';
-import { merge, ownValue, patched } from '../../messaging/model/patch.js';
+import { merge, ownValue, patched } from '../../messaging/rules/model/patch.js';
 import {
   checkDeletion,
   checkReferences,
@@ -10,8 +8,10 @@ import {
   checkUpdate,
   checkVersion,
   type Refusal,
-} from '../../messaging/model/rules.js';
-import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
+} from '../../messaging/rules/model/rules.js';
+import { findKind, type KindDefinition } from '../../messaging/wire/kinds/index.js';
+import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
+import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
 import type { CreateCommand, DeleteCommand, EntityCommand, ImportCommand, UpdateCommand } from './commands.js';
 import { brokenConfigRule } from './config-rules.js';
 import { invariant } from './invariant.js';

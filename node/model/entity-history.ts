@@ -3,7 +3,7 @@
  * command. The journal is bounded (`journalIndexesMax`), so the oldest changes of an entity may be missing.
  */
 import type { Entity } from '../../messaging/index.js';
-import { type Content, patched } from '../../messaging/model/patch.js';
+import { type Content, patched } from '../../messaging/rules/model/patch.js';
 import type { ChangeRow } from './store.js';
 
 export function contentOf({ name, tags, spec }: Entity): Content {

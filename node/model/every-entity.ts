@@ -1,4 +1,4 @@
-import type { Entity } from '../../messaging/schemas/model.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { ModelStore } from './store.js';
 
 const pageSize = 500;

@@ -6,8 +6,8 @@
  * definite order only when they are applied. A concurrent join cannot bypass the check: no gate is raised while an
  * operation is running, and a join reads the gates again after its own record is committed.
  */
-import { type FeatureGate, isFeatureGate, understandsGate } from '../../messaging/feature-gates.js';
-import type { VersionRange } from '../../messaging/protocol.js';
+import { type FeatureGate, isFeatureGate, understandsGate } from '../../messaging/wire/feature-gates.js';
+import type { VersionRange } from '../../messaging/wire/protocol.js';
 import { type Configuration, membersOf } from '../raft/index.js';
 import { type GateRaiseCommand, UnappliableEntry } from './commands.js';
 import { isUnderWay } from './operations.js';

@@ -8,8 +8,8 @@
  * transaction on a second connection.
  */
 import { createHash, type Hash } from 'node:crypto';
-import type { FeatureGate } from '../../messaging/feature-gates.js';
-import { canonicalJson, EntityHash } from '../../messaging/model/entity-hash.js';
+import type { FeatureGate } from '../../messaging/wire/feature-gates.js';
+import { canonicalJson, EntityHash } from '../../messaging/wire/model/entity-hash.js';
 import { everyEntity } from './every-entity.js';
 import { byCodeUnit, type ModelStore, type RecordBucket } from './store.js';
 

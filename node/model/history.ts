@@ -7,7 +7,7 @@
  * needs no extra entry, and a leadership without changes leaves no record.
  */
 import { createHash } from 'node:crypto';
-import type { HistoryLink, HistoryMark } from '../../messaging/history/mark.js';
+import type { HistoryLink, HistoryMark } from '../../messaging/wire/history-mark.js';
 import type { HistoryRange, ModelStore } from './store.js';
 
 /** Minimum number of ranges that are kept. Older ones are pruned in slices. */

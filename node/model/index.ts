@@ -10,7 +10,7 @@
  * - `beginTimeline`: the only function that begins a timeline.
  */
 
-export * from '../../messaging/kinds/index.js';
+export * from '../../messaging/wire/kinds/index.js';
 export * from './apply.js';
 export * from './commands.js';
 export { schemaSha256Of } from './config-rules.js';

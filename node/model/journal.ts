@@ -4,7 +4,7 @@
  * timeline, that is the index of the log entry. A migration restarts the numbering of entries, and therefore moves the
  * earlier rows to row indexes of 0 and below.
  */
-import type { Position } from '../../messaging/position.js';
+import type { Position } from '../../messaging/wire/position.js';
 import type { EarlierJournal, JournalSpan, ModelMeta } from './store.js';
 
 /** Number of log entries for which outcomes and changes are remembered, with at most one row for each. */

@@ -1,6 +1,6 @@
-/** The state machine's side of the register of keys. `messaging/registers/key-register.ts` has the rules for merging entries. */
+/** The state machine's side of the register of keys. `messaging/rules/registers/key-register.ts` has the rules for merging entries. */
 
-import { mergeHostRegisters, noHosts } from '../../messaging/registers/host-register.js';
+import { mergeHostRegisters, noHosts } from '../../messaging/rules/registers/host-register.js';
 import {
   asRestored,
   changedEntries,
@@ -8,10 +8,10 @@ import {
   holderIdOf,
   isCurrent,
   nextOrder,
-} from '../../messaging/registers/key-register.js';
-import { entriesInTags, revokedTag, tokenTag } from '../../messaging/registers/revocation.js';
-import type { KeyEntry, KeyHolder } from '../../messaging/schemas/keys.js';
-import type { Entity } from '../../messaging/schemas/model.js';
+} from '../../messaging/rules/registers/key-register.js';
+import { entriesInTags, revokedTag, tokenTag } from '../../messaging/rules/registers/revocation.js';
+import type { KeyEntry, KeyHolder } from '../../messaging/wire/schemas/keys.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { EntityCommand, HostRecordCommand, KeyRecordCommand } from './commands.js';
 import { everyEntity } from './every-entity.js';
 import { isGateRaised } from './gates.js';

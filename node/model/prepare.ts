@@ -4,10 +4,10 @@
  * exist) are checked when the command is applied (`apply.ts`), because only then are all earlier changes known.
  */
 
-import { QuorateError } from '../../messaging/errors.js';
 import type { ApiParsedParams, Entity, EntityPatch } from '../../messaging/index.js';
-import { kindNamed } from '../../messaging/kinds/index.js';
-import { checkLabels, checkPatchedLabels, defaultId } from '../../messaging/kinds/labels.js';
+import { checkLabels, checkPatchedLabels, defaultId } from '../../messaging/rules/model/labels.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { kindNamed } from '../../messaging/wire/kinds/index.js';
 import type { CreateCommand, DeleteCommand, ImportCommand, Stamp, UpdateCommand } from './commands.js';
 
 /**

@@ -2,12 +2,13 @@
  * Enforces the rollout policy. The rule is applied with the log, so it holds for writes that are in flight together, and
  * across a change of leader. Only the leader knows which routers are in service, and adds that to each command.
  */
-import type { QuorateError } from '../../messaging/errors.js';
-import { configIdsOf } from '../../messaging/kinds/config.js';
-import { allowanceRefusal, limitedRouters } from '../../messaging/rollout-policy/allowance.js';
-import { afterWrites, type PendingWrite } from '../../messaging/rollout-policy/pending-writes.js';
-import type { Entity } from '../../messaging/schemas/model.js';
-import type { Allowance, PolicyChange, RolloutPolicy } from '../../messaging/schemas/rollout-policy.js';
+
+import { allowanceRefusal, limitedRouters } from '../../messaging/rules/rollout-policy/allowance.js';
+import { afterWrites, type PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
+import type { QuorateError } from '../../messaging/wire/errors.js';
+import { configIdsOf } from '../../messaging/wire/kinds/config.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
+import type { Allowance, PolicyChange, RolloutPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
 import { commandIdOf } from './entity-history.js';
 import { isGateRaised } from './gates.js';

@@ -3,12 +3,12 @@
  * time, and decides which writes conflict with it.
  */
 
-import { revertIdPrefix } from '../../messaging/identifiers.js';
-import { configIdsOf } from '../../messaging/kinds/config.js';
-import { entityKey } from '../../messaging/model/entity-key.js';
-import { keyTags, retiredTag, revokedTag } from '../../messaging/registers/revocation.js';
-import type { Entity } from '../../messaging/schemas/model.js';
-import { isUnfinished, type PlannedWrite, type StagedRollout } from '../../messaging/schemas/stages.js';
+import { keyTags, retiredTag, revokedTag } from '../../messaging/rules/registers/revocation.js';
+import { revertIdPrefix } from '../../messaging/wire/identifiers.js';
+import { configIdsOf } from '../../messaging/wire/kinds/config.js';
+import { entityKey } from '../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
+import { isUnfinished, type PlannedWrite, type StagedRollout } from '../../messaging/wire/schemas/stages.js';
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
 import { isGateRaised } from './gates.js';
 import type { ModelStore } from './store.js';

@@ -10,15 +10,15 @@
  * order.
  */
 
-import type { HistoryMark } from '../../messaging/history/mark.js';
 import type { Entity, EntityPatch, IndexType, Member, Operation, Position, Timeline } from '../../messaging/index.js';
-import type { EntityReference } from '../../messaging/kinds/kind.js';
-import type { ModelLookup } from '../../messaging/model/rules.js';
-import type { HostRegister } from '../../messaging/schemas/hosts.js';
-import type { KeyEntry } from '../../messaging/schemas/keys.js';
-import type { PolicyChange, RolloutPolicy } from '../../messaging/schemas/rollout-policy.js';
-import type { EntityDifference } from '../../messaging/schemas/router.js';
-import type { RolloutPlan, StagedRollout } from '../../messaging/schemas/stages.js';
+import type { ModelLookup } from '../../messaging/rules/model/rules.js';
+import type { HistoryMark } from '../../messaging/wire/history-mark.js';
+import type { EntityReference } from '../../messaging/wire/kinds/kind.js';
+import type { HostRegister } from '../../messaging/wire/schemas/hosts.js';
+import type { KeyEntry } from '../../messaging/wire/schemas/keys.js';
+import type { PolicyChange, RolloutPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
+import type { EntityDifference } from '../../messaging/wire/schemas/router.js';
+import type { RolloutPlan, StagedRollout } from '../../messaging/wire/schemas/stages.js';
 import type { Configuration } from '../raft/index.js';
 
 /** The position of the model, and data that belongs to no entity. Written once for each batch. */
@@ -346,4 +346,4 @@ export function asciiLowerCase(text: string): string {
   return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
 
-export { byCodeUnit } from '../../messaging/model/entity-hash.js';
+export { byCodeUnit } from '../../messaging/wire/model/entity-hash.js';

@@ -7,8 +7,8 @@
  * Each member derives the record from its own model, and the record is not part of the model's hash. It therefore needs
  * no feature gate: members of earlier versions keep no record, and send the whole model.
  */
-import { comparable, type Position } from '../../messaging/position.js';
-import type { EntityDifference } from '../../messaging/schemas/router.js';
+import { comparable, type Position } from '../../messaging/wire/position.js';
+import type { EntityDifference } from '../../messaging/wire/schemas/router.js';
 import type { ModelMeta, ModelStore, TransitionRecord } from './store.js';
 
 /** The only key of the bucket `transition`. */

@@ -2,10 +2,11 @@
  * Computes the commands that undo changes. An undo consists of ordinary entity commands, so the state machine validates
  * it like any other write, and an undo can itself be undone.
  */
-import { canonicalJson } from '../../messaging/model/entity-hash.js';
-import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
-import { type Content, patchBetween, patched } from '../../messaging/model/patch.js';
-import type { Entity } from '../../messaging/schemas/model.js';
+
+import { type Content, patchBetween, patched } from '../../messaging/rules/model/patch.js';
+import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
+import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { EntityCommand, Expectation, Stamp } from './commands.js';
 import { contentAfter, contentBefore, contentOf } from './entity-history.js';
 import type { ChangeRow } from './store.js';

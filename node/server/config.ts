@@ -1,10 +1,10 @@
 /** The configuration of one controller. */
 
 import type { ConnectionOptions } from '../../messaging/nats/connection.js';
-import type { VersionRange } from '../../messaging/protocol.js';
-import type { Place } from '../../messaging/schemas/hosts.js';
 import type { LogFormat } from '../../messaging/util/log-line.js';
 import type { LogOutput } from '../../messaging/util/log-output.js';
+import type { VersionRange } from '../../messaging/wire/protocol.js';
+import type { Place } from '../../messaging/wire/schemas/hosts.js';
 import type { CompactionLimits } from '../member/disk/compaction.js';
 import type { MemberTiming } from '../member/timing.js';
 import type { ModeChangeStep } from '../storage/index.js';

@@ -1,7 +1,6 @@
 /** Starts one controller: storage, connections, then the controller itself. Stops them in the opposite order. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { urlOf } from '../../messaging/nats/address.js';
 import { advertisedOf } from '../../messaging/nats/advertised.js';
 import {
@@ -13,10 +12,11 @@ import {
 import { denialOf, exceededLimitOf } from '../../messaging/nats/failure.js';
 import { lackSentence, lacksOf } from '../../messaging/nats/security.js';
 import { ownFirst } from '../../messaging/nats/server-order.js';
-import { protocolMaxVariable, supportedVersions } from '../../messaging/protocol.js';
-import { subjectsOf } from '../../messaging/subjects.js';
 import { LogOutput } from '../../messaging/util/log-output.js';
 import { softwareVersion } from '../../messaging/version.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { protocolMaxVariable, supportedVersions } from '../../messaging/wire/protocol.js';
+import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { systemClock } from '../member/clock.js';
 import {
   BackupFolder,

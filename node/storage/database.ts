@@ -4,9 +4,9 @@
  */
 import { accessSync, constants, fdatasyncSync, openSync, statfsSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { QuorateError, toQuorateError } from '../../messaging/errors.js';
-import { withDescriptor } from '../../messaging/util/atomic-file.js';
+import { withDescriptor } from '../../messaging/files/atomic-file.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { sideFiles, sizeOf, trialWrite } from './directory/files.js';
 import { type Connection, Database } from './sqlite.js';
 

@@ -22,9 +22,9 @@
 import { mkdirSync, openSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { QuorateError } from '../../messaging/errors.js';
-import type { Position } from '../../messaging/position.js';
-import { syncFolder, withDescriptor } from '../../messaging/util/atomic-file.js';
+import { syncFolder, withDescriptor } from '../../messaging/files/atomic-file.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import type { Position } from '../../messaging/wire/position.js';
 import type { HashedModel } from '../model/hash.js';
 import type { ModelMeta } from '../model/store.js';
 import type { Index, Term } from '../raft/index.js';

@@ -1,6 +1,7 @@
 /** Runs asynchronous jobs one at a time, in the order in which they were added. */
-import { QuorateError } from '../../messaging/errors.js';
+
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 
 /** A queue is full when it has this many jobs, including the one that is running. */
 const jobsMax = 8;

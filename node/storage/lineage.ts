@@ -2,7 +2,7 @@
  * Which clusters this one has replaced, and which one has replaced it. A cluster succeeds another when an operator
  * restores a backup of the other cluster into it, or adopts its routers.
  */
-import type { NodeStatus } from '../../messaging/schemas/status.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import type { Storage } from './types.js';
 
 export type ClusterLineage = Pick<NodeStatus, 'clusterId' | 'position' | 'succeeds' | 'supersededBy'>;

@@ -1,6 +1,6 @@
 /** The only module that loads better-sqlite3, because routers use the package as a library and may be installed without it. */
 import type Sqlite from 'better-sqlite3';
-import { QuorateError } from '../../messaging/errors.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 
 export type Connection = Sqlite.Database;
 

@@ -5,11 +5,12 @@
  * Everything on the hot path is synchronous: when `persist` returns, its batch is on disk. Long work (snapshots, verification,
  * copying files) is asynchronous and runs in a worker thread.
  */
-import type { QuorateError } from '../../messaging/errors.js';
-import type { IndexType, Timeline } from '../../messaging/position.js';
-import type { AffectedRouters } from '../../messaging/rollout-policy/allowance.js';
-import type { Operation } from '../../messaging/schemas/operations.js';
-import type { Member } from '../../messaging/schemas/status.js';
+
+import type { AffectedRouters } from '../../messaging/rules/rollout-policy/allowance.js';
+import type { QuorateError } from '../../messaging/wire/errors.js';
+import type { IndexType, Timeline } from '../../messaging/wire/position.js';
+import type { Operation } from '../../messaging/wire/schemas/operations.js';
+import type { Member } from '../../messaging/wire/schemas/status.js';
 import type { ModelMeta, ModelStore } from '../model/store.js';
 import type {
   Configuration,

@@ -1,4 +1,4 @@
-import { formatPosition } from '../../messaging/position.js';
+import { formatPosition } from '../../messaging/wire/position.js';
 import { adoption, cluster } from './checks/index.js';
 import type { ParametersOf, Step, Workflow } from './definition.js';
 import { impactNow } from './impact.js';

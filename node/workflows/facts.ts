@@ -4,9 +4,6 @@
  */
 
 import type * as z from 'zod';
-import { placeAmong } from '../../messaging/health/places.js';
-import { remedyAmong } from '../../messaging/health/two-clusters.js';
-import { type Inability, inabilitiesInWords, inabilityOf, lacksSpace } from '../../messaging/health/voters.js';
 import type {
   IndexType,
   Member,
@@ -18,8 +15,11 @@ import type {
   VersionRange,
   WorkflowParameters,
 } from '../../messaging/index.js';
-import type { AffectedRouters } from '../../messaging/rollout-policy/allowance.js';
-import type { Place } from '../../messaging/schemas/hosts.js';
+import { placeAmong } from '../../messaging/rules/health/places.js';
+import { remedyAmong } from '../../messaging/rules/health/two-clusters.js';
+import { type Inability, inabilitiesInWords, inabilityOf, lacksSpace } from '../../messaging/rules/health/voters.js';
+import type { AffectedRouters } from '../../messaging/rules/rollout-policy/allowance.js';
+import type { Place } from '../../messaging/wire/schemas/hosts.js';
 import type { restoreAnswerSchema } from '../member/transport/peer-messages.js';
 import type { RaisedGate } from '../model/index.js';
 import { type Configuration, isVoter, membersOf, votersOf } from '../raft/index.js';

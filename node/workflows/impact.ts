@@ -1,7 +1,7 @@
 /** The effect of an operation in numbers: the failures that the cluster tolerates before and after it, and its losses. */
 import { createHash } from 'node:crypto';
 import type { Impact } from '../../messaging/index.js';
-import { impactOf } from '../../messaging/operations/impact.js';
+import { impactOf } from '../../messaging/rules/operations/impact.js';
 import { membersOf, votersOf } from '../raft/index.js';
 import { type Facts, isHealthy, isMemberNow } from './facts.js';
 

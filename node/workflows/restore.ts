@@ -1,5 +1,5 @@
-import { formatPosition } from '../../messaging/position.js';
 import { formatCount } from '../../messaging/util/words.js';
+import { formatPosition } from '../../messaging/wire/position.js';
 import { pauseStep, resumeStep, switchStep } from '../model/index.js';
 import { membersOf, votersOf } from '../raft/index.js';
 import type { RestoreFile } from './actions.js';

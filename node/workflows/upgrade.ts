@@ -4,12 +4,12 @@
  * process. While it is under way, no other operation begins, and no feature gate is raised.
  */
 
-import { placeAmong } from '../../messaging/health/places.js';
-import { howTo } from '../../messaging/health/remedies.js';
 import type { WorkflowParameters } from '../../messaging/index.js';
-import type { OperationParameters } from '../../messaging/schemas/operations.js';
-import { isReservation, reservationLeaseMs } from '../../messaging/schemas/reservation.js';
+import { placeAmong } from '../../messaging/rules/health/places.js';
+import { howTo } from '../../messaging/rules/health/remedies.js';
 import { formatCount } from '../../messaging/util/words.js';
+import type { OperationParameters } from '../../messaging/wire/schemas/operations.js';
+import { isReservation, reservationLeaseMs } from '../../messaging/wire/schemas/reservation.js';
 import { cluster, member } from './checks/index.js';
 import { Cancelled, type ParametersOf, type Step, type Verification, type Work, type Workflow } from './definition.js';
 import { type Facts, heardOf, statusFreshMs } from './facts.js';

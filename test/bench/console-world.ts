@@ -6,8 +6,8 @@
 
 import type { QuorateEvent, RouterView } from '../../messaging/index.js';
 import { openConnection } from '../../messaging/nats/connection.js';
-import { eventSubjectType } from '../../messaging/schemas/events.js';
-import { subjectsOf } from '../../messaging/subjects.js';
+import { eventSubjectType } from '../../messaging/wire/schemas/events.js';
+import { subjectsOf } from '../../messaging/wire/subjects.js';
 import {
   changeEvent,
   entityOf,

@@ -5,7 +5,7 @@
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { subjectsOf } from '../../messaging/subjects.js';
+import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { startCluster } from '../support/cluster.js';
 import { machineMs } from '../support/fleet.js';
 import { startNatsServer } from '../support/nats.js';

@@ -8,7 +8,7 @@
  * should measure neither V8's compiler nor the comparison of models that a new leader begins after 30 s, and then
  * repeats only every ten minutes.
  */
-import { createApiClient } from '../../messaging/api-client.js';
+import { createApiClient } from '../../messaging/clients/api/client.js';
 import { findTool } from '../support/checkout.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { readOptions } from '../support/options.js';

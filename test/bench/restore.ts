@@ -10,7 +10,7 @@
 import { copyFileSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
+import { type ApiClient, createApiClient } from '../../messaging/clients/api/client.js';
 import type { Operation } from '../../messaging/index.js';
 import { openConnection } from '../../messaging/nats/connection.js';
 import { openStorage, type SnapshotFile } from '../../node/storage/index.js';

@@ -1,5 +1,5 @@
 /** The traffic of routers in lasting trouble. They run in the fleet simulator, because their waits take an hour to grow. */
-import type { ConfigHandler } from '../../messaging/router/config/config-handler.js';
+import type { ConfigHandler } from '../../messaging/clients/router/config/config-handler.js';
 import { clientOf } from '../faults/simulator/fleet/clients.js';
 import { Machine } from '../faults/simulator/fleet/machine.js';
 import { type RemoteRouter, startRemoteRouter } from '../faults/simulator/fleet/remote-router.js';

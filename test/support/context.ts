@@ -2,8 +2,8 @@
  * A partial controller context for tests of a single component. A test provides only the fields that the component
  * uses.
  */
-import { supportedVersions } from '../../messaging/protocol.js';
-import { subjectsOf } from '../../messaging/subjects.js';
+import { supportedVersions } from '../../messaging/wire/protocol.js';
+import { subjectsOf } from '../../messaging/wire/subjects.js';
 import type { Clock } from '../../node/member/clock.js';
 import type { Context } from '../../node/server/context/index.js';
 import { Signals } from '../../node/server/context/signals.js';

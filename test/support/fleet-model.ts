@@ -1,5 +1,5 @@
 /** A model in memory whose routers share the config `web`. */
-import type { Position } from '../../messaging/position.js';
+import type { Position } from '../../messaging/wire/position.js';
 import { requireMeta } from '../../node/member/callers/requests.js';
 import { type Outcome, type Stamp, schemaSha256Of } from '../../node/model/index.js';
 import { Model } from '../core/model/support.js';

@@ -4,9 +4,9 @@
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { connectRouter, type RouterClient } from '../../messaging/clients/router/client.js';
 import type { Entity, Position, RouterChange } from '../../messaging/index.js';
-import { entitiesSha256 } from '../../messaging/model/entity-hash.js';
-import { connectRouter, type RouterClient } from '../../messaging/router/client.js';
+import { entitiesSha256 } from '../../messaging/wire/model/entity-hash.js';
 import { type Counted, distinct, type FleetOrder, type FleetReport, type FleetSettings } from './fleet.js';
 import { differenceOf, partsOf } from './parts.js';
 

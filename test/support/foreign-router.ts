@@ -1,8 +1,8 @@
 /** A router that last followed another cluster of the same name. */
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
+import { endpointFileName, writeEndpointFile } from '../../messaging/clients/router/disk/endpoint-file.js';
 import { connectRouter, type EndpointList, type NodeStatus, type RouterClient } from '../../messaging/index.js';
-import { endpointFileName, writeEndpointFile } from '../../messaging/router/disk/endpoint-file.js';
 import type { TestCluster } from './cluster.js';
 import { temporaryDirectory } from './temporary-directory.js';
 

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../messaging/errors.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { type HashedModel, modelHashes } from '../../node/model/hash.js';
 import type { ModelHash, PreparedHash } from '../../node/storage/model/hash-model.js';
 

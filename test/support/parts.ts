@@ -1,9 +1,9 @@
 /** The simplest definition of a router's part of the model, as a reference for tests, the simulator and benchmarks. */
 
 import type { Entity, ModelView } from '../../messaging/index.js';
-import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
-import { byKindAndId, canonicalJson } from '../../messaging/model/entity-hash.js';
-import { selectionOf, selects } from '../../messaging/model/selection.js';
+import { configIdsOf, typeOfConfig } from '../../messaging/wire/kinds/config.js';
+import { selectionOf, selects } from '../../messaging/wire/kinds/selection.js';
+import { byKindAndId, canonicalJson } from '../../messaging/wire/model/entity-hash.js';
 
 /** Returns a function that gives the part of a router, sorted by kind and id. */
 export function partsOf(entities: Iterable<Entity>): (router: string) => readonly Entity[] {

@@ -1,7 +1,7 @@
 /** Reports of routers and the record of a rollout, for tests without a cluster. */
-import type { Position } from '../../messaging/position.js';
-import type { ReportSummary } from '../../messaging/schemas/rollout.js';
-import type { StagedRollout } from '../../messaging/schemas/stages.js';
+import type { Position } from '../../messaging/wire/position.js';
+import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
+import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
 
 export const written: Position = { timeline: { id: 't', epoch: 1 }, indexType: 'raft', index: 10 };
 export const unhealthy = { count: 1, routers: [{ router: 'a', reason: 'down' }] };

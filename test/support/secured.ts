@@ -5,7 +5,7 @@ import { type Deployment, withEnrolment, withIdentity } from '../../console/admi
 import { AuthStore } from '../../console/admin/auth/store.js';
 import { type ConnectionOptions, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
 import type { Principal } from '../../messaging/nats/permissions.js';
-import { subjectsOf } from '../../messaging/subjects.js';
+import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { toolPath } from './checkout.js';
 import { reservePort } from './ports.js';
 import { type RunningProcess, startProcess, tailOf } from './process.js';

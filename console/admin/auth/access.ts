@@ -1,10 +1,10 @@
 /** Connections of `quorate auth` to the NATS servers of a deployment, and through them to its controllers. */
-import { type ApiClient, type ApiClientOptions, createApiClient } from '../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { type ApiClient, type ApiClientOptions, createApiClient } from '../../../messaging/clients/api/client.js';
 import { addressOf } from '../../../messaging/nats/address.js';
 import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/connection.js';
 import { isToLeafNode, openPastLeafNodes } from '../../../messaging/nats/past-leaf-nodes.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { type Deployment, type Identity, registrarName, serversOf } from './deployment.js';
 import { type FolderFlags, folderFlags } from './folder-flags.js';
 import { modeOf } from './mode.js';

@@ -14,10 +14,10 @@ import {
   type X509Certificate,
 } from 'node:crypto';
 import { isIP } from 'node:net';
-import { QuorateError } from '../../../messaging/errors.js';
-import { dateOf } from '../../../messaging/health/certificates.js';
-import { dayMs } from '../../../messaging/health/limits.js';
 import { certificatesOf, expiryOf } from '../../../messaging/nats/certificates.js';
+import { dateOf } from '../../../messaging/rules/health/certificates.js';
+import { dayMs } from '../../../messaging/util/time-units.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { FolderError } from './folder-flags.js';
 import { plainHost } from './host.js';
 

@@ -1,13 +1,13 @@
 /** The checks that run before a controller's current key is revoked. Pure. */
 
-import { judgeHealth } from '../../../messaging/health/judge.js';
-import { type ClusterFacts, configurationOf, heard, membershipIn } from '../../../messaging/health/members.js';
-import { spareVoters, spareVotersWithout } from '../../../messaging/health/voters.js';
-import { hasServerFault } from '../../../messaging/nats/server-versions.js';
-import { fail, ok, warn } from '../../../messaging/operations/finding.js';
-import type { Finding } from '../../../messaging/schemas/operations.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { judgeHealth } from '../../../messaging/rules/health/judge.js';
+import { type ClusterFacts, configurationOf, heard, membershipIn } from '../../../messaging/rules/health/members.js';
+import { spareVoters, spareVotersWithout } from '../../../messaging/rules/health/voters.js';
+import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
+import { hasServerFault } from '../../../messaging/rules/operations/server-versions.js';
 import { listed, plural } from '../../../messaging/util/words.js';
+import type { Finding } from '../../../messaging/wire/schemas/operations.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 
 export interface KeyLoss {
   readonly id: string;

@@ -3,11 +3,11 @@
  */
 
 import { existsSync } from 'node:fs';
-import type { ApiClient } from '../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import type { ApiParams, ApiResult } from '../../../messaging/schemas/api.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { ApiParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type Access, keyPathOf, registrar, withControllers } from './access.js';
 import { wasRevoked } from './deployment.js';
 import { FolderError } from './folder-flags.js';

@@ -4,12 +4,12 @@
  */
 
 import * as z from 'zod';
-import { QuorateError } from '../../../messaging/errors.js';
-import { identifierSchema, nodeIdSchema } from '../../../messaging/identifiers.js';
 import { operatorAccesses, type Principal } from '../../../messaging/nats/permissions.js';
-import { hostEntrySchema } from '../../../messaging/schemas/hosts.js';
-import { keyEntrySchema, publicKeySchema as keySchema } from '../../../messaging/schemas/keys.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { identifierSchema, nodeIdSchema } from '../../../messaging/wire/identifiers.js';
+import { hostEntrySchema } from '../../../messaging/wire/schemas/hosts.js';
+import { keyEntrySchema, publicKeySchema as keySchema } from '../../../messaging/wire/schemas/keys.js';
 import { FolderError, notInFolder, routerHasKey } from './folder-flags.js';
 import { hostAndPort, plainHost } from './host.js';
 

@@ -1,19 +1,19 @@
 /** The router's side of an enrolment: creates a key pair, submits the public key, and waits until NATS accepts it. */
 
 import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
+import { renameDurably } from '../../../messaging/files/atomic-file.js';
+import { makeDirectory } from '../../../messaging/files/make-directory.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
 import { laterAuthority, withRenewals } from '../../../messaging/nats/authority-renewal.js';
 import { asRequestError, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import { formatCreds, userClaimsOf, writeSecretFile as write } from '../../../messaging/nats/creds.js';
 import { createKeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
-import { protocolVersion } from '../../../messaging/protocol.js';
-import { enrolmentReplySchema } from '../../../messaging/schemas/enrolment.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
-import { renameDurably } from '../../../messaging/util/atomic-file.js';
-import { makeDirectory } from '../../../messaging/util/make-directory.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
-import { readTextFile } from '../../../messaging/util/text-file.js';
+import { QuorateError, toQuorateError, validate } from '../../../messaging/wire/errors.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
+import { enrolmentReplySchema } from '../../../messaging/wire/schemas/enrolment.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { obtainCreds, overRouterLink } from './key-request.js';
 import { configuredRouter, currentServers, routerConfig, routerFilesIn } from './router-config.js';
 import type { EnrolmentToken } from './token.js';

@@ -8,8 +8,8 @@ import {
   isRevoked,
   isValidKey,
   mergeEntries,
-} from '../../../messaging/registers/key-register.js';
-import type { KeyEntry, KeyHolder } from '../../../messaging/schemas/keys.js';
+} from '../../../messaging/rules/registers/key-register.js';
+import type { KeyEntry, KeyHolder } from '../../../messaging/wire/schemas/keys.js';
 import type { Deployment, Identity, Leaf, Revocation } from './deployment.js';
 
 /** The entry for a key that was issued without the register. */

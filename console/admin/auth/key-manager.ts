@@ -1,6 +1,6 @@
 /** What `quorate auth` does with keys, whichever mode the deployment has. `keysFor` chooses the implementation. */
-import type { QuorateError } from '../../../messaging/errors.js';
-import type { KeyEntry } from '../../../messaging/schemas/keys.js';
+import type { QuorateError } from '../../../messaging/wire/errors.js';
+import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import type { Access } from './access.js';
 import type { Deployment, Identity, ManagedRole } from './deployment.js';
 import type { Applied, Reload } from './effect.js';

@@ -5,9 +5,10 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiClient } from '../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import type { FeatureGate } from '../../../messaging/feature-gates.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
 import {
   type KeyParameters,
   type KeyReport,
@@ -15,8 +16,7 @@ import {
   type OperationPlan,
   type OperationView,
   revokeStepName,
-} from '../../../messaging/schemas/operations.js';
-import { shellOperands } from '../../../messaging/util/shell-word.js';
+} from '../../../messaging/wire/schemas/operations.js';
 import { type Access, flagsOf, withControllers } from './access.js';
 import { isQuorumHeard } from './controller-checks.js';
 import type { ControllerFacts } from './controllers.js';

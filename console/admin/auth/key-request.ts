@@ -1,7 +1,8 @@
 /** The router's side of a key request in operator mode: the router creates a key, and asks the leader to sign it. */
 
 import { existsSync, rmSync } from 'node:fs';
-import { isRetryable, QuorateError, validate } from '../../../messaging/errors.js';
+import { routerLimits } from '../../../messaging/clients/router/limits.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
 import { addressOf } from '../../../messaging/nats/address.js';
 import {
   asRequestError,
@@ -12,17 +13,16 @@ import {
 import { readSeed } from '../../../messaging/nats/credential-files.js';
 import { formatCreds, parseCreds, writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair, publicKeyOf, signText } from '../../../messaging/nats/nkeys.js';
-import { protocolVersion } from '../../../messaging/protocol.js';
-import { routerLimits } from '../../../messaging/router/limits.js';
+import { retryWhile } from '../../../messaging/util/poll.js';
+import { isRetryable, QuorateError, validate } from '../../../messaging/wire/errors.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
 import {
   type EnrolmentReply,
   type EnrolmentRequest,
   enrolmentReplySchema,
   provenText,
-} from '../../../messaging/schemas/enrolment.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
-import { retryWhile } from '../../../messaging/util/poll.js';
-import { readTextFile } from '../../../messaging/util/text-file.js';
+} from '../../../messaging/wire/schemas/enrolment.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 
 export interface KeyExchange {
   readonly cluster: string;

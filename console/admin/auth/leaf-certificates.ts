@@ -1,9 +1,9 @@
 /** What the folder knows about the certificates on leaf nodes. A renewed one counts only when it is installed. */
 import { join } from 'node:path';
-import { dayMs } from '../../../messaging/health/limits.js';
 import { expiriesOf } from '../../../messaging/nats/expiry.js';
-import { mergeHosts } from '../../../messaging/registers/host-register.js';
-import type { HostEntry } from '../../../messaging/schemas/hosts.js';
+import { mergeHosts } from '../../../messaging/rules/registers/host-register.js';
+import { dayMs } from '../../../messaging/util/time-units.js';
+import type { HostEntry } from '../../../messaging/wire/schemas/hosts.js';
 import { serverDays } from './certificate.js';
 import type { Deployment, Leaf } from './deployment.js';
 import { leafEntry } from './host-entries.js';

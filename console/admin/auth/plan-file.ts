@@ -6,12 +6,12 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { QuorateError, validate } from '../../../messaging/errors.js';
-import { nodeIdSchema } from '../../../messaging/identifiers.js';
-import { mergeHosts } from '../../../messaging/registers/host-register.js';
-import type { HostEntry } from '../../../messaging/schemas/hosts.js';
-import { ownPath } from '../../../messaging/util/own-path.js';
-import { readTextFile, reasonOf } from '../../../messaging/util/text-file.js';
+import { ownPath } from '../../../messaging/files/own-path.js';
+import { readTextFile, reasonOf } from '../../../messaging/files/text-file.js';
+import { mergeHosts } from '../../../messaging/rules/registers/host-register.js';
+import { QuorateError, validate } from '../../../messaging/wire/errors.js';
+import { nodeIdSchema } from '../../../messaging/wire/identifiers.js';
+import type { HostEntry } from '../../../messaging/wire/schemas/hosts.js';
 import { type Deployment, identityOf } from './deployment.js';
 import { folderFlags } from './folder-flags.js';
 import type { AuthStore } from './store.js';

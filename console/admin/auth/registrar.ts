@@ -4,14 +4,14 @@
  * is written to that folder.
  */
 
-import { createApiClient, parseJson } from '../../../messaging/api-client.js';
-import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
+import { createApiClient, parseJson } from '../../../messaging/clients/api/client.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
 import { isPublicUserKey } from '../../../messaging/nats/nkeys.js';
-import { protocolVersion } from '../../../messaging/protocol.js';
-import { type EnrolmentReply, enrolmentRequestSchema } from '../../../messaging/schemas/enrolment.js';
-import { isOwnInbox, subjectPatternsOf, subjectsOf, subjectToken } from '../../../messaging/subjects.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
+import { QuorateError, toQuorateError, validate } from '../../../messaging/wire/errors.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
+import { type EnrolmentReply, enrolmentRequestSchema } from '../../../messaging/wire/schemas/enrolment.js';
+import { isOwnInbox, subjectPatternsOf, subjectsOf, subjectToken } from '../../../messaging/wire/subjects.js';
 import { accessTo, connectAs, registrar } from './access.js';
 import { enrolled, registrarName } from './deployment.js';
 import { markEnrolled, notEnabled } from './model-mark.js';

@@ -1,10 +1,10 @@
 /** The files and settings that an enrolment gives to a router. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { serverListsOf } from '../../../messaging/router/connection/servers.js';
-import { endpointFileName, readEndpointFile } from '../../../messaging/router/disk/endpoint-file.js';
-import { readLastServer } from '../../../messaging/router/disk/last-server.js';
-import { readTextFile } from '../../../messaging/util/text-file.js';
+import { serverListsOf } from '../../../messaging/clients/router/connection/servers.js';
+import { endpointFileName, readEndpointFile } from '../../../messaging/clients/router/disk/endpoint-file.js';
+import { readLastServer } from '../../../messaging/clients/router/disk/last-server.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
 import { toYaml } from '../../model-files/formats/serialize.js';
 import { parseYaml, yamlError } from '../../model-files/yaml/typed-yaml.js';
 import { withSettings } from '../config-edit.js';

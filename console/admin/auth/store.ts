@@ -6,15 +6,15 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { QuorateError, validate } from '../../../messaging/errors.js';
+import { makeDirectory } from '../../../messaging/files/make-directory.js';
+import { ownPath } from '../../../messaging/files/own-path.js';
+import { readTextFile, reasonOf } from '../../../messaging/files/text-file.js';
 import { authorityNamePrefix } from '../../../messaging/nats/certificates.js';
 import { writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
-import { makeDirectory } from '../../../messaging/util/make-directory.js';
-import { ownPath } from '../../../messaging/util/own-path.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
-import { readTextFile, reasonOf } from '../../../messaging/util/text-file.js';
+import { QuorateError, validate } from '../../../messaging/wire/errors.js';
 import { type Certificate, makeAuthority, makeServerCertificate } from './certificate.js';
 import {
   type Deployment,

@@ -4,7 +4,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as z from 'zod';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
 import {
   type ConnectionOptions,
   type NatsConnection,
@@ -16,9 +16,9 @@ import { expiriesOf } from '../../../messaging/nats/expiry.js';
 import { denialOf } from '../../../messaging/nats/failure.js';
 import { isLoopback } from '../../../messaging/nats/security.js';
 import { type Certificate, probeServer, type TlsGiven } from '../../../messaging/nats/server-probe.js';
-import { hasServerFault } from '../../../messaging/nats/server-versions.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
-import { readTextFile } from '../../../messaging/util/text-file.js';
+import { hasServerFault } from '../../../messaging/rules/operations/server-versions.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { overRouterLink } from '../auth/key-request.js';
 import type { NatsFacts, Role, RouteFacts, ServerFacts } from './facts.js';
 import { hasLeafPort } from './leaf-port.js';

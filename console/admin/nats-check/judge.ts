@@ -3,8 +3,6 @@
  * checks. This module is pure.
  */
 
-import { dateOf } from '../../../messaging/health/certificates.js';
-import { certificateWarnDays, dayMs } from '../../../messaging/health/limits.js';
 import {
   connectionsPerController,
   maxPayloadNeededBytes,
@@ -12,9 +10,12 @@ import {
   natsRoundTripWarnMs,
 } from '../../../messaging/nats/needs.js';
 import type { ServerProbe } from '../../../messaging/nats/server-probe.js';
-import { serverVersionFindings } from '../../../messaging/nats/server-versions.js';
-import { fail, ok, warn } from '../../../messaging/operations/finding.js';
-import type { Finding } from '../../../messaging/schemas/operations.js';
+import { dateOf } from '../../../messaging/rules/health/certificates.js';
+import { certificateWarnDays } from '../../../messaging/rules/health/limits.js';
+import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
+import { serverVersionFindings } from '../../../messaging/rules/operations/server-versions.js';
+import { dayMs } from '../../../messaging/util/time-units.js';
+import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { formatBytes, listed, plural } from '../../presentation/format.js';
 import type { NatsFacts, ServerFacts } from './facts.js';
 import { needsOf } from './limits.js';

@@ -1,6 +1,5 @@
 /** Tests the limits that a server applies only after login: those of the account and of the user. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { toQuorateError } from '../../../messaging/errors.js';
 import {
   type ConnectionOptions,
   type NatsConnection,
@@ -14,6 +13,7 @@ import {
   controllerSubscriptionsNeeded,
   routerSubscriptionsNeeded,
 } from '../../../messaging/nats/needs.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Limits, Role } from './facts.js';
 
 /** The number of connections that three controllers and one operator need. */

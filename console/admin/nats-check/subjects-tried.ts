@@ -5,7 +5,7 @@
  * as not tested.
  */
 import { type Permissions, type Principal, permissionsOf } from '../../../messaging/nats/permissions.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import type { Role } from './facts.js';
 
 export interface Tried {

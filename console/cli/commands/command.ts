@@ -4,9 +4,9 @@
  */
 
 import type { z } from 'zod';
-import { QuorateError } from '../../../messaging/errors.js';
 import { plainWords } from '../../../messaging/util/schema-problem.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { resolveSettings, type Sources } from '../config/resolve.js';
 import type { Completes, SettingTable, SettingValues } from '../config/setting.js';
 import { type Target, targetText } from '../config/target.js';

@@ -2,8 +2,8 @@
 
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { QuorateError } from '../../../messaging/errors.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { type ContextMark, markColors } from '../../presentation/context-mark.js';
 import { clientSettings, setting, switchSetting, watchSetting, yesSetting } from '../config/common.js';
 import {

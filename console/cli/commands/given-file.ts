@@ -2,7 +2,7 @@
 import { constants, createReadStream, openSync, statSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { isatty, ReadStream } from 'node:tty';
-import { readTextFile, readTextStream, type TextFileOptions } from '../../../messaging/util/text-file.js';
+import { readTextFile, readTextStream, type TextFileOptions } from '../../../messaging/files/text-file.js';
 
 export function nameOfGiven(file: string): string {
   return file === '-' ? 'standard input' : file;

@@ -3,10 +3,10 @@
  * a request waits only while the cluster shows signs of progress.
  */
 
-import { mayBeDone } from '../../../messaging/api/may-be-done.js';
-import type { ApiClient } from '../../../messaging/api-client.js';
-import { QuorateError } from '../../../messaging/errors.js';
-import { type ApiVerb, apiVerbs, takesLong } from '../../../messaging/schemas/api.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { mayBeDone } from '../../../messaging/clients/api/may-be-done.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { type ApiVerb, apiVerbs, takesLong } from '../../../messaging/wire/schemas/api.js';
 
 /** How many times per timeout period to poll the status of the controller that is working on a request. */
 const looksPerTimeout = 4;

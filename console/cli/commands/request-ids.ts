@@ -3,12 +3,12 @@
  * the command. A change that was already made is not made again, and gets the same answer as the first time.
  */
 
-import { isUncertain, remedyOfCause } from '../../../messaging/api/may-be-done.js';
-import type { ApiClient } from '../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { newRequestId, nthRequestId } from '../../../messaging/identifiers.js';
-import { type ApiVerb, apiVerbs } from '../../../messaging/schemas/api.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { isUncertain, remedyOfCause } from '../../../messaging/clients/api/may-be-done.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { newRequestId, nthRequestId } from '../../../messaging/wire/identifiers.js';
+import { type ApiVerb, apiVerbs } from '../../../messaging/wire/schemas/api.js';
 
 /**
  * Wraps a client so that its changes carry request ids derived from `given`. If the outcome of a change is unknown, the

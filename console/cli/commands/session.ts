@@ -3,16 +3,16 @@
 import { existsSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
-import type { ApiClient } from '../../../messaging/api-client.js';
-import { errorTable, QuorateError } from '../../../messaging/errors.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
 import { sortOutAddresses } from '../../../messaging/nats/address.js';
 import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/connection.js';
 import { lackSentence, lacksOf } from '../../../messaging/nats/security.js';
-import { withClusterName } from '../../../messaging/rollout-policy/override-remedy.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
-import { readTextFile } from '../../../messaging/util/text-file.js';
+import { withClusterName } from '../../../messaging/rules/rollout-policy/override-remedy.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { listed } from '../../../messaging/util/words.js';
+import { errorTable, QuorateError } from '../../../messaging/wire/errors.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { folderFlags } from '../../admin/auth/folder-flags.js';
 import { refuseReadOnly } from '../../admin/read-only.js';
 import type { clientSettings, connectionSettings } from '../config/common.js';
@@ -63,7 +63,7 @@ export async function withSession<T>(
   // Loaded on demand, so that `--help` and completion start faster.
   const [{ openPastLeafNodes }, { createApiClient }, { withRequestIds }, { withPatience }] = await Promise.all([
     import('../../../messaging/nats/past-leaf-nodes.js'),
-    import('../../../messaging/api-client.js'),
+    import('../../../messaging/clients/api/client.js'),
     import('./request-ids.js'),
     import('./patience.js'),
   ]);

@@ -2,9 +2,9 @@
 
 import { userInfo } from 'node:os';
 import * as z from 'zod';
-import { identifierSchema, nodeIdSchema, requestIdSchema, toIdentifier } from '../../../messaging/identifiers.js';
 import { parseAddress, sortOutAddresses } from '../../../messaging/nats/address.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
+import { identifierSchema, nodeIdSchema, requestIdSchema, toIdentifier } from '../../../messaging/wire/identifiers.js';
 import { contextNameSchema } from './contexts.js';
 import {
   anyText,

@@ -6,11 +6,11 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { QuorateError } from '../../../messaging/errors.js';
-import { replaceFileSync } from '../../../messaging/util/atomic-file.js';
-import { makeDirectory } from '../../../messaging/util/make-directory.js';
+import { replaceFileSync } from '../../../messaging/files/atomic-file.js';
+import { makeDirectory } from '../../../messaging/files/make-directory.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
 import { firstProblem, plainWords } from '../../../messaging/util/schema-problem.js';
-import { readTextFile } from '../../../messaging/util/text-file.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { userFolder } from '../../local/user-folders.js';
 import { toYaml } from '../../model-files/formats/serialize.js';
 import { invisibleCause, parseYaml, yamlError } from '../../model-files/yaml/typed-yaml.js';

@@ -1,9 +1,9 @@
 /** Finds and reads the config file, and refuses unknown keys. Positions are kept, so that an error can name the line. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
-import { isJsonMap } from '../../../messaging/kinds/document.js';
-import { readTextFile } from '../../../messaging/util/text-file.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { findConflict, type Spelling, spellingsIn, startsWith, valueAt, writtenKeys } from '../../admin/config-keys.js';
 import { userFolder } from '../../local/user-folders.js';
 import { singleYaml, yamlError } from '../../model-files/yaml/typed-yaml.js';

@@ -2,8 +2,9 @@
  * Resolves settings in this order of precedence: flag, environment variable, config file, settings of the NATS tools,
  * default. Errors name the source of the value.
  */
-import { QuorateError } from '../../../messaging/errors.js';
+
 import { plainWords } from '../../../messaging/util/schema-problem.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { ConfigFile } from './file.js';
 import type { Setting, SettingTable, SettingValues } from './setting.js';
 

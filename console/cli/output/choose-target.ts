@@ -1,7 +1,7 @@
 /** Asks the operator to choose a cluster when the config file and the context in use name different ones. */
 
-import { QuorateError } from '../../../messaging/errors.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Rivals, Target } from '../config/target.js';
 import { ask } from './confirm.js';
 import type { Output } from './output.js';

@@ -1,7 +1,7 @@
 /** Asks for a typed confirmation, so that a single key never changes the cluster. */
 import { createInterface } from 'node:readline/promises';
-import { QuorateError } from '../../../messaging/errors.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { confirmationFor, isConfirmed, outdatedHeading, quotedConfirmation } from '../../presentation/confirmation.js';
 import { harmless } from '../../presentation/text.js';
 import type { Output } from './output.js';

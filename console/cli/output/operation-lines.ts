@@ -5,7 +5,7 @@ import type {
   OperationPlan,
   OperationView,
   StepRecord,
-} from '../../../messaging/schemas/operations.js';
+} from '../../../messaging/wire/schemas/operations.js';
 import { plural } from '../../presentation/format.js';
 import {
   impactRows,

@@ -3,8 +3,8 @@
  * contains nothing but JSON.
  */
 import { styleText } from 'node:util';
-import { type QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/connection.js';
+import { type QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { toJson, toYaml } from '../../model-files/formats/serialize.js';
 import { aimedText } from '../../presentation/aimed-commands.js';
 import type { Emphasis } from '../../presentation/operation.js';

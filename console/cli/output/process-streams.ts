@@ -5,8 +5,8 @@
 import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { QuorateError } from '../../../messaging/errors.js';
-import { reasonOf } from '../../../messaging/util/text-file.js';
+import { reasonOf } from '../../../messaging/files/text-file.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Io, Stream } from './output.js';
 
 export function processIo(): Io {

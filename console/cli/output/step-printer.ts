@@ -1,5 +1,5 @@
 /** Prints the progress of an operation on stderr. Each step is shown when it starts and when it ends. */
-import type { OperationView, StepRecord } from '../../../messaging/schemas/operations.js';
+import type { OperationView, StepRecord } from '../../../messaging/wire/schemas/operations.js';
 import { stepLines } from './operation-lines.js';
 import type { Output } from './output.js';
 

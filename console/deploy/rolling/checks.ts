@@ -1,13 +1,13 @@
 /** Decides whether an upgrade or a renewal may begin, and in which order it takes the hosts. All functions are pure. */
 
 import { X509Certificate } from 'node:crypto';
-import { featureGateNames, understandsGate } from '../../../messaging/feature-gates.js';
-import { fail, ok, warn } from '../../../messaging/operations/finding.js';
-import type { Finding } from '../../../messaging/schemas/operations.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { inOrder } from '../../../messaging/util/words.js';
+import { featureGateNames, understandsGate } from '../../../messaging/wire/feature-gates.js';
+import type { Finding } from '../../../messaging/wire/schemas/operations.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { HostsPlan } from '../../admin/auth/plan-file.js';
 import { isNewer } from '../../presentation/versions.js';
 import type { RemoteHost } from '../remote-host.js';

@@ -1,9 +1,10 @@
 /** The last step of an upgrade, after which feature gates rise and there is no way back. It can be repeated. */
-import { ignoring, QuorateError } from '../../../messaging/errors.js';
-import { featureGateNames, understandsGate } from '../../../messaging/feature-gates.js';
-import { newRequestId } from '../../../messaging/identifiers.js';
+
 import { pollLast, pollUntil } from '../../../messaging/util/poll.js';
 import { inOrder } from '../../../messaging/util/words.js';
+import { ignoring, QuorateError } from '../../../messaging/wire/errors.js';
+import { featureGateNames, understandsGate } from '../../../messaging/wire/feature-gates.js';
+import { newRequestId } from '../../../messaging/wire/identifiers.js';
 import { readCluster } from '../../admin/cluster-view.js';
 import type { RemoteHost } from '../remote-host.js';
 import { type ClusterSession, type Members, readMembers } from './restart.js';

@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { parseOrUndefined } from '../../../messaging/util/atomic-file.js';
-import { readTextFile } from '../../../messaging/util/text-file.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
+import { parseOrUndefined } from '../../../messaging/util/try-or.js';
 import type { AuthStore } from '../../admin/auth/store.js';
 
 const progressSchema = z.object({ basis: z.string(), at: z.number(), renewed: z.array(z.string()) });

@@ -1,19 +1,19 @@
 /** Restarts one member inside an `upgrade` operation, and waits for evidence that the cluster has recovered. */
 
-import type { ApiClient } from '../../../messaging/api-client.js';
-import { ignoring, QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { configurationOf } from '../../../messaging/health/members.js';
-import { natsServersOf } from '../../../messaging/health/nats-servers.js';
-import { isDrivenByDeploy } from '../../../messaging/health/operator-wait.js';
-import { inabilityOf } from '../../../messaging/health/voters.js';
-import { newRequestId } from '../../../messaging/identifiers.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { hostOf } from '../../../messaging/nats/address.js';
-import type { OperationPlan, OperationView } from '../../../messaging/schemas/operations.js';
-import { reservationPrefixes, reservationRenewalMs } from '../../../messaging/schemas/reservation.js';
-import type { ConfigurationView, NodeStatus } from '../../../messaging/schemas/status.js';
+import { configurationOf } from '../../../messaging/rules/health/members.js';
+import { natsServersOf } from '../../../messaging/rules/health/nats-servers.js';
+import { isDrivenByDeploy } from '../../../messaging/rules/health/operator-wait.js';
+import { inabilityOf } from '../../../messaging/rules/health/voters.js';
 import { pollLast, retryWhile } from '../../../messaging/util/poll.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../messaging/util/words.js';
+import { ignoring, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { newRequestId } from '../../../messaging/wire/identifiers.js';
+import type { OperationPlan, OperationView } from '../../../messaging/wire/schemas/operations.js';
+import { reservationPrefixes, reservationRenewalMs } from '../../../messaging/wire/schemas/reservation.js';
+import type { ConfigurationView, NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { plainHost } from '../../admin/auth/host.js';
 import type { PlannedHost } from '../../admin/auth/plan-file.js';
 import { type ClusterView, readCluster } from '../../admin/cluster-view.js';

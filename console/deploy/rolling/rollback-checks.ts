@@ -1,14 +1,14 @@
 /** Decides whether hosts may go back, and whether the cluster can bear their restarts. All functions are pure. */
 
-import { isDrivenByDeploy } from '../../../messaging/health/operator-wait.js';
-import { hostsOfMembers } from '../../../messaging/health/places.js';
-import { majority, spareVoters } from '../../../messaging/health/voters.js';
-import { fail, ok, warn } from '../../../messaging/operations/finding.js';
-import type { Finding } from '../../../messaging/schemas/operations.js';
-import { reservationPrefixes } from '../../../messaging/schemas/reservation.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { isDrivenByDeploy } from '../../../messaging/rules/health/operator-wait.js';
+import { hostsOfMembers } from '../../../messaging/rules/health/places.js';
+import { majority, spareVoters } from '../../../messaging/rules/health/voters.js';
+import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../messaging/util/words.js';
+import type { Finding } from '../../../messaging/wire/schemas/operations.js';
+import { reservationPrefixes } from '../../../messaging/wire/schemas/reservation.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type HostsPlan, withKnownHosts } from '../../admin/auth/plan-file.js';
 import { downtimeAdvice, quorumFinding, unknownFinding, withAcceptedDowntime } from '../quorum-check.js';
 import type { Previous } from '../remote-host.js';

@@ -1,9 +1,10 @@
 /** Takes hosts back to their previous package. It needs only ssh, and protects the quorum as long as there may be one. */
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { configurationOf } from '../../../messaging/health/members.js';
-import { statusesOf } from '../../../messaging/health/places.js';
+
+import { configurationOf } from '../../../messaging/rules/health/members.js';
+import { statusesOf } from '../../../messaging/rules/health/places.js';
 import { type PollClock, pollLast } from '../../../messaging/util/poll.js';
 import { inOrder } from '../../../messaging/util/words.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { HostsPlan } from '../../admin/auth/plan-file.js';
 import { type ClusterView, factsOf, readCluster, viewOf } from '../../admin/cluster-view.js';
 import type { RemoteHost } from '../remote-host.js';

@@ -1,10 +1,11 @@
 /** Checks the locked hosts of an upgrade or a renewal, and changes them one at a time. */
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+
+import { readTextFile } from '../../../messaging/files/text-file.js';
 import { withRenewalIn } from '../../../messaging/nats/authority-renewal.js';
-import { fail, warn } from '../../../messaging/operations/finding.js';
-import type { Finding } from '../../../messaging/schemas/operations.js';
-import { readTextFile } from '../../../messaging/util/text-file.js';
+import { fail, warn } from '../../../messaging/rules/operations/finding.js';
 import { inOrder, plural } from '../../../messaging/util/words.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import type { Access } from '../../admin/auth/access.js';
 import { isAuthorityDue, renewAuthority } from '../../admin/auth/authority.js';
 import { inOperatorMode, wasRevoked } from '../../admin/auth/deployment.js';

@@ -7,9 +7,9 @@
  * input finished.
  */
 import { createHash, randomBytes, randomInt } from 'node:crypto';
-import type { ApiClient } from '../../../messaging/api-client.js';
-import { canonicalJson } from '../../../messaging/model/entity-hash.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { WriteCommand } from '../cluster/run-writes.js';
 import type { ApplyOptions } from './apply-plan.js';
 import type { Manifest } from './manifests.js';

@@ -1,15 +1,15 @@
 /** Plans the writes that make the model match the files. Pure. */
 import { createHash } from 'node:crypto';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
-import { findKind, type Spec } from '../../../messaging/kinds/index.js';
-import { entityKey, nameKey } from '../../../messaging/model/entity-key.js';
-import { merge, patchBetween } from '../../../messaging/model/patch.js';
-import { checkVersion } from '../../../messaging/model/rules.js';
-import { policySides } from '../../../messaging/model/selection.js';
-import { revokedTag } from '../../../messaging/registers/revocation.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import { merge, patchBetween } from '../../../messaging/rules/model/patch.js';
+import { checkVersion } from '../../../messaging/rules/model/rules.js';
+import { revokedTag } from '../../../messaging/rules/registers/revocation.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { configIdsOf, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { findKind, type Spec } from '../../../messaging/wire/kinds/index.js';
+import { policySides } from '../../../messaging/wire/kinds/selection.js';
+import { entityKey, nameKey } from '../../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { type FieldChange, fieldChanges } from '../../presentation/field-changes.js';
 import { atPlace, type EntityRules } from '../cluster/entity-rules.js';
 import { byReferences, TrialModel } from '../cluster/trial-model.js';

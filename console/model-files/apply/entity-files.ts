@@ -4,9 +4,9 @@
  */
 import { lstatSync, readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
-import { isJsonMap } from '../../../messaging/kinds/document.js';
-import { reasonOf } from '../../../messaging/util/text-file.js';
+import { reasonOf } from '../../../messaging/files/text-file.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { type EntityDocument, readDocument } from '../formats/entity-document.js';
 import { exportFormat, exportKeys } from '../formats/export-file.js';
 import { linesOfText, streamExport } from '../formats/export-stream.js';

@@ -1,6 +1,7 @@
 /** The desired state of entities, as the files of `quorate apply` describe it. */
-import { QuorateError } from '../../../messaging/errors.js';
-import { merge } from '../../../messaging/model/patch.js';
+
+import { merge } from '../../../messaging/rules/model/patch.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Draft } from '../cluster/entity-rules.js';
 import { tagsOfNew } from '../formats/entity-document.js';
 import type { PlacedDocument } from './entity-files.js';

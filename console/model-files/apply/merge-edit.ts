@@ -1,7 +1,7 @@
 /** Merges an operator's edit with a concurrent change of the same entity, value by value. Pure. */
 import { isDeepStrictEqual as isEqual } from 'node:util';
-import { isJsonMap } from '../../../messaging/kinds/document.js';
-import type { Content } from '../../../messaging/model/patch.js';
+import type { Content } from '../../../messaging/rules/model/patch.js';
+import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 
 /** A value that both sides have changed in different ways. A missing value is undefined. */
 export interface Conflict {

@@ -1,9 +1,9 @@
 /** Reads all pages of the lists of routers and entities. */
-import type { ApiClient, RequestOptions } from '../../../messaging/api-client.js';
-import { QuorateError } from '../../../messaging/errors.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
-import type { RouterView } from '../../../messaging/schemas/router.js';
+import type { ApiClient, RequestOptions } from '../../../messaging/clients/api/client.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 
 export const pageLimit = 500;
 

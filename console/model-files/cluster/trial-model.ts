@@ -7,11 +7,10 @@
  * may change the model between the plan and the writes, so the controllers validate each write again. The timestamps of
  * a planned entity are meaningless.
  */
-import { QuorateError } from '../../../messaging/errors.js';
-import { typeOfConfig } from '../../../messaging/kinds/config.js';
-import { defaultId } from '../../../messaging/kinds/labels.js';
-import { ModelOverlay } from '../../../messaging/model/overlay.js';
-import { patched } from '../../../messaging/model/patch.js';
+
+import { defaultId } from '../../../messaging/rules/model/labels.js';
+import { ModelOverlay } from '../../../messaging/rules/model/overlay.js';
+import { patched } from '../../../messaging/rules/model/patch.js';
 import {
   checkDeletion,
   checkReferences,
@@ -20,8 +19,10 @@ import {
   checkVersion,
   type Refusal,
   referencesOf,
-} from '../../../messaging/model/rules.js';
-import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
+} from '../../../messaging/rules/model/rules.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { typeOfConfig } from '../../../messaging/wire/kinds/config.js';
+import type { Entity, EntityPatch } from '../../../messaging/wire/schemas/model.js';
 import type { Draft, EntityRules } from './entity-rules.js';
 
 /** Entities that others refer to come first. */

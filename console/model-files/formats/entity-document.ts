@@ -3,9 +3,10 @@
  */
 
 import * as z from 'zod';
-import { QuorateError } from '../../../messaging/errors.js';
-import { isJsonMap, type JsonMap } from '../../../messaging/kinds/document.js';
-import { merge, patchBetween } from '../../../messaging/model/patch.js';
+import { merge, patchBetween } from '../../../messaging/rules/model/patch.js';
+import { firstProblem, plainWords } from '../../../messaging/util/schema-problem.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { isJsonMap, type JsonMap } from '../../../messaging/wire/kinds/document.js';
 import {
   type Entity,
   type EntityPatch,
@@ -13,8 +14,7 @@ import {
   entityKindSchema,
   entityNameSchema,
   specFields,
-} from '../../../messaging/schemas/model.js';
-import { firstProblem, plainWords } from '../../../messaging/util/schema-problem.js';
+} from '../../../messaging/wire/schemas/model.js';
 import { type YamlDocument, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
 import { applySetTag, withoutSetTag } from './key-tags.js';
 import { toYaml } from './serialize.js';

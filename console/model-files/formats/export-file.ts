@@ -5,13 +5,13 @@
  */
 
 import * as z from 'zod';
-import { historyMarkSchema } from '../../../messaging/history/mark.js';
-import { isJsonMap } from '../../../messaging/kinds/document.js';
-import { byKindAndId, entitiesSha256 } from '../../../messaging/model/entity-hash.js';
-import { positionSchema } from '../../../messaging/position.js';
-import { type Entity, entitySchema } from '../../../messaging/schemas/model.js';
 import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { firstProblem, plainWords } from '../../../messaging/util/schema-problem.js';
+import { historyMarkSchema } from '../../../messaging/wire/history-mark.js';
+import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
+import { byKindAndId, entitiesSha256 } from '../../../messaging/wire/model/entity-hash.js';
+import { positionSchema } from '../../../messaging/wire/position.js';
+import { type Entity, entitySchema } from '../../../messaging/wire/schemas/model.js';
 import { exactNumber, invisibleCause, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
 import { invalidImport } from './invalid-import.js';
 import { toJson, toYaml } from './serialize.js';
@@ -34,7 +34,7 @@ const headSchema = z.object({
   exportedAt: z.string(),
   softwareVersion: z.string(),
   counts: z.record(z.string(), z.int()),
-  /** Hash of all entities: see messaging/model/entity-hash.ts. */
+  /** Hash of all entities: see messaging/wire/model/entity-hash.ts. */
   entitiesSha256: z.string(),
   /**
    * Set only in a model that a router has saved: the router's id, and whether the file contains the `whole` model or

@@ -2,8 +2,8 @@
  * The tags that a file is not allowed to set. Enrolment and revocation record a router's keys in tags, and a file may
  * be older than these. The tag of a set allows `--prune` to delete the entity, and a file may be a copy of a member.
  */
-import { keyTags } from '../../../messaging/registers/revocation.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import { keyTags } from '../../../messaging/rules/registers/revocation.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 
 /** The tag that names the set to which an entity belongs. */
 export const applySetTag = 'quorate.applyset';

@@ -1,7 +1,7 @@
 /** Derives ids for entities that come with a name only. The same name always gives the same id. */
 import { createHash } from 'node:crypto';
-import { identifierPattern } from '../../../messaging/identifiers.js';
-import { entityIdSchema } from '../../../messaging/schemas/model.js';
+import { identifierPattern } from '../../../messaging/wire/identifiers.js';
+import { entityIdSchema } from '../../../messaging/wire/schemas/model.js';
 
 export const idLengthMax = (kind: string): number => (kind === 'router' ? 64 : 128);
 

@@ -1,7 +1,7 @@
 /** The contents of a file that is to be imported, whatever its format. */
-import { configIdsOf, usesConfigs } from '../../../messaging/kinds/config.js';
-import { withoutField } from '../../../messaging/kinds/kind.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import { configIdsOf, usesConfigs } from '../../../messaging/wire/kinds/config.js';
+import { withoutField } from '../../../messaging/wire/kinds/kind.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 
 /** An entity that the import must create. */
 export interface Wanted {

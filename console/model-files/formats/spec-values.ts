@@ -1,5 +1,5 @@
 /** Converts values from files and the command line to the types of the spec's fields. Pure. */
-import { type SpecFieldType, specFields } from '../../../messaging/schemas/model.js';
+import { type SpecFieldType, specFields } from '../../../messaging/wire/schemas/model.js';
 
 const types: ReadonlyMap<string, SpecFieldType> = new Map(Object.values(specFields).flatMap(Object.entries));
 

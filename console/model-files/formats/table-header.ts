@@ -1,5 +1,5 @@
 /** Finds the header of a table, and the meaning of each column. The header need not be the first row. */
-import { documentFields, specFields } from '../../../messaging/schemas/model.js';
+import { documentFields, specFields } from '../../../messaging/wire/schemas/model.js';
 import { firstRow } from './csv.js';
 
 export const separators = { ',': 'commas', ';': 'semicolons', '\t': 'tabs' } as const;

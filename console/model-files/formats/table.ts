@@ -3,7 +3,7 @@
  * `quorate export`. Columns are recognised by their titles in the header, which need not be the first row. The operator
  * is shown how each column was interpreted before anything is imported.
  */
-import { documentFields, specFields } from '../../../messaging/schemas/model.js';
+import { documentFields, specFields } from '../../../messaging/wire/schemas/model.js';
 import { formulaError, type Row, readRows, textIn } from './csv.js';
 import { invalidImport } from './invalid-import.js';
 import { applySetTag } from './key-tags.js';

@@ -2,8 +2,8 @@
  * Warns about unquoted values in a config, such as `False`, `off` or `0x1F`. They are read as strings, although other
  * YAML parsers read them as booleans or numbers, and to a router's program the string "False" may well mean true.
  */
-import { isJsonMap } from '../../../messaging/kinds/document.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { EntityRules } from '../cluster/entity-rules.js';
 import { asNumber, asTruth } from './spec-values.js';
 

@@ -2,8 +2,8 @@
  * Writes the model as a table for spreadsheets, with one column for each field and tag. Text values are preserved when
  * a spreadsheet saves the table again.
  */
-import { ownValue } from '../../../messaging/model/patch.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import { ownValue } from '../../../messaging/rules/model/patch.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { textCell, writeRow } from './csv.js';
 import { toJson } from './serialize.js';
 import { titleOfField } from './table-header.js';

@@ -4,11 +4,11 @@
  * the entities that are referred to or that conflict with the file.
  */
 
-import { toQuorateError } from '../../../messaging/errors.js';
-import { usesConfigs } from '../../../messaging/kinds/config.js';
-import { canonicalJson } from '../../../messaging/model/entity-hash.js';
-import { referencesOf } from '../../../messaging/model/rules.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import { referencesOf } from '../../../messaging/rules/model/rules.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import { usesConfigs } from '../../../messaging/wire/kinds/config.js';
+import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { EntityRules } from '../cluster/entity-rules.js';
 import { byReferences, TrialModel } from '../cluster/trial-model.js';
 import { invalidImport } from '../formats/invalid-import.js';

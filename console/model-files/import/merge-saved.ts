@@ -2,11 +2,12 @@
  * Merges the saved models of several routers. The newest file that covers an entity decides: it gives the entity's
  * version or, if it lacks an entity that its router would hold, shows that the older copy is outdated.
  */
-import { entitiesSha256 } from '../../../messaging/model/entity-hash.js';
-import { entityKey, nameKey } from '../../../messaging/model/entity-key.js';
-import { formatPosition } from '../../../messaging/position.js';
-import { contains, type Part, partOf } from '../../../messaging/router/sync/part.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+
+import { contains, type Part, partOf } from '../../../messaging/clients/router/sync/part.js';
+import { entitiesSha256 } from '../../../messaging/wire/model/entity-hash.js';
+import { entityKey, nameKey } from '../../../messaging/wire/model/entity-key.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { isExport, parseFile, readExport } from '../formats/export-file.js';
 import { invalidImport } from '../formats/invalid-import.js';
 import type { Remark, Source } from '../formats/source.js';

@@ -3,11 +3,11 @@
  * because the rest of the network is still useful without it. Pure.
  */
 import * as z from 'zod';
-import { toQuorateError } from '../../../messaging/errors.js';
-import { configKind, configTypeKind } from '../../../messaging/kinds/config.js';
-import { isJsonMap, type JsonMap } from '../../../messaging/kinds/document.js';
-import type { KindDefinition, Spec } from '../../../messaging/kinds/index.js';
-import type { SchemaChecker, SchemaProblem } from '../../../messaging/kinds/json-schema.js';
+import type { SchemaChecker, SchemaProblem } from '../../../messaging/rules/model/json-schema.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import { configKind, configTypeKind } from '../../../messaging/wire/kinds/config.js';
+import { isJsonMap, type JsonMap } from '../../../messaging/wire/kinds/document.js';
+import type { KindDefinition, Spec } from '../../../messaging/wire/kinds/index.js';
 import { asText } from '../formats/spec-values.js';
 
 const name = z.preprocess(asText, z.string().min(1));

@@ -10,11 +10,11 @@
  * any posture checks, the import may therefore grant more access than before.
  */
 import * as z from 'zod';
-import { identifierPattern } from '../../../messaging/identifiers.js';
-import type { SchemaChecker } from '../../../messaging/kinds/json-schema.js';
-import { merge } from '../../../messaging/model/patch.js';
-import { entityIdSchema } from '../../../messaging/schemas/model.js';
+import type { SchemaChecker } from '../../../messaging/rules/model/json-schema.js';
+import { merge } from '../../../messaging/rules/model/patch.js';
 import { firstProblem, plainWords } from '../../../messaging/util/schema-problem.js';
+import { identifierPattern } from '../../../messaging/wire/identifiers.js';
+import { entityIdSchema } from '../../../messaging/wire/schemas/model.js';
 import { invalidImport } from '../formats/invalid-import.js';
 import { applySetTag } from '../formats/key-tags.js';
 import { isCutOff, madeFrom } from '../formats/made-id.js';

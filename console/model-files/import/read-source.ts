@@ -1,9 +1,9 @@
 /** Recognises the format of a file to import, and reads it. */
 
-import { QuorateError } from '../../../messaging/errors.js';
-import { byKindAndId, EntityHash } from '../../../messaging/model/entity-hash.js';
-import { formatPosition } from '../../../messaging/position.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { byKindAndId, EntityHash } from '../../../messaging/wire/model/entity-hash.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { loadSchemaChecker } from '../cluster/entity-rules.js';
 import {
   type ExportHead,

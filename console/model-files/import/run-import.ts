@@ -1,9 +1,9 @@
 /** Carries out the plan of an import. Existing entities count as done, so an interrupted import can simply be run again. */
 
-import { isUncertain } from '../../../messaging/api/may-be-done.js';
-import type { ApiClient, RequestOptions } from '../../../messaging/api-client.js';
-import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import type { Position } from '../../../messaging/position.js';
+import type { ApiClient, RequestOptions } from '../../../messaging/clients/api/client.js';
+import { isUncertain } from '../../../messaging/clients/api/may-be-done.js';
+import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { Position } from '../../../messaging/wire/position.js';
 import { type WriteOptions, Writes } from '../cluster/run-writes.js';
 import type { Remark, Wanted } from '../formats/source.js';
 import { isSame } from './import-plan.js';

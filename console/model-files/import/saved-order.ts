@@ -3,8 +3,8 @@
  * has lost changes uses their indexes again. Files that show signs of different histories are therefore refused.
  */
 import { basename } from 'node:path';
-import { comparable, relateTimelines } from '../../../messaging/position.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import { comparable, relateTimelines } from '../../../messaging/wire/position.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { ExportFile } from '../formats/export-file.js';
 import { invalidImport } from '../formats/invalid-import.js';
 

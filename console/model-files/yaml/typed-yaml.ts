@@ -16,7 +16,7 @@ import {
   type ScalarTag,
   type SchemaOptions,
 } from 'yaml';
-import { type ErrorCode, QuorateError } from '../../../messaging/errors.js';
+import { type ErrorCode, QuorateError } from '../../../messaging/wire/errors.js';
 import { checkDocument, quoteRoles, YamlProblem, type YamlWarning } from './yaml-checks.js';
 import { readDataScalars } from './yaml-data.js';
 import { YamlSource } from './yaml-source.js';

@@ -1,6 +1,6 @@
 /** Reads the scalars within the data of a config and within a schema, where no field has a known type. */
 import { type Document, isPair, isScalar, type Scalar, visit } from 'yaml';
-import { isSchemaLimit } from '../../../messaging/kinds/document.js';
+import { isSchemaLimit } from '../../../messaging/wire/kinds/document.js';
 import { isInJson, shortTag, YamlProblem } from './yaml-checks.js';
 
 const jsonNumber = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;

@@ -1,8 +1,8 @@
 /** Columns of the table of past changes of the model. */
 
-import { formatPosition } from '../../../messaging/position.js';
-import type { PastChange } from '../../../messaging/schemas/changes.js';
 import { type Moment, wallTime } from '../../../messaging/util/steady-time.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { PastChange } from '../../../messaging/wire/schemas/changes.js';
 import { formatAge, formatTime } from '../format.js';
 import { changeText } from '../past-changes.js';
 import { type Columns, keyedByName, none } from './column.js';

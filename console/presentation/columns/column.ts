@@ -2,8 +2,9 @@
  * A column of a table, as data. Each column is defined once in this folder; the command line and the console choose the columns
  * that they show, and lay them out.
  */
-import type { Position } from '../../../messaging/position.js';
+
 import type { Phrase } from '../../../messaging/util/phrase.js';
+import type { Position } from '../../../messaging/wire/position.js';
 import type { ColumnHead } from '../fit-columns.js';
 import { formatCount, positionPhrase } from '../format.js';
 import { glyphs, type Level, type Tone } from '../tones.js';

@@ -1,7 +1,7 @@
 /** Columns of the table of entities. */
 
-import { type Labels, labelOf } from '../../../messaging/model/selector.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import { type Labels, labelOf } from '../../../messaging/rules/model/selector.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { formatTime } from '../format.js';
 import { type Column, type Columns, keyedByName, none, numberCell } from './column.js';
 

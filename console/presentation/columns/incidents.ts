@@ -1,6 +1,6 @@
 /** Columns of the table of incidents. */
 
-import { type Incident, inSeconds, isOutage } from '../../../messaging/history/incidents.js';
+import { type Incident, inSeconds, isOutage } from '../../../messaging/rules/history/incidents.js';
 import { type Moment, wallTime } from '../../../messaging/util/steady-time.js';
 import { formatDuration, formatTime } from '../format.js';
 import type { Column } from './column.js';

@@ -1,5 +1,5 @@
 /** Columns of the table of operations. */
-import type { OperationView } from '../../../messaging/schemas/operations.js';
+import type { OperationView } from '../../../messaging/wire/schemas/operations.js';
 import { formatDuration, formatTime } from '../format.js';
 import { currentStep, knownUntil, type Observation, operationState, titleOf } from '../operation.js';
 import { operationTitle, shortId } from '../workflow-names.js';

@@ -1,9 +1,9 @@
 /** Columns of the table of routers. */
-import { staleAfterMs } from '../../../messaging/health/limits.js';
-import { type ClusterFacts, leaderOf } from '../../../messaging/health/members.js';
-import { comparable, type Position } from '../../../messaging/position.js';
-import { type ApplyState, applyStateOf, healthReasonOf } from '../../../messaging/rollout/reports.js';
-import type { RouterView } from '../../../messaging/schemas/router.js';
+import { staleAfterMs } from '../../../messaging/rules/health/limits.js';
+import { type ClusterFacts, leaderOf } from '../../../messaging/rules/health/members.js';
+import { type ApplyState, applyStateOf, healthReasonOf } from '../../../messaging/rules/rollout/reports.js';
+import { comparable, type Position } from '../../../messaging/wire/position.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { formatAge, formatDuration } from '../format.js';
 import type { Level } from '../tones.js';
 import { type Cell, type Columns, keyedByName, none, numberCell, positionColumn, stateCell } from './column.js';

@@ -1,4 +1,4 @@
-import { namesText } from '../../../messaging/rollout/reports.js';
+import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import { entityYaml } from '../../model-files/formats/entity-document.js';
 import { type FieldChange, fieldChanges, inDetail } from '../../presentation/field-changes.js';

@@ -1,7 +1,7 @@
-import { formatPosition } from '../../../messaging/position.js';
-import type { PastChange, UndoObstacle, UndoPlan } from '../../../messaging/schemas/changes.js';
 import { volatile } from '../../../messaging/util/phrase.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { PastChange, UndoObstacle, UndoPlan } from '../../../messaging/wire/schemas/changes.js';
 import { formatAge, formatCount, formatTime } from '../../presentation/format.js';
 import {
   changeText,

@@ -1,11 +1,11 @@
 /** The detail screens of a router, an entity, an event and a snapshot. */
 
-import type { WireError } from '../../../messaging/errors.js';
-import { leaderOf, membersOf } from '../../../messaging/health/members.js';
-import { formatPosition } from '../../../messaging/position.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
-import type { RouterView } from '../../../messaging/schemas/router.js';
+import { leaderOf, membersOf } from '../../../messaging/rules/health/members.js';
 import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
+import type { WireError } from '../../../messaging/wire/errors.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { entityYaml } from '../../model-files/formats/entity-document.js';
 import { memberState } from '../../presentation/columns/members.js';
 import {

@@ -3,8 +3,8 @@
  * events.
  */
 
-import { inSeconds, writesDuring } from '../../../messaging/history/incidents.js';
-import { eventKeyOf } from '../../../messaging/history/kinds.js';
+import { inSeconds, writesDuring } from '../../../messaging/rules/history/incidents.js';
+import { eventKeyOf } from '../../../messaging/wire/history-kinds.js';
 import type { EventRow } from '../../presentation/event-row.js';
 import { formatClock, formatTime } from '../../presentation/format.js';
 import { wrap } from '../../presentation/text.js';

@@ -1,6 +1,6 @@
 /** The machines of the controllers, each with its NATS server, disk, certificates and backups. */
-import type { HostRow } from '../../../messaging/health/hosts.js';
-import { natsServersOf } from '../../../messaging/health/nats-servers.js';
+import type { HostRow } from '../../../messaging/rules/health/hosts.js';
+import { natsServersOf } from '../../../messaging/rules/health/nats-servers.js';
 import { pickColumns } from '../../presentation/columns/column.js';
 import { hostColumns } from '../../presentation/columns/hosts.js';
 import { listed, plural } from '../../presentation/format.js';

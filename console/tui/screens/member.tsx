@@ -1,14 +1,14 @@
 /** The details of one controller: its own status, and the leader's view of it. */
 
-import { hostsOf, placeOf } from '../../../messaging/health/hosts.js';
-import { lagOf, leaderOf, type MemberRow, membersOf, type RaftView } from '../../../messaging/health/members.js';
-import { replaceCommand, serviceCommand } from '../../../messaging/health/remedies.js';
-import { gateText } from '../../../messaging/health/version-reasons.js';
-import { formatPosition } from '../../../messaging/position.js';
-import type { NodeStatus, ProgressView } from '../../../messaging/schemas/status.js';
+import { hostsOf, placeOf } from '../../../messaging/rules/health/hosts.js';
+import { lagOf, leaderOf, type MemberRow, membersOf, type RaftView } from '../../../messaging/rules/health/members.js';
+import { replaceCommand, serviceCommand } from '../../../messaging/rules/health/remedies.js';
+import { gateText } from '../../../messaging/rules/health/version-reasons.js';
 import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { NodeStatus, ProgressView } from '../../../messaging/wire/schemas/status.js';
 import { memberRole, memberState, roleWords } from '../../presentation/columns/members.js';
 import {
   countsInWords,

@@ -1,6 +1,6 @@
 /** How to add a controller: the commands for its host, and how to join it once it runs. */
 
-import { leaderOf, mayJoin, membersOf } from '../../../messaging/health/members.js';
+import { leaderOf, mayJoin, membersOf } from '../../../messaging/rules/health/members.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { startCommand } from '../../presentation/start-command.js';
 import { glyphs } from '../../presentation/tones.js';

@@ -1,9 +1,9 @@
 /** Sends the console's requests to the controllers. */
 
-import type { ApiClient } from '../../../messaging/api-client.js';
-import { toQuorateError } from '../../../messaging/errors.js';
-import { planChanged } from '../../../messaging/operations/confirmed-plan.js';
-import type { Beginning } from '../../../messaging/schemas/operations.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { planChanged } from '../../../messaging/rules/operations/confirmed-plan.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import type { Beginning } from '../../../messaging/wire/schemas/operations.js';
 import { begin, planBeginning } from '../../admin/leaderless.js';
 import { recheckForOlderLeader, undoDifferences } from '../../admin/recheck.js';
 import { aimed, aimedText } from '../../presentation/aimed-commands.js';

@@ -1,18 +1,18 @@
 /** The running rollout or the outcome of the last one, and the progress of one change across all routers. */
 
 import { Box, useIsScreenReaderEnabled } from 'ink';
-import type { WireError } from '../../../messaging/errors.js';
-import { isWithoutHistory } from '../../../messaging/history/read.js';
-import { formatPosition } from '../../../messaging/position.js';
-import { excusedText } from '../../../messaging/rollout/report-verdict.js';
-import type { ReportSummary } from '../../../messaging/schemas/rollout.js';
+import { isWithoutHistory } from '../../../messaging/rules/history/read.js';
+import { excusedText } from '../../../messaging/rules/rollout/report-verdict.js';
+import type { WireError } from '../../../messaging/wire/errors.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
 import {
   type EndedRollout,
   isPaused,
   isUnfinished,
   type RolloutView,
   type StagedRollout,
-} from '../../../messaging/schemas/stages.js';
+} from '../../../messaging/wire/schemas/stages.js';
 import { formatCount, formatTime, plural } from '../../presentation/format.js';
 import { causeText, pausedText, rollCallText, stageStateText, stageText } from '../../presentation/stages.js';
 import { glyphs } from '../../presentation/tones.js';

@@ -1,6 +1,6 @@
 /** Selects the data for the list screens, the overview and the menus from the state. */
 
-import { formatPosition, type Position } from '../../../messaging/position.js';
+import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import { changeText } from '../../presentation/past-changes.js';
 import { quickFixesOf } from '../state/actions/quick-fixes.js';
 import { findCommand } from '../state/commands/index.js';

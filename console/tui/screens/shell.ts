@@ -5,11 +5,11 @@
  */
 
 import { homedir } from 'node:os';
-import type { ApiClient } from '../../../messaging/api-client.js';
-import { toQuorateError } from '../../../messaging/errors.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connection.js';
-import type { QuorateEvent } from '../../../messaging/schemas/events.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import { isReadOnly } from '../../admin/read-only.js';
 import { readLocal, upload } from '../../admin/snapshot-upload.js';
 import { checkWrite, prepareEdit } from '../../rollout/check-write.js';

@@ -1,5 +1,5 @@
 /** The dialog that starts, continues, completes or aborts a staged rollout. */
-import { namesText } from '../../../messaging/rollout/reports.js';
+import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { plural } from '../../presentation/format.js';
 import { changeText, undoWarnings } from '../../presentation/past-changes.js';
 import { stageText } from '../../presentation/stages.js';

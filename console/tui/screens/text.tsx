@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Box } from 'ink';
 import { createContext, useContext, useLayoutEffect } from 'react';
-import { phraseOf, type Reason } from '../../../messaging/health/reason.js';
+import { phraseOf, type Reason } from '../../../messaging/rules/health/reason.js';
 import type { Phrase } from '../../../messaging/util/phrase.js';
 import { formatCount } from '../../presentation/format.js';
 import { cells, cutNames, fitted, wrapPhrase } from '../../presentation/text.js';

@@ -1,7 +1,7 @@
 import type { OperationPlan, OperationView } from '../../../messaging/index.js';
-import { isResumable } from '../../../messaging/schemas/operations.js';
 import { volatile } from '../../../messaging/util/phrase.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
+import { isResumable } from '../../../messaging/wire/schemas/operations.js';
 import { outdatedHeading } from '../../presentation/confirmation.js';
 import { capital, formatAge, formatDuration, formatTime, plural } from '../../presentation/format.js';
 import {

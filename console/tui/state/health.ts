@@ -1,6 +1,6 @@
 /** The health of the cluster, with remedies that name the commands of the palette. */
-import type { RemedyCommands } from '../../../messaging/health/commands.js';
-import { type Health, judgeHealth } from '../../../messaging/health/judge.js';
+import type { RemedyCommands } from '../../../messaging/rules/health/commands.js';
+import { type Health, judgeHealth } from '../../../messaging/rules/health/judge.js';
 import { aimed } from '../../presentation/aimed-commands.js';
 import { commandHint } from '../key-bindings.js';
 import { findProcess, stoppedIds } from './processes.js';

@@ -1,9 +1,9 @@
 /** Divides the rows of the screen. The reducer needs the sizes for paging and scrolling, the screens for drawing. */
 
-import { insecurityOf } from '../../../messaging/health/insecurity.js';
-import { keepersOf, membersOf, prunerIds } from '../../../messaging/health/members.js';
-import { phraseOf } from '../../../messaging/health/reason.js';
-import type { Reason } from '../../../messaging/health/reasons.js';
+import { insecurityOf } from '../../../messaging/rules/health/insecurity.js';
+import { keepersOf, membersOf, prunerIds } from '../../../messaging/rules/health/members.js';
+import { phraseOf } from '../../../messaging/rules/health/reason.js';
+import type { Reason } from '../../../messaging/rules/health/reasons.js';
 import type { Phrase } from '../../../messaging/util/phrase.js';
 import { nameOf } from '../../presentation/labelled-routers.js';
 import { unprunedNote } from '../../presentation/snapshots.js';

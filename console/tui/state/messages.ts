@@ -10,10 +10,10 @@ import type {
   UndoPlan,
   WireError,
 } from '../../../messaging/index.js';
-import type { StageSize } from '../../../messaging/rollout/stage-sizes.js';
-import type { Beginning, ConfirmedPlan } from '../../../messaging/schemas/operations.js';
-import type { StagedRollout } from '../../../messaging/schemas/stages.js';
+import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
+import type { Beginning, ConfirmedPlan } from '../../../messaging/wire/schemas/operations.js';
+import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { EntityWrite, PreparedEdit, Reach, StagedEdit } from '../../rollout/check-write.js';
 import type { ClusterLook, ContextView } from './clusters.js';
 import type { ManagedProcess, ProcessRequest } from './processes.js';

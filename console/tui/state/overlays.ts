@@ -1,11 +1,11 @@
 /** The state of everything that covers a screen: help, palette, menus, and the dialogs that change something. */
 
 import type { Entity, ParametersView, WireError } from '../../../messaging/index.js';
-import type { PlanChange, ShownPlan } from '../../../messaging/operations/confirmed-plan.js';
-import type { StageSize } from '../../../messaging/rollout/stage-sizes.js';
-import type { ApiResult } from '../../../messaging/schemas/api.js';
-import type { OperationParameters } from '../../../messaging/schemas/operations.js';
-import type { StagedRollout } from '../../../messaging/schemas/stages.js';
+import type { PlanChange, ShownPlan } from '../../../messaging/rules/operations/confirmed-plan.js';
+import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
+import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
+import type { OperationParameters } from '../../../messaging/wire/schemas/operations.js';
+import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import type { EntityDocument } from '../../model-files/formats/entity-document.js';
 import type { CheckedUndo, PreparedEdit, Reach } from '../../rollout/check-write.js';

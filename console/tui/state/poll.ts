@@ -2,7 +2,7 @@
  * The polling state that is common to all data that the console requests repeatedly, because controllers do not publish
  * it.
  */
-import type { WireError } from '../../../messaging/errors.js';
+import type { WireError } from '../../../messaging/wire/errors.js';
 import { pollTimeoutMs, refusedRetryMs, retryMs } from './limits.js';
 import type { Effect, Request } from './messages.js';
 

@@ -1,7 +1,5 @@
 /** The whole state of the console, as one immutable value. Only `reduce` changes it; the screens are functions of it. */
 
-import type { ClusterFacts, Connection, HeardStatus } from '../../../messaging/health/members.js';
-import type { Incident } from '../../../messaging/history/incidents.js';
 import type {
   Entity,
   OperationView,
@@ -11,12 +9,14 @@ import type {
   SnapshotView,
   WireError,
 } from '../../../messaging/index.js';
-import type { KeyState } from '../../../messaging/registers/key-register.js';
-import type { StageSize } from '../../../messaging/rollout/stage-sizes.js';
-import type { KeyEntry } from '../../../messaging/schemas/keys.js';
-import type { Rejections, ReportSummary } from '../../../messaging/schemas/rollout.js';
-import type { RolloutView } from '../../../messaging/schemas/stages.js';
+import type { ClusterFacts, Connection, HeardStatus } from '../../../messaging/rules/health/members.js';
+import type { Incident } from '../../../messaging/rules/history/incidents.js';
+import type { KeyState } from '../../../messaging/rules/registers/key-register.js';
+import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
+import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
+import type { Rejections, ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
+import type { RolloutView } from '../../../messaging/wire/schemas/stages.js';
 import type { EventRow } from '../../presentation/event-row.js';
 import type { Level } from '../../presentation/tones.js';
 import { commandHint, defaultKeymap, type Keymap, keyFor } from '../key-bindings.js';

@@ -2,7 +2,7 @@
  * Tracks the callers that are waiting for the outcome of a command or for a linearizable read. A request is rejected
  * immediately if this member cannot serve it.
  */
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { ConfChange, Leadership, NodeId, Raft, Ready, Refusal } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
 import type { Applier } from '../applier.js';

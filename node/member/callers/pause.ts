@@ -2,7 +2,7 @@
  * While an operation has paused the writes, only that operation may propose. A migration fails if an entry is applied
  * while it copies the model, even an entry that the model refuses.
  */
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { ModelStore } from '../../model/index.js';
 import type { Replica } from '../replica.js';
 

@@ -4,8 +4,8 @@
  * its owner supplies the clock and the applied entries.
  */
 
-import { QuorateError } from '../../../messaging/errors.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Outcome } from '../../model/index.js';
 import type { Index, Leadership, Term } from '../../raft/index.js';
 import type { Clock } from '../clock.js';

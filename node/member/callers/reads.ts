@@ -3,7 +3,7 @@
  * request. The leader confirms a read index, and the reads are answered once the local model has reached that index.
  * Each callback is called exactly once.
  */
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Index } from '../../raft/index.js';
 
 export type ReadCallback = (refusal: QuorateError | null) => void;

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Refusal } from '../../raft/index.js';
 
 /** Converts a refusal from the core into an error with a protocol error code. */

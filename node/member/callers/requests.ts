@@ -1,5 +1,5 @@
 /** Promise-based wrappers for a replica's proposals and reads. */
-import { isErrorCode, QuorateError } from '../../../messaging/errors.js';
+import { isErrorCode, QuorateError } from '../../../messaging/wire/errors.js';
 import { type Command, encodeCommand, type ModelMeta, type ModelStore } from '../../model/index.js';
 import type { AppliedEntry, Replica } from '../replica.js';
 

@@ -3,7 +3,7 @@
  * that a follower will need after its snapshot. Otherwise a snapshot transfer that takes longer than the compaction
  * interval would be repeated forever.
  */
-import { toQuorateError } from '../../../messaging/errors.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Entry, Index, ProgressView } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
 import { isStorageFull } from './full-disk.js';

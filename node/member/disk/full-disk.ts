@@ -6,7 +6,7 @@
  * before the applied index. The member then reapplies the missing entries from the log so that it can serve reads, and
  * retries the transaction with the same backoff. docs/design/storage.md describes the effect on a cluster.
  */
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Index, RaftStatus, Ready, Writable } from '../../raft/index.js';
 import type { Clock } from '../clock.js';
 import { HeldWrites } from './held-writes.js';

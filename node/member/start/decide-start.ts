@@ -3,8 +3,9 @@
  * matching rule decides, and the last rule matches everything. This file has no side effects: it returns either the
  * action to take, or the reason for refusing to start and the command that solves the problem.
  */
-import type { ErrorCode } from '../../../messaging/errors.js';
+
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
+import type { ErrorCode } from '../../../messaging/wire/errors.js';
 import { type DirectoryFacts, fitOf, fitValues } from '../../storage/directory/inspect.js';
 
 /** The start settings from the configuration and the command line. */

@@ -2,9 +2,10 @@
  * Runs a recovery on the directory of a stopped controller. The start-up table decides whether it is allowed, and
  * storage performs it.
  */
-import { QuorateError } from '../../../messaging/errors.js';
-import type { Position } from '../../../messaging/position.js';
+
 import { softwareVersion } from '../../../messaging/version.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Position } from '../../../messaging/wire/position.js';
 import {
   contentsOf,
   type DirectoryFacts,

@@ -3,7 +3,7 @@
  * timelines. `beginTimeline` in `node/model` then switches a model to the new timeline.
  */
 import { randomUUID } from 'node:crypto';
-import type { Timeline } from '../../../messaging/position.js';
+import type { Timeline } from '../../../messaging/wire/position.js';
 
 /**
  * Creates a timeline with a higher epoch than all in `before`, which lists the timelines of the current model, of a

@@ -1,5 +1,5 @@
 /** The transport between members: NATS in production, and a simulated network in the simulator. */
-import type { Lane } from '../../../messaging/subjects.js';
+import type { Lane } from '../../../messaging/wire/subjects.js';
 import type { Message } from '../../raft/types.js';
 
 export interface Transport {

@@ -3,18 +3,18 @@
  * decoded, that belong to another cluster, or that come from an earlier incarnation of the sender.
  */
 
-import { toQuorateError } from '../../../messaging/errors.js';
 import type { Msg, NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
 import { answerOk, answerRefused, requestPeer } from '../../../messaging/nats/peer-request.js';
-import type { Timeline } from '../../../messaging/position.js';
-import { supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import type { Timeline } from '../../../messaging/wire/position.js';
+import { supportedVersions, type VersionRange } from '../../../messaging/wire/protocol.js';
 import {
   decodeRaftMessage,
   encodeRaftMessage,
   type RaftEnvelope,
   type RaftWireMessage,
-} from '../../../messaging/raft-codec.js';
-import { isOwnInbox, type Lane, subjectRest, subjectsOf, subjectToken } from '../../../messaging/subjects.js';
+} from '../../../messaging/wire/raft-codec.js';
+import { isOwnInbox, type Lane, subjectRest, subjectsOf, subjectToken } from '../../../messaging/wire/subjects.js';
 import type { Message } from '../../raft/types.js';
 import { Backlog } from './backlog.js';
 import { laneOf, type PeerVerb, type Transport } from './index.js';

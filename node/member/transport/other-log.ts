@@ -3,7 +3,7 @@
  * back. Their messages are ignored, whatever their term. A member that sees a newer log than its own has been left
  * behind.
  */
-import { relateTimelines, type Timeline } from '../../../messaging/position.js';
+import { relateTimelines, type Timeline } from '../../../messaging/wire/position.js';
 
 /** How another log relates to the local log. `conflict` means that both were started from the same log. */
 export type OtherLog = 'newer' | 'older' | 'conflict';

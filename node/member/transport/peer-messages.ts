@@ -1,10 +1,10 @@
 /** Schemas of the requests and replies that controllers exchange for a join, a removal or a restore. */
 import * as z from 'zod';
-import { positionSchema } from '../../../messaging/position.js';
-import { versionRangeSchema } from '../../../messaging/protocol.js';
-import { stagedStateSchema } from '../../../messaging/schemas/api.js';
-import { sha256Schema } from '../../../messaging/schemas/operations.js';
-import { nodeStateSchema } from '../../../messaging/schemas/status.js';
+import { positionSchema } from '../../../messaging/wire/position.js';
+import { versionRangeSchema } from '../../../messaging/wire/protocol.js';
+import { stagedStateSchema } from '../../../messaging/wire/schemas/api.js';
+import { sha256Schema } from '../../../messaging/wire/schemas/operations.js';
+import { nodeStateSchema } from '../../../messaging/wire/schemas/status.js';
 import type { ModelMeta } from '../../model/index.js';
 import { generationToJoin } from '../../raft/index.js';
 

@@ -1,7 +1,8 @@
 /** Validates one request against the table of verbs, and passes it to the handler of its verb. */
 
-import { QuorateError, validate } from '../../../messaging/errors.js';
-import { supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
+import { compiled } from '../../../messaging/util/compiled-schema.js';
+import { QuorateError, validate } from '../../../messaging/wire/errors.js';
+import { supportedVersions, type VersionRange } from '../../../messaging/wire/protocol.js';
 import {
   type ApiParsedParams,
   type ApiResult,
@@ -9,8 +10,7 @@ import {
   apiRequestSchema,
   apiVerbs,
   sinceOf,
-} from '../../../messaging/schemas/api.js';
-import { compiled } from '../../../messaging/util/compiled-schema.js';
+} from '../../../messaging/wire/schemas/api.js';
 import type { RequestContext } from '../../member/callers/requests.js';
 import type { Reading } from '../limits/answers.js';
 

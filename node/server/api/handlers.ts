@@ -1,14 +1,14 @@
 /** Handlers of the API's verbs. */
 
 import { join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
-import { patched } from '../../../messaging/model/patch.js';
-import { formatPosition, type Position } from '../../../messaging/position.js';
-import type { ApiParsedParams, ApiResult, SnapshotView } from '../../../messaging/schemas/api.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
-import { planBytesMax } from '../../../messaging/schemas/stages.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { patched } from '../../../messaging/rules/model/patch.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { formatPosition, type Position } from '../../../messaging/wire/position.js';
+import type { ApiParsedParams, ApiResult, SnapshotView } from '../../../messaging/wire/schemas/api.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import { planBytesMax } from '../../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type RequestContext, readBarrier, refusalOf, requireMeta } from '../../member/callers/requests.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
 import {

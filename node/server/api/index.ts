@@ -3,20 +3,20 @@
  * each request, `handlers.ts` implements the verbs, and `replies.ts` sends the answers.
  */
 
-import { parseJson } from '../../../messaging/api-client.js';
-import { QuorateError, validate } from '../../../messaging/errors.js';
+import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import { natsFailureOf } from '../../../messaging/nats/failure.js';
-import { withClusterName } from '../../../messaging/rollout-policy/override-remedy.js';
+import { withClusterName } from '../../../messaging/rules/rollout-policy/override-remedy.js';
+import { compiled } from '../../../messaging/util/compiled-schema.js';
+import { QuorateError, validate } from '../../../messaging/wire/errors.js';
 import {
   type ApiBatchAnswer,
   type ApiBatchResult,
   apiBatchSchema,
   apiRequestSchema,
   isBatched,
-} from '../../../messaging/schemas/api.js';
-import { anyControllerQueue } from '../../../messaging/subjects.js';
-import { compiled } from '../../../messaging/util/compiled-schema.js';
+} from '../../../messaging/wire/schemas/api.js';
+import { anyControllerQueue } from '../../../messaging/wire/subjects.js';
 import type { Context } from '../context/index.js';
 import { Reads, type Recipients, readsRunningMax } from '../limits/reads.js';
 import { SenderLimits } from '../limits/senders.js';

@@ -1,7 +1,7 @@
 /** Answers `model.hash` with the hash of this member's model at exactly the requested index, so that members can be compared. */
 
-import { QuorateError } from '../../../messaging/errors.js';
-import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
 import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
 import type { PreparedHash } from '../../storage/index.js';

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import { isServiceInbox, subjectsOf } from '../../../messaging/subjects.js';
+import { isServiceInbox, subjectsOf } from '../../../messaging/wire/subjects.js';
 import type { ControllerConfig } from '../config.js';
 
 const name = 'quorate-controller';

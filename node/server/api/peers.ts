@@ -2,8 +2,8 @@
 
 import { decode, encode } from '@msgpack/msgpack';
 import type * as z from 'zod';
-import { QuorateError, validate } from '../../../messaging/errors.js';
-import { reservationRequestSchema } from '../../../messaging/schemas/reservation.js';
+import { QuorateError, validate } from '../../../messaging/wire/errors.js';
+import { reservationRequestSchema } from '../../../messaging/wire/schemas/reservation.js';
 import type { SnapshotServer } from '../../member/snapshot-transfer.js';
 import type { PeerVerb } from '../../member/transport/index.js';
 import {

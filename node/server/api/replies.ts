@@ -2,12 +2,12 @@
  * Sends the API's answers and refusals. The NATS library buffers without a limit, so the reading of large answers
  * pauses while too many bytes have not reached the server.
  */
-import { parseJson } from '../../../messaging/api-client.js';
-import { QuorateError, toQuorateError, type WireError } from '../../../messaging/errors.js';
+import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
-import { protocolVersion } from '../../../messaging/protocol.js';
-import { apiRequestSchema } from '../../../messaging/schemas/api.js';
-import { isOwnInbox, type Role, subjectRest, subjectToken } from '../../../messaging/subjects.js';
+import { QuorateError, toQuorateError, type WireError } from '../../../messaging/wire/errors.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
+import { apiRequestSchema } from '../../../messaging/wire/schemas/api.js';
+import { isOwnInbox, type Role, subjectRest, subjectToken } from '../../../messaging/wire/subjects.js';
 import { Backlog } from '../../member/transport/backlog.js';
 import type { Context } from '../context/index.js';
 import { encodeAnswer } from '../limits/answers.js';

@@ -3,7 +3,7 @@
  * verifying, saving and restoring all find them here. If both folders have a name, it means the file in `backups/`, and the other file gets a suffix.
  */
 import { basename, relative, resolve, sep } from 'node:path';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { type CataloguedSnapshot, findSnapshot, listSnapshots, type SnapshotFile } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 

@@ -6,9 +6,9 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
-import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
 import { type SnapshotFile, transferFolderName } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 import type { BackupCatalogue } from './catalogue.js';

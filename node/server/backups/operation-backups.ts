@@ -1,8 +1,8 @@
 /** Writes the backups that operations make before they replace the model, on the leader or at its request. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
-import { comparable, formatPosition } from '../../../messaging/position.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { comparable, formatPosition } from '../../../messaging/wire/position.js';
 import type { BackupAsk } from '../../member/transport/peer-messages.js';
 import type { BackupAnswer } from '../../workflows/actions.js';
 import type { Context } from '../context/index.js';

@@ -2,7 +2,7 @@
  * Decides which scheduled backups are deleted. Retention counts only the backups of one cluster id, in the order in
  * which they were written. It does not rely on timestamps, because a clock may have been wrong.
  */
-import { comparable } from '../../../messaging/position.js';
+import { comparable } from '../../../messaging/wire/position.js';
 import type { SnapshotManifest } from '../../storage/index.js';
 
 export interface Backup {

@@ -9,10 +9,10 @@
 
 import { rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { formatPosition } from '../../../messaging/position.js';
-import type { BackupStatus } from '../../../messaging/schemas/status.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { BackupStatus } from '../../../messaging/wire/schemas/status.js';
 import type { ModelMeta } from '../../model/index.js';
 import { type SnapshotFile, type SnapshotManifest, transferFolderName } from '../../storage/index.js';
 import type { BackupSchedule } from '../config.js';

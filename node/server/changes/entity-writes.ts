@@ -1,6 +1,7 @@
 /** Proposes changes of entities, in an encoding that all members understand. */
-import { QuorateError } from '../../../messaging/errors.js';
+
 import { jsonBytes } from '../../../messaging/util/json-size.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';

@@ -3,16 +3,16 @@
  * router has rejected it. Values are compared, so it does not matter how many undos lie in between.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { revertIdPrefix } from '../../../messaging/identifiers.js';
-import { nextOfConfig } from '../../../messaging/kinds/config.js';
-import { isJsonMap, shortened } from '../../../messaging/kinds/document.js';
-import { withoutField } from '../../../messaging/kinds/kind.js';
-import { entityKey } from '../../../messaging/model/entity-key.js';
-import { type Content, ownValue } from '../../../messaging/model/patch.js';
-import { formatPosition } from '../../../messaging/position.js';
-import { stopText } from '../../../messaging/rollout/events.js';
-import type { UndoPlan, UndoStep } from '../../../messaging/schemas/changes.js';
+import { type Content, ownValue } from '../../../messaging/rules/model/patch.js';
+import { stopText } from '../../../messaging/rules/rollout/events.js';
 import { plural } from '../../../messaging/util/words.js';
+import { revertIdPrefix } from '../../../messaging/wire/identifiers.js';
+import { nextOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { isJsonMap, shortened } from '../../../messaging/wire/kinds/document.js';
+import { withoutField } from '../../../messaging/wire/kinds/kind.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { UndoPlan, UndoStep } from '../../../messaging/wire/schemas/changes.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import { contentAfter } from '../../model/entity-history.js';
 import { commandIdOf, contentBefore, type ModelStore, positionOfRow, rolloutKey } from '../../model/index.js';

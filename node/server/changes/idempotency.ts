@@ -7,8 +7,8 @@
  * here.
  */
 
-import { QuorateError } from '../../../messaging/errors.js';
-import { canonicalJson } from '../../../messaging/model/entity-hash.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 
 interface Known {
   readonly contents: unknown;

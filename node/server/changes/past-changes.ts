@@ -3,10 +3,10 @@
  * loop.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { QuorateError } from '../../../messaging/errors.js';
-import { formatPosition, parsePosition } from '../../../messaging/position.js';
-import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
-import type { ChangeCount, PastChange } from '../../../messaging/schemas/changes.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { formatPosition, parsePosition } from '../../../messaging/wire/position.js';
+import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
+import type { ChangeCount, PastChange } from '../../../messaging/wire/schemas/changes.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import {
   type ChangeRow,

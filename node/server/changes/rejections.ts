@@ -3,16 +3,16 @@
  * only for the change that caused the rejection, and it never reaches beyond the rejected entity.
  */
 
-import { revertIdPrefix } from '../../../messaging/identifiers.js';
-import { nextOfConfig } from '../../../messaging/kinds/config.js';
-import { entityKey } from '../../../messaging/model/entity-key.js';
-import { isSamePosition } from '../../../messaging/position.js';
+import { revertIdPrefix } from '../../../messaging/wire/identifiers.js';
+import { nextOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import { isSamePosition } from '../../../messaging/wire/position.js';
 import {
   type Rejection,
   type Rejections,
   rolloutListedMax,
   type SuggestedUndo,
-} from '../../../messaging/schemas/rollout.js';
+} from '../../../messaging/wire/schemas/rollout.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import { type ChangeRow, commandIdOf, type ModelStore, positionOfRow, unfinishedRollout } from '../../model/index.js';
 import { type Progress, serviceLimits } from '../routers/index.js';

@@ -1,6 +1,6 @@
 /** The worker thread of `SchemaChecks`. It answers requests in the order in which they arrive. */
 import { parentPort } from 'node:worker_threads';
-import { SchemaChecker, type SchemaQuestion } from '../../../messaging/kinds/json-schema.js';
+import { SchemaChecker, type SchemaQuestion } from '../../../messaging/rules/model/json-schema.js';
 
 const checker = new SchemaChecker();
 

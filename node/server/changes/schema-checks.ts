@@ -5,11 +5,11 @@
  * the log.
  */
 import { Worker } from 'node:worker_threads';
-import { QuorateError } from '../../../messaging/errors.js';
-import { typeOfConfig } from '../../../messaging/kinds/config.js';
-import { invalidData, invalidSchema } from '../../../messaging/kinds/config-refusal.js';
-import { isJsonMap } from '../../../messaging/kinds/document.js';
-import type { SchemaProblem, SchemaQuestion } from '../../../messaging/kinds/json-schema.js';
+import { invalidData, invalidSchema } from '../../../messaging/rules/model/config-refusal.js';
+import type { SchemaProblem, SchemaQuestion } from '../../../messaging/rules/model/json-schema.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { typeOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { type EntityCommand, type EntityStore, schemaSha256Of, subjectOf } from '../../model/index.js';
 
 interface Check extends PromiseWithResolvers<SchemaProblem | null> {

@@ -4,13 +4,13 @@
  * first attempt stopped, even on another leader.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { isErrorCode, QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { nthRequestId } from '../../../messaging/identifiers.js';
-import { entityKey } from '../../../messaging/model/entity-key.js';
-import { ModelOverlay } from '../../../messaging/model/overlay.js';
-import { formatPosition, type Position } from '../../../messaging/position.js';
-import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
-import type { UndoObstacle, UndoPlan, UndoStep } from '../../../messaging/schemas/changes.js';
+import { ModelOverlay } from '../../../messaging/rules/model/overlay.js';
+import { isErrorCode, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { nthRequestId } from '../../../messaging/wire/identifiers.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import { formatPosition, type Position } from '../../../messaging/wire/position.js';
+import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
+import type { UndoObstacle, UndoPlan, UndoStep } from '../../../messaging/wire/schemas/changes.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import {
   applyEntityCommand,

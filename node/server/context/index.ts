@@ -2,11 +2,11 @@
 
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
+import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import { supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
-import type { Member, NodeStatus } from '../../../messaging/schemas/status.js';
-import { type Subjects, subjectsOf } from '../../../messaging/subjects.js';
+import { supportedVersions, type VersionRange } from '../../../messaging/wire/protocol.js';
+import type { Member, NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import { type Subjects, subjectsOf } from '../../../messaging/wire/subjects.js';
 import type { Clock } from '../../member/clock.js';
 import { defaultTiming } from '../../member/timing.js';
 import { NatsTransport } from '../../member/transport/nats-transport.js';

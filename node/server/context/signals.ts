@@ -3,9 +3,9 @@
  * synchronously, in the order in which they were added, and an exception in a listener propagates to the emitter.
  */
 import { EventEmitter } from 'node:events';
-import type { Timeline } from '../../../messaging/position.js';
-import type { VersionRange } from '../../../messaging/protocol.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { Timeline } from '../../../messaging/wire/position.js';
+import type { VersionRange } from '../../../messaging/wire/protocol.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { AppliedEntry } from '../../member/replica.js';
 import type { OtherLog } from '../../member/transport/other-log.js';
 import type { Leadership } from '../../raft/index.js';

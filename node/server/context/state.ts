@@ -1,7 +1,7 @@
 /** The state of this controller (blank, member, removed, …), and the cluster and the log that it belongs to. */
 import { randomUUID } from 'node:crypto';
-import type { Timeline } from '../../../messaging/position.js';
-import type { NodeState } from '../../../messaging/schemas/status.js';
+import type { Timeline } from '../../../messaging/wire/position.js';
+import type { NodeState } from '../../../messaging/wire/schemas/status.js';
 
 import type { Storage } from '../../storage/index.js';
 

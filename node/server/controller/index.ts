@@ -3,13 +3,13 @@
  * transitions between its states (blank, member, standalone, removed, damaged). `wiring.ts` lists its components.
  */
 
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { reuseRemedy } from '../../../messaging/health/removed.js';
 import { advertiseRemedy, skippedInWords } from '../../../messaging/nats/advertised.js';
-import type { Timeline } from '../../../messaging/position.js';
-import type { NodeState } from '../../../messaging/schemas/status.js';
+import { reuseRemedy } from '../../../messaging/rules/health/removed.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { listed } from '../../../messaging/util/words.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { Timeline } from '../../../messaging/wire/position.js';
+import type { NodeState } from '../../../messaging/wire/schemas/status.js';
 import type { Member } from '../../member/member.js';
 import type { InitialState } from '../../storage/index.js';
 import { dropDamagedTail } from '../../storage/log/data-loss.js';

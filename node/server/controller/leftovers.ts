@@ -1,8 +1,8 @@
 /** Reads from the model what is left to do after a recovery or a restore. Only the leader reports it. */
 
-import { absentHosts, isPushedAfter, noHosts } from '../../../messaging/registers/host-register.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { absentHosts, isPushedAfter, noHosts } from '../../../messaging/rules/registers/host-register.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { isGateRaised } from '../../model/index.js';
 import { storedOperations } from '../../model/operations.js';
 import type { Context } from '../context/index.js';

@@ -1,7 +1,7 @@
 /** Gathers a controller's status, and the facts for health and metrics, from its parts. */
 
-import { judgeHealth } from '../../../messaging/health/judge.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { judgeHealth } from '../../../messaging/rules/health/judge.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { requestsMax } from '../api/index.js';
 import type { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';

@@ -4,8 +4,8 @@
  */
 
 import { join } from 'node:path';
-import { silentAfterMs } from '../../../messaging/health/limits.js';
-import { compareModels } from '../../../messaging/model/comparison.js';
+import { silentAfterMs } from '../../../messaging/rules/health/limits.js';
+import { compareModels } from '../../../messaging/rules/model/comparison.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { AppliedEntry, Replica } from '../../member/replica.js';
 import type { SnapshotServer } from '../../member/snapshot-transfer.js';

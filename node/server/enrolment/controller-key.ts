@@ -6,16 +6,16 @@
 
 import { accessSync, constants, realpathSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
+import { renameDurably } from '../../../messaging/files/atomic-file.js';
 import { type ConnectionOptions, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import { fileIdOf, readCreds, readSeed } from '../../../messaging/nats/credential-files.js';
 import { formatCreds, userClaimsOf, writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair, type KeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
-import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
-import { renameDurably } from '../../../messaging/util/atomic-file.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
 import type { Context } from '../context/index.js';
 
 const reconnectMaxMs = 8_000;

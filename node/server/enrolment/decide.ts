@@ -1,11 +1,11 @@
 /** Decides whether a router gets a JWT for the key that it sent, and how the key is recorded. Pure. */
 
-import { QuorateError } from '../../../messaging/errors.js';
-import { isCurrent, isValidKey, nextOrder } from '../../../messaging/registers/key-register.js';
-import { keyTag, replacedKeysTag, revokedTag, tokenTag } from '../../../messaging/registers/revocation.js';
-import type { KeyEntry } from '../../../messaging/schemas/keys.js';
-import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
+import { isCurrent, isValidKey, nextOrder } from '../../../messaging/rules/registers/key-register.js';
+import { keyTag, replacedKeysTag, revokedTag, tokenTag } from '../../../messaging/rules/registers/revocation.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
+import type { Entity, EntityPatch } from '../../../messaging/wire/schemas/model.js';
 
 export interface KeyRequest {
   readonly router: string;

@@ -4,21 +4,21 @@
  * once and a revocation finds every key. The signing key can create only routers, and cannot revoke keys.
  */
 
-import { parseJson } from '../../../messaging/api-client.js';
-import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
-import { isIdentifier, newRequestId } from '../../../messaging/identifiers.js';
+import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
 import { readSigningSeed } from '../../../messaging/nats/credential-files.js';
 import { isPublicUserKey, isSignedBy, publicKeyOf } from '../../../messaging/nats/nkeys.js';
 import { ownScopeSigningSeed } from '../../../messaging/nats/own-scope.js';
-import { protocolVersion } from '../../../messaging/protocol.js';
-import { entryIdOf, isUnconfirmed, mergeEntries } from '../../../messaging/registers/key-register.js';
-import { entriesInTags } from '../../../messaging/registers/revocation.js';
-import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
-import { type EnrolmentReply, enrolmentRequestSchema, provenText } from '../../../messaging/schemas/enrolment.js';
-import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/subjects.js';
+import { entryIdOf, isUnconfirmed, mergeEntries } from '../../../messaging/rules/registers/key-register.js';
+import { entriesInTags } from '../../../messaging/rules/registers/revocation.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
+import { QuorateError, toQuorateError, validate } from '../../../messaging/wire/errors.js';
+import { isIdentifier, newRequestId } from '../../../messaging/wire/identifiers.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
+import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
+import { type EnrolmentReply, enrolmentRequestSchema, provenText } from '../../../messaging/wire/schemas/enrolment.js';
+import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/wire/subjects.js';
 import type { RequestContext } from '../../member/callers/requests.js';
 import { isGateRaised } from '../../model/index.js';
 import type { Context } from '../context/index.js';
@@ -88,7 +88,7 @@ async function issue(
   } = validate(enrolmentRequestSchema, parseJson(message), 'invalid-request', 'the enrolment');
   if (proof === undefined || !isPublicUserKey(publicKey))
     throw new QuorateError('invalid-request', 'the enrolment needs a public user NKey and a proof');
-  const { entryOfJwt, signScopedUser } = await import('../../../messaging/nats/user-jwt.js');
+  const { entryOfJwt, signScopedUser } = await import('../../../messaging/rules/registers/user-jwt.js');
   const seed = readSigningSeed(signingKeyFile);
   const seeds = { router: seed, 'own-router': ownScopeSigningSeed(seed) };
   const asked: RequestContext = { requestId: newRequestId(), from: 'registrar', origin: null };

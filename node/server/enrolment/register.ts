@@ -1,14 +1,15 @@
 /** A controller's access to the registers of keys and hosts. */
-import { QuorateError } from '../../../messaging/errors.js';
-import type { FeatureGate } from '../../../messaging/feature-gates.js';
+
 import { readCreds } from '../../../messaging/nats/credential-files.js';
 import { userClaimsOf } from '../../../messaging/nats/creds.js';
-import { changedHosts, noHosts } from '../../../messaging/registers/host-register.js';
-import { isInAccount, isValidKey } from '../../../messaging/registers/key-register.js';
-import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
-import type { HostRegister } from '../../../messaging/schemas/hosts.js';
-import type { KeyEntry, KeyHolder } from '../../../messaging/schemas/keys.js';
+import { changedHosts, noHosts } from '../../../messaging/rules/registers/host-register.js';
+import { isInAccount, isValidKey } from '../../../messaging/rules/registers/key-register.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
+import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
+import type { HostRegister } from '../../../messaging/wire/schemas/hosts.js';
+import type { KeyEntry, KeyHolder } from '../../../messaging/wire/schemas/keys.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import { propose, readBarrier, refusalOf } from '../../member/callers/requests.js';
 import type { Replica } from '../../member/replica.js';

@@ -2,10 +2,11 @@
  * Tests a revocation against the NATS servers on behalf of an operator who can reach only some of them, for example
  * through a tunnel.
  */
-import { QuorateError } from '../../../messaging/errors.js';
+
 import { addressOf } from '../../../messaging/nats/address.js';
 import { type TrialKeys, tryRevocation } from '../../../messaging/nats/revocation-trial.js';
-import type { ApiResult } from '../../../messaging/schemas/api.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
 import type { Context } from '../context/index.js';
 
 const connectMaxMs = 2_000;

@@ -7,13 +7,13 @@
  * be written, a bounded number of events is buffered in memory.
  */
 import { join } from 'node:path';
-import { toQuorateError } from '../../../messaging/errors.js';
-import { eventKeyOf, historyKindOf } from '../../../messaging/history/kinds.js';
 import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
-import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
-import { eventSchema, type QuorateEvent } from '../../../messaging/schemas/events.js';
-import type { HistoryPage } from '../../../messaging/schemas/history.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import { eventKeyOf, historyKindOf } from '../../../messaging/wire/history-kinds.js';
+import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
+import { eventSchema, type QuorateEvent } from '../../../messaging/wire/schemas/events.js';
+import type { HistoryPage } from '../../../messaging/wire/schemas/history.js';
 import { type HistoryRow, HistoryStore, historyFileName } from '../../storage/index.js';
 import type { HistoryLimits } from '../config.js';
 import type { Context } from '../context/index.js';

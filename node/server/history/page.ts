@@ -1,9 +1,10 @@
 /** One page of the history: events from the file and changes of the model from its journal, merged by time, newest first. */
-import { historyKinds } from '../../../messaging/history/kinds.js';
-import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
-import type { QuorateEvent } from '../../../messaging/schemas/events.js';
-import type { HistoryPage } from '../../../messaging/schemas/history.js';
+
 import { firstWithin, jsonBytes } from '../../../messaging/util/json-size.js';
+import { historyKinds } from '../../../messaging/wire/history-kinds.js';
+import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
+import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
+import type { HistoryPage } from '../../../messaging/wire/schemas/history.js';
 import type { ChangeRow, ModelStore } from '../../model/index.js';
 import type { HistoryRow, HistoryStore } from '../../storage/index.js';
 import { pageBytesMax, type Reading } from '../limits/answers.js';

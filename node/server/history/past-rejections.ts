@@ -1,6 +1,6 @@
 /** The versions that routers have rejected, according to the history. A router forgets them when it restarts. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { RouterEvent } from '../../../messaging/schemas/events.js';
+import type { RouterEvent } from '../../../messaging/wire/schemas/events.js';
 import type { History } from './index.js';
 
 export type PastRejection = NonNullable<RouterEvent['rejected']>[number] & {

@@ -2,9 +2,14 @@
  * Keeps this controller's metrics of the last few minutes in memory, so that a console can draw charts as soon as it
  * starts.
  */
-import { type Readings, readingNames, readingSecondsMax, readingsOf } from '../../../messaging/health/readings.js';
-import type { ApiResult } from '../../../messaging/schemas/api.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import {
+  type Readings,
+  readingNames,
+  readingSecondsMax,
+  readingsOf,
+} from '../../../messaging/rules/health/readings.js';
+import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Clock } from '../../member/clock.js';
 
 /**

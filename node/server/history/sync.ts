@@ -4,7 +4,7 @@
  */
 import { decode, encode } from '@msgpack/msgpack';
 import * as z from 'zod';
-import { validate } from '../../../messaging/errors.js';
+import { validate } from '../../../messaging/wire/errors.js';
 import type { HistoryStore } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';

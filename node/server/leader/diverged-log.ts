@@ -3,7 +3,7 @@
  * its disk was rolled back. Such a follower accepts no further entries, so a comparison of models at a common index
  * would never detect it.
  */
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { LogStore, RaftStatus } from '../../raft/index.js';
 
 type Leader = Pick<RaftStatus, 'id' | 'term' | 'lastIndex' | 'stable'>;

@@ -1,7 +1,8 @@
 /** Acts on the findings of `lost-history.ts`: tells routers to reload, and raises the alarms. */
-import type { HistoryMark } from '../../../messaging/history/mark.js';
-import { formatPosition } from '../../../messaging/position.js';
+
 import { formatCount } from '../../../messaging/util/words.js';
+import type { HistoryMark } from '../../../messaging/wire/history-mark.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
 import type { Divergence } from '../../model/index.js';
 import type { Context } from '../context/index.js';
 import { divergencesInWords } from '../operations/divergence-actions.js';

@@ -5,10 +5,10 @@
  */
 
 import { encode } from '@msgpack/msgpack';
-import { toQuorateError } from '../../../messaging/errors.js';
-import { comparable, type Position } from '../../../messaging/position.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import { comparable, type Position } from '../../../messaging/wire/position.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import type { Replica } from '../../member/replica.js';
 import { invitationOf } from '../../member/transport/peer-messages.js';

@@ -1,7 +1,7 @@
 /** The leader's alarm about a controller of another cluster with the same name. */
-import { remedyAmong } from '../../../messaging/health/two-clusters.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { remedyAmong } from '../../../messaging/rules/health/two-clusters.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type ClusterLineage, supersedes } from '../../storage/lineage.js';
 import type { Alarms } from '../publish/alarms.js';
 

@@ -2,8 +2,13 @@
  * On the leader, proposes to raise a feature gate when every member supports the feature, according to both its status
  * and its record in the model. The state machine then decides whether the gate is raised (`node/model/gates.ts`).
  */
-import { type FeatureGate, featureGateNames, featureGates, understandsGate } from '../../../messaging/feature-gates.js';
-import type { VersionRange } from '../../../messaging/protocol.js';
+import {
+  type FeatureGate,
+  featureGateNames,
+  featureGates,
+  understandsGate,
+} from '../../../messaging/wire/feature-gates.js';
+import type { VersionRange } from '../../../messaging/wire/protocol.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import type { Replica } from '../../member/replica.js';
 import { encodeCommand, isUnderWay } from '../../model/index.js';

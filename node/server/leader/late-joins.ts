@@ -3,8 +3,8 @@
  * N voters. It starts the same operation as `quorate members join`, with the same checks and record.
  */
 import { randomUUID } from 'node:crypto';
-import { toQuorateError } from '../../../messaging/errors.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Configuration } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import type { OperationService } from '../operations/index.js';

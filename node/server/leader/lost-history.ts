@@ -5,10 +5,11 @@
  * reloads, and no other router is affected. A router without a mark is never reloaded. Each finding is recorded in the
  * model, and its alarm stays until it is settled (`node/model/divergences.ts`).
  */
-import type { HistoryMark } from '../../../messaging/history/mark.js';
-import { comparable } from '../../../messaging/position.js';
-import type { RouterView } from '../../../messaging/schemas/router.js';
+
 import { boundedCache } from '../../../messaging/util/caches.js';
+import type { HistoryMark } from '../../../messaging/wire/history-mark.js';
+import { comparable } from '../../../messaging/wire/position.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { areWritesPaused } from '../../member/callers/pause.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { Replica } from '../../member/replica.js';

@@ -5,11 +5,11 @@
  * raised it too, and followers remember it in case the leader dies.
  */
 
-import { replaceCommand } from '../../../messaging/health/remedies.js';
-import { type ModelComparison, minorityOf } from '../../../messaging/model/comparison.js';
-import type { Position } from '../../../messaging/position.js';
-import type { Alarm, NodeStatus } from '../../../messaging/schemas/status.js';
+import { replaceCommand } from '../../../messaging/rules/health/remedies.js';
+import { type ModelComparison, minorityOf } from '../../../messaging/rules/model/comparison.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
+import type { Position } from '../../../messaging/wire/position.js';
+import type { Alarm, NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Context } from '../context/index.js';
 import { UnverifiedMembers } from './unverified-members.js';
 

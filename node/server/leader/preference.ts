@@ -1,5 +1,5 @@
 /** Chooses the member that should lead, by priority and health. Pure; the core acts on the choice (`considerPreferred`). */
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { NodeId } from '../../raft/index.js';
 
 /**

@@ -1,6 +1,6 @@
 /** Schedules the comparisons of the routers' hashes with the model, which find faults that marks cannot show. */
-import { comparable } from '../../../messaging/position.js';
-import type { RouterView } from '../../../messaging/schemas/router.js';
+import { comparable } from '../../../messaging/wire/position.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { type ArrivalOptions, filterRouters, type ReportedModel, RouterArrival } from '../routers/index.js';
 
 /** Interval for comparing the contents of routers that are new or differed. */

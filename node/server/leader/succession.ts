@@ -5,7 +5,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import type { Operation } from '../../../messaging/schemas/operations.js';
+import type { Operation } from '../../../messaging/wire/schemas/operations.js';
 import type { Replica } from '../../member/replica.js';
 import { isGateRaised } from '../../model/index.js';
 import { storedOperations } from '../../model/operations.js';

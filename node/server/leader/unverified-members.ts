@@ -3,8 +3,8 @@
  * away, or received lost entries again. A comparison may be the only way to detect a disk that was rolled back, namely
  * if its member was restarted before the other members returned.
  */
-import { isRecovering } from '../../../messaging/health/voters.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { isRecovering } from '../../../messaging/rules/health/voters.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Clock } from '../../member/clock.js';
 
 /** The pause after a comparison, as a multiple of its duration, so that a flapping member causes little hashing. */

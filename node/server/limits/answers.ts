@@ -3,9 +3,9 @@
  * fewer if the items are large. To read a whole list, a client continues after the last item for as long as `more` is
  * set.
  */
-import { QuorateError } from '../../../messaging/errors.js';
-import { protocolVersion } from '../../../messaging/protocol.js';
-import type { ApiBatchResult, ApiResult, ApiVerb } from '../../../messaging/schemas/api.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
+import type { ApiBatchResult, ApiResult, ApiVerb } from '../../../messaging/wire/schemas/api.js';
 
 /**
  * A page ends with the item that reaches this size. With the largest entity as that item, it still fits NATS's default

@@ -4,8 +4,8 @@
  * controller spends its time only on answers that will be read.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { QuorateError } from '../../../messaging/errors.js';
-import type { ApiVerb, apiVerbs } from '../../../messaging/schemas/api.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { ApiVerb, apiVerbs } from '../../../messaging/wire/schemas/api.js';
 import type { Clock } from '../../member/clock.js';
 import { TurnQueue } from './turn-queue.js';
 

@@ -1,7 +1,7 @@
 /** The newest lines of the log, kept in memory so that the console can show them without access to the machine. */
 import { StringDecoder } from 'node:string_decoder';
-import type { ApiParams, ApiResult } from '../../../messaging/schemas/api.js';
 import { type LogEntry, logText } from '../../../messaging/util/log-line.js';
+import type { ApiParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
 
 /** Size of all kept lines as JSON, which is therefore also the size of the largest answer. */
 export const tailBytesMax = 128 * 1024;

@@ -4,8 +4,8 @@
  * currently do its work. Pure.
  */
 
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { ControllerFacts, Facts } from './facts.js';
 
 export interface Condition {

@@ -5,8 +5,8 @@
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { QuorateError } from '../../../messaging/errors.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { HttpWanted } from '../config.js';
 
 /** The response of a route. If the route throws, the response has status 500. */

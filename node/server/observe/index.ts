@@ -2,7 +2,7 @@
  * Serves the health and metrics of a controller over HTTP, from before it has connected to NATS until it has stopped.
  * Serving them never delays a write, and an error while reading them results in an error response.
  */
-import { supportedVersions } from '../../../messaging/protocol.js';
+import { supportedVersions } from '../../../messaging/wire/protocol.js';
 import type { HttpWanted } from '../config.js';
 import type { ControllerOptions } from '../context/index.js';
 import { exposition, expositionType } from './exposition.js';

@@ -1,11 +1,11 @@
 /** Actions of workflows on a running leader: see `node/workflows/actions.ts`. */
 
 import { decode, encode } from '@msgpack/msgpack';
-import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
-import { isUnheard } from '../../../messaging/health/voters.js';
-import type { WorkflowParameters } from '../../../messaging/schemas/operations.js';
-import type { Member as MemberRecord, ProgressView } from '../../../messaging/schemas/status.js';
+import { isUnheard } from '../../../messaging/rules/health/voters.js';
 import { softwareVersion } from '../../../messaging/version.js';
+import { QuorateError, toQuorateError, validate } from '../../../messaging/wire/errors.js';
+import type { WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
+import type { Member as MemberRecord, ProgressView } from '../../../messaging/wire/schemas/status.js';
 import { propose, refusalOf, requireMeta } from '../../member/callers/requests.js';
 import { sleep } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';

@@ -1,7 +1,7 @@
 /** Actions of an adoption of routers on a running leader: see `node/workflows/actions.ts`. */
 
-import type { RouterView } from '../../../messaging/schemas/router.js';
 import { plural } from '../../../messaging/util/words.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { propose, refusalOf } from '../../member/callers/requests.js';
 import { createTimelineUnasked } from '../../member/start/timeline.js';
 import { isGateRaised, openDivergences } from '../../model/index.js';

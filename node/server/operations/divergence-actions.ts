@@ -1,6 +1,7 @@
 /** Writes, settles and describes the records of `node/model/divergences.ts`. */
-import type { KeptModel } from '../../../messaging/history/mark.js';
+
 import { formatCount, listed } from '../../../messaging/util/words.js';
+import type { KeptModel } from '../../../messaging/wire/history-mark.js';
 import { propose } from '../../member/callers/requests.js';
 import {
   type Divergence,

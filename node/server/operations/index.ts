@@ -1,15 +1,15 @@
 /** Operations on this controller: connects the workflow engine to a running member. */
 
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { awaitedRestart, mayShareRestart } from '../../../messaging/health/operator-wait.js';
+import { awaitedRestart, mayShareRestart } from '../../../messaging/rules/health/operator-wait.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type {
   ConfirmedPlan,
   KeyReport,
   Operation,
   OperationPlan,
   WorkflowParameters,
-} from '../../../messaging/schemas/operations.js';
-import type { ReservationState } from '../../../messaging/schemas/reservation.js';
+} from '../../../messaging/wire/schemas/operations.js';
+import type { ReservationState } from '../../../messaging/wire/schemas/reservation.js';
 import { type RequestContext, readBarrier } from '../../member/callers/requests.js';
 import type { AppliedEntry } from '../../member/replica.js';
 import { isGateRaised } from '../../model/gates.js';

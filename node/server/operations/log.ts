@@ -1,5 +1,5 @@
 /** Logs operations: one line for each step that begins or ends, with the operation's id. */
-import type { Operation } from '../../../messaging/schemas/operations.js';
+import type { Operation } from '../../../messaging/wire/schemas/operations.js';
 import type { Log } from '../log/index.js';
 
 export class OperationLog {

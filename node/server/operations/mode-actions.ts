@@ -2,7 +2,7 @@
  * Actions of a migration and of its reversal, on the controller that changes its mode: see `node/workflows/actions.ts`.
  */
 import { statfsSync } from 'node:fs';
-import type { Position, Timeline } from '../../../messaging/position.js';
+import type { Position, Timeline } from '../../../messaging/wire/position.js';
 import { createTimeline } from '../../member/start/timeline.js';
 import { legacyIndexMaxOf, type ModelMeta } from '../../model/index.js';
 import { initialConfiguration } from '../../raft/index.js';

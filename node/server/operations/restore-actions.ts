@@ -1,8 +1,8 @@
 /** Actions of a restore on a running leader: see `node/workflows/actions.ts`. */
 
 import { decode, encode } from '@msgpack/msgpack';
-import { toQuorateError, validate } from '../../../messaging/errors.js';
-import type { Position } from '../../../messaging/position.js';
+import { toQuorateError, validate } from '../../../messaging/wire/errors.js';
+import type { Position } from '../../../messaging/wire/position.js';
 import { propose, refusalOf, requireMeta } from '../../member/callers/requests.js';
 import { createTimeline } from '../../member/start/timeline.js';
 import { backupAnswerSchema, restoreAnswerSchema } from '../../member/transport/peer-messages.js';

@@ -7,8 +7,8 @@
 import { statfsSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { decode, encode } from '@msgpack/msgpack';
-import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
-import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
+import { QuorateError, toQuorateError, validate } from '../../../messaging/wire/errors.js';
+import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
 import { chunkBytesMax, defaultPace, pullChunks } from '../../member/snapshot-transfer.js';
 import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../../member/transport/peer-messages.js';
 import { findKind, isUnderWay } from '../../model/index.js';

@@ -1,4 +1,4 @@
-import type { ModelComparison } from '../../../messaging/model/comparison.js';
+import type { ModelComparison } from '../../../messaging/rules/model/comparison.js';
 import type { Replica } from '../../member/replica.js';
 import type { SnapshotServer } from '../../member/snapshot-transfer.js';
 import type { ModeChange } from '../../storage/index.js';

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { findKind } from '../../model/index.js';
 
 /** Refuses an empty file, which is never intended, and one with unknown kinds, which would be restored only in part. */

@@ -1,8 +1,9 @@
 /**
  * The alarms in a controller's status. There is one alarm for each code and subject, and it stays until it is cleared.
  */
-import type { Alarm } from '../../../messaging/schemas/status.js';
+
 import type { LogFields } from '../../../messaging/util/log-line.js';
+import type { Alarm } from '../../../messaging/wire/schemas/status.js';
 import type { Clock } from '../../member/clock.js';
 import type { FailureCode, WarningCode } from '../log/codes.js';
 import type { Log } from '../log/index.js';

@@ -3,20 +3,20 @@
  * leader continues where the previous one stopped. Readers detect duplicates by their position.
  */
 import * as z from 'zod';
-import { parseJson } from '../../../messaging/api-client.js';
+import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
-import { type Position, positionSchema, type Timeline, timelineSchema } from '../../../messaging/position.js';
-import { protocolVersion } from '../../../messaging/protocol.js';
+import { formatDuration } from '../../../messaging/util/words.js';
+import { type Position, positionSchema, type Timeline, timelineSchema } from '../../../messaging/wire/position.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
 import {
   type ClusterEvent,
   type EntityChangeEvent,
   eventSubjectType,
   type QuorateEvent,
-} from '../../../messaging/schemas/events.js';
-import { entityTypeOfKind } from '../../../messaging/schemas/model.js';
-import type { Alarm } from '../../../messaging/schemas/status.js';
-import type { Subjects } from '../../../messaging/subjects.js';
-import { formatDuration } from '../../../messaging/util/words.js';
+} from '../../../messaging/wire/schemas/events.js';
+import { entityTypeOfKind } from '../../../messaging/wire/schemas/model.js';
+import type { Alarm } from '../../../messaging/wire/schemas/status.js';
+import type { Subjects } from '../../../messaging/wire/subjects.js';
 import type { Clock } from '../../member/clock.js';
 import type { HistoryLookup } from '../../model/history.js';
 import type { ChangeRow } from '../../model/store.js';

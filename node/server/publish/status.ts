@@ -3,8 +3,9 @@
 import { addressOf } from '../../../messaging/nats/address.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { lacksOf } from '../../../messaging/nats/security.js';
-import type { Timeline } from '../../../messaging/position.js';
-import { protocolVersion, supportedVersions } from '../../../messaging/protocol.js';
+import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
+import type { Timeline } from '../../../messaging/wire/position.js';
+import { protocolVersion, supportedVersions } from '../../../messaging/wire/protocol.js';
 import type {
   Alarm,
   BackupStatus,
@@ -13,9 +14,8 @@ import type {
   NodeStatus,
   ProgressView,
   RaftRole,
-} from '../../../messaging/schemas/status.js';
-import type { Subjects } from '../../../messaging/subjects.js';
-import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
+} from '../../../messaging/wire/schemas/status.js';
+import type { Subjects } from '../../../messaging/wire/subjects.js';
 import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
 import { proofEveryMs, silenceMsMaxOf, syncAllowanceMsOf } from '../../member/timing.js';

@@ -3,8 +3,8 @@
  * of a cluster or a standalone controller.
  */
 
-import { toQuorateError } from '../../../messaging/errors.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { eventLoopScheduler } from '../../member/clock.js';
 import { Member, type MemberListener } from '../../member/member.js';
 import { CurrentReplica, type Replica } from '../../member/replica.js';

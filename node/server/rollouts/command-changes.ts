@@ -3,12 +3,12 @@
  * an entity, so this also tracks which of the command's versions have been replaced since.
  */
 
-import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
-import { canonicalJson } from '../../../messaging/model/entity-hash.js';
-import { entityKey } from '../../../messaging/model/entity-key.js';
-import { comparable, type Position } from '../../../messaging/position.js';
-import { hasReached, ignoresType, keepsChange } from '../../../messaging/rollout/reports.js';
-import type { Applied, Rejection, ReplacedVersion } from '../../../messaging/schemas/rollout.js';
+import { hasReached, ignoresType, keepsChange } from '../../../messaging/rules/rollout/reports.js';
+import { configIdsOf, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import { comparable, type Position } from '../../../messaging/wire/position.js';
+import type { Applied, Rejection, ReplacedVersion } from '../../../messaging/wire/schemas/rollout.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import { type ChangeRow, commandIdOf, contentBefore, type ModelStore } from '../../model/index.js';
 import { changesBack } from '../changes/past-changes.js';

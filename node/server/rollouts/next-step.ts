@@ -1,6 +1,11 @@
 /** The leader's next step in a rollout. Pure. */
-import { namesText } from '../../../messaging/rollout/reports.js';
-import { hasStagePassed, isPaused, type StagedRollout, type StageProgress } from '../../../messaging/schemas/stages.js';
+import { namesText } from '../../../messaging/rules/rollout/reports.js';
+import {
+  hasStagePassed,
+  isPaused,
+  type StagedRollout,
+  type StageProgress,
+} from '../../../messaging/wire/schemas/stages.js';
 import type { Participant } from './participants.js';
 
 export interface JudgedStage {

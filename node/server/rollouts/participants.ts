@@ -1,11 +1,12 @@
 /** Reads from the plan and the model which routers a rollout concerns at present, and what each of them gets. */
-import { nthRequestId } from '../../../messaging/identifiers.js';
-import { configIdsOf, nextOfConfig, typeOfConfig } from '../../../messaging/kinds/config.js';
-import { entityKey } from '../../../messaging/model/entity-key.js';
-import { retiredTag, revokedTag } from '../../../messaging/registers/revocation.js';
-import { subjectsAmong } from '../../../messaging/rollout-policy/untried.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
-import type { RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
+
+import { retiredTag, revokedTag } from '../../../messaging/rules/registers/revocation.js';
+import { subjectsAmong } from '../../../messaging/rules/rollout-policy/untried.js';
+import { nthRequestId } from '../../../messaging/wire/identifiers.js';
+import { configIdsOf, nextOfConfig, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { RolloutPlan, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { contentBefore, type ModelStore } from '../../model/index.js';
 import { wholeChange } from './stage-decision.js';
 

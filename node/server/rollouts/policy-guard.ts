@@ -1,20 +1,21 @@
 /** The leader's part of the rollout policy: it supplies what the rules need to know about the routers. */
-import { QuorateError } from '../../../messaging/errors.js';
-import { withoutNext } from '../../../messaging/kinds/config.js';
-import { countOf, parseStages } from '../../../messaging/rollout/stage-sizes.js';
-import { admitRollout, isWellIn, type ProposedRollout } from '../../../messaging/rollout-policy/admission.js';
-import { allowanceRefusal, isInService } from '../../../messaging/rollout-policy/allowance.js';
+
+import { countOf, parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { admitRollout, isWellIn, type ProposedRollout } from '../../../messaging/rules/rollout-policy/admission.js';
+import { allowanceRefusal, isInService } from '../../../messaging/rules/rollout-policy/allowance.js';
 import {
   type ModelChange,
   repeatedChange,
   repetitionRefusal,
-} from '../../../messaging/rollout-policy/failed-changes.js';
-import { afterWrites } from '../../../messaging/rollout-policy/pending-writes.js';
-import { checkPolicy, policyText, requirePolicyGates } from '../../../messaging/rollout-policy/settings.js';
-import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
-import type { CurrentPolicy, PolicyView, RolloutPolicy } from '../../../messaging/schemas/rollout-policy.js';
-import { failedChangeSchema, type RolloutPlan, type StagedRollout } from '../../../messaging/schemas/stages.js';
+} from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import { afterWrites } from '../../../messaging/rules/rollout-policy/pending-writes.js';
+import { checkPolicy, policyText, requirePolicyGates } from '../../../messaging/rules/rollout-policy/settings.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { withoutNext } from '../../../messaging/wire/kinds/config.js';
+import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { CurrentPolicy, PolicyView, RolloutPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
+import { failedChangeSchema, type RolloutPlan, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import { propose, type RequestContext, readBarrier } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';

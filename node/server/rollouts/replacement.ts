@@ -1,7 +1,8 @@
 /** Lets a new rollout take the place of one that has stalled. What the old one has written stays. */
-import { QuorateError } from '../../../messaging/errors.js';
-import { failuresWith } from '../../../messaging/rollout-policy/failed-changes.js';
-import type { FailedChange, RolloutPlan } from '../../../messaging/schemas/stages.js';
+
+import { failuresWith } from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { FailedChange, RolloutPlan } from '../../../messaging/wire/schemas/stages.js';
 import { originalsIn, type Stage, stagedRoutersIn } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
 

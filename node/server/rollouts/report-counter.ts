@@ -3,17 +3,17 @@
  * change is decided by comparing positions. The journal is read only if that does not settle the outcome.
  */
 
-import { QuorateError } from '../../../messaging/errors.js';
-import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
-import { hasReached, unhealthyOf } from '../../../messaging/rollout/reports.js';
-import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
+import { hasReached, unhealthyOf } from '../../../messaging/rules/rollout/reports.js';
+import { boundedCache, type Cache } from '../../../messaging/util/caches.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { comparable, formatPosition, type Position } from '../../../messaging/wire/position.js';
+import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
 import {
   type LostRouter,
   type Rejections,
   type ReportSummary,
   rolloutListedMax,
-} from '../../../messaging/schemas/rollout.js';
-import { boundedCache, type Cache } from '../../../messaging/util/caches.js';
+} from '../../../messaging/wire/schemas/rollout.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import type { ModelStore } from '../../model/index.js';
 import { listRemedy } from '../changes/past-changes.js';

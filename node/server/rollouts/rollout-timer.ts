@@ -1,5 +1,5 @@
 /** Lets the leader attend to a rollout that has no client. A new leader finds all that it needs in the record. */
-import { isRetryable, toQuorateError } from '../../../messaging/errors.js';
+import { isRetryable, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Context } from '../context/index.js';
 
 type TimerContext = Pick<Context, 'clock' | 'state' | 'log'>;

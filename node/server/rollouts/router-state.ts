@@ -1,8 +1,8 @@
 /** Classifies a router that was given a change, by what the rollout has recorded of it and by its reports. Pure. */
 
 import { createHash } from 'node:crypto';
-import type { Applied, LostRouter, Rejection } from '../../../messaging/schemas/rollout.js';
-import type { StagedRollout } from '../../../messaging/schemas/stages.js';
+import type { Applied, LostRouter, Rejection } from '../../../messaging/wire/schemas/rollout.js';
+import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 import type { RouterVerdict } from './command-changes.js';
 

@@ -4,8 +4,8 @@
  * A *subject* is something that needs a canary of its own: a shared config, the configs of one sort, or the change as a
  * whole. It is *tested* once a router is good with it, and the router's files have changed.
  */
-import { idsOf } from '../../../messaging/rollout-policy/admission.js';
-import { toleratedAmong } from '../../../messaging/rollout-policy/settings.js';
+import { idsOf } from '../../../messaging/rules/rollout-policy/admission.js';
+import { toleratedAmong } from '../../../messaging/rules/rollout-policy/settings.js';
 import type { Condition, RouterState } from './router-state.js';
 
 /** The subject of all routers that get new data. If there are none, every router has it. */

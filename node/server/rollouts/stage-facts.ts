@@ -1,8 +1,8 @@
 /** Turns the participants of a rollout and their reports into the facts that decide its stage. Pure. */
-import { handlesType } from '../../../messaging/rollout/reports.js';
-import { unintendedStop } from '../../../messaging/rollout/router-effects.js';
-import { exposedTo } from '../../../messaging/rollout-policy/failed-changes.js';
-import { earlyRouters, hasStagePassed } from '../../../messaging/schemas/stages.js';
+import { handlesType } from '../../../messaging/rules/rollout/reports.js';
+import { unintendedStop } from '../../../messaging/rules/rollout/router-effects.js';
+import { exposedTo } from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import { earlyRouters, hasStagePassed } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 import type { RouterVerdict } from './command-changes.js';
 import type { Participant, Participants, Stage } from './participants.js';

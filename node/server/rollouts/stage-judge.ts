@@ -1,9 +1,10 @@
 /** Keeps the watch of the current stage, asks for its decision, and describes its progress. */
-import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
-import { failureText, timeoutText } from '../../../messaging/rollout/report-verdict.js';
-import { healthReasonOf, lossOf } from '../../../messaging/rollout/reports.js';
-import { type ReportSummary, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
-import { earlyRouters, type RolloutPlan, type StagedRollout } from '../../../messaging/schemas/stages.js';
+
+import { failureText, timeoutText } from '../../../messaging/rules/rollout/report-verdict.js';
+import { healthReasonOf, lossOf } from '../../../messaging/rules/rollout/reports.js';
+import { comparable, formatPosition, type Position } from '../../../messaging/wire/position.js';
+import { type ReportSummary, rolloutListedMax } from '../../../messaging/wire/schemas/rollout.js';
+import { earlyRouters, type RolloutPlan, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';

@@ -4,9 +4,9 @@
  * time.
  */
 
-import type { Position } from '../../../messaging/position.js';
-import { isSettled } from '../../../messaging/rollout/report-verdict.js';
-import type { ExcusedRouter } from '../../../messaging/schemas/stages.js';
+import { isSettled } from '../../../messaging/rules/rollout/report-verdict.js';
+import type { Position } from '../../../messaging/wire/position.js';
+import type { ExcusedRouter } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 import type { RouterVerdict } from './command-changes.js';
 import type { RouterReport } from './router-state.js';

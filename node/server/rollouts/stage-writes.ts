@@ -2,21 +2,22 @@
  * Makes the writes of one stage of a rollout, and of its undo. They are ordinary changes with request ids that follow
  * from the plan, so another leader or another command can repeat them safely.
  */
-import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { automaticIdSuffix, nthRequestId } from '../../../messaging/identifiers.js';
-import { configIdsOf, type NextData, nextOfConfig } from '../../../messaging/kinds/config.js';
-import { isJsonMap } from '../../../messaging/kinds/document.js';
-import { withoutField } from '../../../messaging/kinds/kind.js';
-import { canonicalJson } from '../../../messaging/model/entity-hash.js';
-import { entityKey } from '../../../messaging/model/entity-key.js';
-import { keyTags, revokedTag } from '../../../messaging/registers/revocation.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+
+import { keyTags, revokedTag } from '../../../messaging/rules/registers/revocation.js';
+import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { automaticIdSuffix, nthRequestId } from '../../../messaging/wire/identifiers.js';
+import { configIdsOf, type NextData, nextOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
+import { withoutField } from '../../../messaging/wire/kinds/kind.js';
+import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import {
   earlyRouters,
   type PlannedWrite,
   type RolloutPlan,
   type StagedRollout,
-} from '../../../messaging/schemas/stages.js';
+} from '../../../messaging/wire/schemas/stages.js';
 import {
   type EntityCommand,
   type ModelStore,

@@ -2,19 +2,22 @@
  * Answers the verbs `rollout.*`, and takes the steps of a rollout. A detached or paused rollout is attended to by a timer.
  * Any other moves only when its command polls, so it stands still as soon as that command is killed.
  */
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { entityKey } from '../../../messaging/model/entity-key.js';
-import { formatPosition, type Position } from '../../../messaging/position.js';
-import { endOfRollout, rolloutEventOf } from '../../../messaging/rollout/events.js';
+
+import { endOfRollout, rolloutEventOf } from '../../../messaging/rules/rollout/events.js';
 import {
   isRefusedWrite,
   promotionRefusal,
   refuseHalted,
   skipRefusal,
-} from '../../../messaging/rollout/report-verdict.js';
-import { idsOf } from '../../../messaging/rollout-policy/admission.js';
-import { exposedTo, failuresAfter, failuresWith } from '../../../messaging/rollout-policy/failed-changes.js';
-import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
+} from '../../../messaging/rules/rollout/report-verdict.js';
+import { idsOf } from '../../../messaging/rules/rollout-policy/admission.js';
+import { exposedTo, failuresAfter, failuresWith } from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import { boundedCache, cached } from '../../../messaging/util/caches.js';
+import { SerialQueue } from '../../../messaging/util/serial-queue.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import { formatPosition, type Position } from '../../../messaging/wire/position.js';
+import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
 import {
   type FailedChange,
   isPaused,
@@ -23,10 +26,8 @@ import {
   type RolloutView,
   refuseLargePlan,
   type StagedRollout,
-} from '../../../messaging/schemas/stages.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { boundedCache, cached } from '../../../messaging/util/caches.js';
-import { SerialQueue } from '../../../messaging/util/serial-queue.js';
+} from '../../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import { propose, readBarrier, refusalOf, requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';

@@ -1,10 +1,10 @@
 /** Publishes the alerts of routers as events. Only the leader answers an alert, and a router retries until it does. */
-import { parseJson } from '../../../messaging/api-client.js';
-import { toQuorateError, validate } from '../../../messaging/errors.js';
+import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
-import { protocolVersion } from '../../../messaging/protocol.js';
-import { type RouterAlert, routerAlertSchema } from '../../../messaging/schemas/router.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
+import { toQuorateError, validate } from '../../../messaging/wire/errors.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
+import { type RouterAlert, routerAlertSchema } from '../../../messaging/wire/schemas/router.js';
 import type { OwnCounters, RouterServiceOptions } from './contract.js';
 import { refusalByModel } from './greeting/hello.js';
 import { serviceLimits as limits } from './limits.js';

@@ -1,13 +1,13 @@
 /** Answers the requests of routers that any member can serve: hellos, and requests for the model or its changes. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { parseJson } from '../../../messaging/api-client.js';
-import { QuorateError, toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
+import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
-import { protocolVersion } from '../../../messaging/protocol.js';
-import { partRequestSchema } from '../../../messaging/schemas/directed.js';
-import { type HelloRequest, type SyncRequest, syncRequestSchema } from '../../../messaging/schemas/router.js';
-import { anyControllerQueue, subjectToken } from '../../../messaging/subjects.js';
 import { compiled } from '../../../messaging/util/compiled-schema.js';
+import { QuorateError, toQuorateError, validate, type WireError } from '../../../messaging/wire/errors.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
+import { partRequestSchema } from '../../../messaging/wire/schemas/directed.js';
+import { type HelloRequest, type SyncRequest, syncRequestSchema } from '../../../messaging/wire/schemas/router.js';
+import { anyControllerQueue, subjectToken } from '../../../messaging/wire/subjects.js';
 import type { OwnCounters, RouterServiceOptions } from './contract.js';
 import type { DirectedDelivery } from './directed/index.js';
 import { answerHello, type HelloFacts, refusalByModel } from './greeting/hello.js';

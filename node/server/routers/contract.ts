@@ -1,10 +1,10 @@
 /** The options that a controller gives to its service for routers, and the events and counters of that service. */
 
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import type { VersionRange } from '../../../messaging/protocol.js';
-import type { AlertEvent, RouterEvent } from '../../../messaging/schemas/events.js';
-import type { EndpointList } from '../../../messaging/schemas/router.js';
-import type { Subjects } from '../../../messaging/subjects.js';
+import type { VersionRange } from '../../../messaging/wire/protocol.js';
+import type { AlertEvent, RouterEvent } from '../../../messaging/wire/schemas/events.js';
+import type { EndpointList } from '../../../messaging/wire/schemas/router.js';
+import type { Subjects } from '../../../messaging/wire/subjects.js';
 import type { RouterModelReader } from './model-reader.js';
 import type { KnownRouters } from './presence/known.js';
 import type { Standing } from './presence/router-record.js';

@@ -3,9 +3,9 @@
  * time, and sends each answer only to the inbox of the router that asked.
  */
 
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
-import { isOwnInbox, subjectToken } from '../../../messaging/subjects.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { isOwnInbox, subjectToken } from '../../../messaging/wire/subjects.js';
 import { SenderLimits } from '../limits/senders.js';
 import { TurnQueue } from '../limits/turn-queue.js';
 import type { OwnCounters, RouterServiceOptions } from './contract.js';

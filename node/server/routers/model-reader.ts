@@ -1,9 +1,9 @@
 /** The read-only view of the model that the router service needs, and its implementation on the controller's store. */
 
-import type { HistoryMark } from '../../../messaging/history/mark.js';
-import type { Position } from '../../../messaging/position.js';
-import type { Content } from '../../../messaging/schemas/changes.js';
-import type { Entity, ModelChange } from '../../../messaging/schemas/model.js';
+import type { HistoryMark } from '../../../messaging/wire/history-mark.js';
+import type { Position } from '../../../messaging/wire/position.js';
+import type { Content } from '../../../messaging/wire/schemas/changes.js';
+import type { Entity, ModelChange } from '../../../messaging/wire/schemas/model.js';
 import { isSettled } from '../../model/divergences.js';
 import { descendsFrom, HistoryLookup, judgeMark, type MarkVerdict } from '../../model/history.js';
 import { contentBefore } from '../../model/index.js';

@@ -3,15 +3,20 @@
  * prompts routers whose report a client is waiting for.
  */
 
-import { entityKey } from '../../../messaging/model/entity-key.js';
-import { protocolVersion } from '../../../messaging/protocol.js';
-import { type ApplyState, isUnhealthyAgent, needsRetry, unhealthyOf } from '../../../messaging/rollout/reports.js';
-import type { RouterEvent } from '../../../messaging/schemas/events.js';
-import type { Rejection } from '../../../messaging/schemas/rollout.js';
-import type { RouterDirect } from '../../../messaging/schemas/router.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import {
+  type ApplyState,
+  isUnhealthyAgent,
+  needsRetry,
+  unhealthyOf,
+} from '../../../messaging/rules/rollout/reports.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
 import { formatCount } from '../../../messaging/util/words.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
+import type { RouterEvent } from '../../../messaging/wire/schemas/events.js';
+import type { Rejection } from '../../../messaging/wire/schemas/rollout.js';
+import type { RouterDirect } from '../../../messaging/wire/schemas/router.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { ChangeSet } from './directed/part-log.js';
 import { serviceLimits as limits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';

@@ -5,15 +5,17 @@
  * memory.
  */
 
-import { parseJson } from '../../../messaging/api-client.js';
-import { validate, type WireError } from '../../../messaging/errors.js';
-import type { HistoryMark } from '../../../messaging/history/mark.js';
-import { identifierSchema } from '../../../messaging/identifiers.js';
+import { parseJson } from '../../../messaging/clients/api/client.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/nats/connection.js';
-import { isSamePosition, type Position } from '../../../messaging/position.js';
-import { protocolVersion } from '../../../messaging/protocol.js';
-import { type RouterEvent, routerEventSchema } from '../../../messaging/schemas/events.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
+import { compiled } from '../../../messaging/util/compiled-schema.js';
+import { validate, type WireError } from '../../../messaging/wire/errors.js';
+import type { HistoryMark } from '../../../messaging/wire/history-mark.js';
+import { identifierSchema } from '../../../messaging/wire/identifiers.js';
+import { isSamePosition, type Position } from '../../../messaging/wire/position.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
+import { type RouterEvent, routerEventSchema } from '../../../messaging/wire/schemas/events.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import {
   type Heartbeat,
   type HelloRequest,
@@ -23,11 +25,9 @@ import {
   keepaliveSchema,
   type RouterDirect,
   type RouterView,
-} from '../../../messaging/schemas/router.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { keepaliveAddressee, subjectToken } from '../../../messaging/subjects.js';
-import { boundedCache } from '../../../messaging/util/caches.js';
-import { compiled } from '../../../messaging/util/compiled-schema.js';
+} from '../../../messaging/wire/schemas/router.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import { keepaliveAddressee, subjectToken } from '../../../messaging/wire/subjects.js';
 import { RouterAlerts } from './alerts.js';
 import { RouterAnswers } from './answers.js';
 import type { OwnCounters, RouterServiceCounters, RouterServiceOptions } from './contract.js';

@@ -1,10 +1,10 @@
 /** Tells a router whether its configs come from an automatic undo, which it need not obey if they fail. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { isAutomaticUndo } from '../../../messaging/identifiers.js';
-import { configOf, dataOfConfig } from '../../../messaging/kinds/config.js';
-import { comparable } from '../../../messaging/position.js';
-import type { UndoQuestion } from '../../../messaging/schemas/router.js';
+import { isAutomaticUndo } from '../../../messaging/wire/identifiers.js';
+import { configOf, dataOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { comparable } from '../../../messaging/wire/position.js';
+import type { UndoQuestion } from '../../../messaging/wire/schemas/router.js';
 import type { RouterModelReader } from './model-reader.js';
 
 /** Judges the newest change up to `position` that gave the router other data of these types. */

@@ -20,11 +20,11 @@
 import { randomUUID } from 'node:crypto';
 import { encode } from '@msgpack/msgpack';
 import * as z from 'zod';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { knowsEarlierCluster } from '../../../messaging/health/members.js';
-import { existingClusterRemedy } from '../../../messaging/health/two-clusters.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { knowsEarlierCluster } from '../../../messaging/rules/health/members.js';
+import { existingClusterRemedy } from '../../../messaging/rules/health/two-clusters.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Member } from '../../member/member.js';
 import { createTimeline } from '../../member/start/timeline.js';
 import type { PeerVerb } from '../../member/transport/index.js';

@@ -8,11 +8,11 @@
  * always finds the other. The lock therefore does not depend on timing: a controller that hangs does not answer, but
  * NATS still counts it as a responder. So does a client that only listens with a wildcard, which cannot be told apart.
  */
-import { createApiClient } from '../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
 import type { NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/subjects.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/wire/subjects.js';
 import type { Context } from '../context/index.js';
 import { encodeAnswer } from '../limits/answers.js';
 import { logCodes } from '../log/codes.js';

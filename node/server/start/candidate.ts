@@ -3,8 +3,8 @@
  */
 import { closeSync, fdatasyncSync, openSync, statfsSync, unlinkSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Invitation, MembershipAnswer, Probe } from '../../member/transport/peer-messages.js';
 import { unknownLogEnd } from '../../raft/index.js';
 import type { Context } from '../context/index.js';

@@ -1,7 +1,7 @@
 /** The plan of a new cluster. Every founder writes the same plan to its storage. */
 import * as z from 'zod';
-import { timelineSchema } from '../../../messaging/position.js';
-import { memberSchema } from '../../../messaging/schemas/status.js';
+import { timelineSchema } from '../../../messaging/wire/position.js';
+import { memberSchema } from '../../../messaging/wire/schemas/status.js';
 import type { ModelMeta } from '../../model/store.js';
 import type { Storage } from '../../storage/index.js';
 

@@ -6,11 +6,11 @@
  * they can be read.
  */
 import * as z from 'zod';
-import { parseJson } from '../../../messaging/api-client.js';
-import { toQuorateError } from '../../../messaging/errors.js';
-import { formatPosition, positionSchema } from '../../../messaging/position.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { keepaliveAddressee, subjectToken } from '../../../messaging/subjects.js';
+import { parseJson } from '../../../messaging/clients/api/client.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import { formatPosition, positionSchema } from '../../../messaging/wire/position.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import { keepaliveAddressee, subjectToken } from '../../../messaging/wire/subjects.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
 

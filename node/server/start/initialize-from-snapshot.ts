@@ -5,10 +5,10 @@
  */
 import { randomUUID } from 'node:crypto';
 import { basename } from 'node:path';
-import { ok } from '../../../messaging/operations/finding.js';
-import type { Operation } from '../../../messaging/schemas/operations.js';
-import type { Member } from '../../../messaging/schemas/status.js';
+import { ok } from '../../../messaging/rules/operations/finding.js';
 import { countsInWords } from '../../../messaging/util/words.js';
+import type { Operation } from '../../../messaging/wire/schemas/operations.js';
+import type { Member } from '../../../messaging/wire/schemas/status.js';
 import { createTimelineUnasked } from '../../member/start/timeline.js';
 import { initialConfiguration } from '../../raft/index.js';
 import type { InitialState, SnapshotFile, Storage } from '../../storage/index.js';

@@ -5,16 +5,16 @@
 
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { isOfEarlierDirectory } from '../../../messaging/health/members.js';
+import { isOfEarlierDirectory } from '../../../messaging/rules/health/members.js';
 import {
   type ClusterContents,
   contentsOf,
   entityCount,
   twoClustersRemedy,
-} from '../../../messaging/health/two-clusters.js';
-import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
+} from '../../../messaging/rules/health/two-clusters.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { Member as MemberRecord, NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { createTimeline } from '../../member/start/timeline.js';
 import { initialConfiguration } from '../../raft/index.js';
 import type { InitialState } from '../../storage/index.js';

@@ -2,16 +2,16 @@
  * Builds the operation record of a recovery: who requested it, from where and when, the results of the survivor's
  * checks, and the steps that it took.
  */
-import { ok, warn } from '../../../messaging/operations/finding.js';
+import { ok, warn } from '../../../messaging/rules/operations/finding.js';
 import {
   isMoreUpToDate,
   type KeptByRecovery,
   keptByRecovery,
   type RecoveryView,
-} from '../../../messaging/operations/recovery.js';
-import { formatPosition } from '../../../messaging/position.js';
-import type { Finding, Operation } from '../../../messaging/schemas/operations.js';
+} from '../../../messaging/rules/operations/recovery.js';
 import { listed, plural } from '../../../messaging/util/words.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { Finding, Operation } from '../../../messaging/wire/schemas/operations.js';
 import type { Begun } from '../../storage/index.js';
 import type { Requester } from '../../workflows/engine/control.js';
 import { beginningRecord } from '../../workflows/leaderless.js';

@@ -13,10 +13,11 @@
  * complete. If a later start acted on a persisted intention, it could destroy a quorum that has come back in the
  * meantime.
  */
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { isMoreUpToDate, viewOfRecovery } from '../../../messaging/operations/recovery.js';
-import type { ApiResult } from '../../../messaging/schemas/api.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+
+import { isMoreUpToDate, viewOfRecovery } from '../../../messaging/rules/operations/recovery.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { createTimelineUnasked } from '../../member/start/timeline.js';
 import type { Begun, DirectoryStorage, RecoverRequest } from '../../storage/index.js';
 import type { Requester } from '../../workflows/engine/control.js';

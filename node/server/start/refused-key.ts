@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/connection.js';
 import { openPastLeafNodes } from '../../../messaging/nats/past-leaf-nodes.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 
 const refusedWaitMs = 5_000;
 const refusalsPerWarning = 60;

@@ -2,13 +2,13 @@
  * Creates a new cluster from a snapshot file in the directory of a stopped controller, as `--restore-from` does at
  * start-up. It uses the start-up table too, so that the next start finds the directory in a known state.
  */
-import type { ApiClient } from '../../../messaging/api-client.js';
-import { QuorateError } from '../../../messaging/errors.js';
-import type { Position } from '../../../messaging/position.js';
-import { supportedVersions } from '../../../messaging/protocol.js';
-import { refuseUnwritable } from '../../../messaging/util/new-folder.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
 import { shellOperands, shellOption, shellWord } from '../../../messaging/util/shell-word.js';
 import { softwareVersion } from '../../../messaging/version.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Position } from '../../../messaging/wire/position.js';
+import { supportedVersions } from '../../../messaging/wire/protocol.js';
 import { decideStart } from '../../member/start/decide-start.js';
 import {
   contentsOf,

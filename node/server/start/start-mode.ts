@@ -1,5 +1,5 @@
 /** Decides how a controller starts, from its settings and the contents of its data directory. */
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { decideStart, type StartAction } from '../../member/start/decide-start.js';
 import { inspectDirectory } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';

@@ -4,8 +4,8 @@
  */
 import { closeSync, openSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { shellOption, shellWord } from '../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { raftFileName } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 

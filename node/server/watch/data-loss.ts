@@ -5,14 +5,14 @@
  * an operator, because replacing the log would destroy data.
  */
 
-import { QuorateError } from '../../../messaging/errors.js';
-import { callBackAdvice } from '../../../messaging/health/call-back.js';
-import { silentAfterMs } from '../../../messaging/health/limits.js';
-import { replaceCommand } from '../../../messaging/health/remedies.js';
-import { reuseRemedy } from '../../../messaging/health/removed.js';
-import type { Timeline } from '../../../messaging/position.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { callBackAdvice } from '../../../messaging/rules/health/call-back.js';
+import { silentAfterMs } from '../../../messaging/rules/health/limits.js';
+import { replaceCommand } from '../../../messaging/rules/health/remedies.js';
+import { reuseRemedy } from '../../../messaging/rules/health/removed.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Timeline } from '../../../messaging/wire/position.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { writeWhenRoom } from '../../member/disk/full-disk.js';
 import type { Member } from '../../member/member.js';
 import { applyRest } from '../../storage/index.js';

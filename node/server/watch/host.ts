@@ -1,13 +1,13 @@
 /** Watches the controller's machine and the NATS servers for the status. It opens sockets, so the simulator has none. */
 import { statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
-import { serversOfMembers } from '../../../messaging/health/places.js';
 import { addressOf } from '../../../messaging/nats/address.js';
 import { connect, type NatsConnection, toNatsOptions } from '../../../messaging/nats/connection.js';
 import { type Inspection, ServerInspector } from '../../../messaging/nats/server-inspector.js';
 import { ownFirst } from '../../../messaging/nats/server-order.js';
-import type { NatsServerStatus, Place } from '../../../messaging/schemas/hosts.js';
-import type { Member, NodeStatus } from '../../../messaging/schemas/status.js';
+import { serversOfMembers } from '../../../messaging/rules/health/places.js';
+import type { NatsServerStatus, Place } from '../../../messaging/wire/schemas/hosts.js';
+import type { Member, NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Clock } from '../../member/clock.js';
 import type { ControllerConfig } from '../config.js';
 import type { UsableServer } from '../context/index.js';

@@ -2,7 +2,7 @@
  * Reports how much of the log this controller has, and what silent members last reported about theirs. After a
  * permanent loss of quorum, the operator uses these figures to choose the survivor to recover from.
  */
-import type { Held, NodeStatus, SilentMember } from '../../../messaging/schemas/status.js';
+import type { Held, NodeStatus, SilentMember } from '../../../messaging/wire/schemas/status.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from './status-board.js';

@@ -3,8 +3,8 @@
  * writes, and a member that falls behind would later have its model replaced by the leader's snapshot.
  */
 import { join } from 'node:path';
-import { toQuorateError } from '../../../messaging/errors.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Context } from '../context/index.js';
 
 /** Returns the listener for every received status, including this controller's own. */

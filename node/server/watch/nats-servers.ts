@@ -1,8 +1,9 @@
 /** Keeps the list of the NATS servers that the cluster should have, and the state of each. */
-import { dayMs } from '../../../messaging/health/limits.js';
+
 import { addressOf } from '../../../messaging/nats/address.js';
 import type { Inspection } from '../../../messaging/nats/server-inspector.js';
-import type { NatsServerStatus } from '../../../messaging/schemas/hosts.js';
+import { dayMs } from '../../../messaging/util/time-units.js';
+import type { NatsServerStatus } from '../../../messaging/wire/schemas/hosts.js';
 
 /** A server that no setting names is missed for this long. */
 export const discoveredKeptMs = dayMs;

@@ -12,7 +12,6 @@
  * successor is down, because the routers no longer follow it.
  */
 
-import { QuorateError } from '../../../messaging/errors.js';
 import {
   contentsInWords,
   contentsOf,
@@ -20,10 +19,11 @@ import {
   remedyAmong,
   type Standing,
   standingOf,
-} from '../../../messaging/health/two-clusters.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+} from '../../../messaging/rules/health/two-clusters.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
 import { shellOption, shellWord } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type ClusterLineage, noteSuccessor, readLineage, type Successor, supersedes } from '../../storage/lineage.js';
 import type { Context } from '../context/index.js';
 

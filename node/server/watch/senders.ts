@@ -3,7 +3,7 @@
  * bind names to subjects, so it means that a client uses the name of another client, or that two clients share a name.
  * Also reports a second process with this controller's id, because the other controllers would treat the two as one.
  */
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Context } from '../context/index.js';
 
 /** The alarm stays raised for this long after the last mismatched message. */

@@ -2,10 +2,11 @@
  * Pings each NATS server on a connection that stays open, instead of probing it with a new one. A server remembers only
  * its last 10,000 closed connections, among which `quorate auth` looks for keys that are recorded nowhere.
  */
-import { isExpiring } from '../../../messaging/health/certificates.js';
+
 import { addressOf } from '../../../messaging/nats/address.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import type { Inspection } from '../../../messaging/nats/server-inspector.js';
+import { isExpiring } from '../../../messaging/rules/health/certificates.js';
 import type { Clock } from '../../member/clock.js';
 
 type Connection = Pick<NatsConnection, 'info' | 'flush' | 'close' | 'isClosed'>;

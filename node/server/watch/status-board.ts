@@ -1,11 +1,11 @@
 /** Keeps the latest status of every controller with this cluster's name, including this controller. */
 
-import { parseJson } from '../../../messaging/api-client.js';
-import { type ClusterFacts, heard, isOfEarlierDirectory } from '../../../messaging/health/members.js';
+import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { Subscription } from '../../../messaging/nats/connection.js';
-import { type NodeStatus, nodeStatusSchema } from '../../../messaging/schemas/status.js';
-import { subjectToken } from '../../../messaging/subjects.js';
+import { type ClusterFacts, heard, isOfEarlierDirectory } from '../../../messaging/rules/health/members.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
+import { type NodeStatus, nodeStatusSchema } from '../../../messaging/wire/schemas/status.js';
+import { subjectToken } from '../../../messaging/wire/subjects.js';
 import { generationOf } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import { SenderLimits } from '../limits/senders.js';

@@ -11,10 +11,10 @@
  * change and at each start. A controller that was left behind also passes on the timeline that replaced its own.
  */
 
-import { relateTimelines, type Timeline } from '../../../messaging/position.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
+import { relateTimelines, type Timeline } from '../../../messaging/wire/position.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type OtherLog, otherLogOf } from '../../member/transport/other-log.js';
 import { isRemoved } from '../../raft/index.js';
 import type { Context } from '../context/index.js';

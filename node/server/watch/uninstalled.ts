@@ -1,5 +1,5 @@
 /** Remembers the members that `quorate deploy uninstall` has stopped, so that the status does not advise starting them. */
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Context } from '../context/index.js';
 
 export class UninstalledMembers {

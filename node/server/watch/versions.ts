@@ -4,9 +4,9 @@
  * as long as the condition lasts.
  */
 
-import { agreeVersion, type VersionRange } from '../../../messaging/protocol.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
+import { agreeVersion, type VersionRange } from '../../../messaging/wire/protocol.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Context } from '../context/index.js';
 
 /** Maximum number of members that are tracked as incompatible. */

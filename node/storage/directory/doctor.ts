@@ -18,13 +18,13 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { reuseRemedy } from '../../../messaging/health/removed.js';
-import { fail, ok, warn } from '../../../messaging/operations/finding.js';
-import { formatPosition } from '../../../messaging/position.js';
-import type { Finding } from '../../../messaging/schemas/operations.js';
+import { reuseRemedy } from '../../../messaging/rules/health/removed.js';
+import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
 import { shellOperands, shellOption, shellWord } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { unknownLogEnd } from '../../raft/data-loss.js';
 import { readModel } from '../model/check-model.js';
 import { stagingFolderName } from '../model-swap/install.js';

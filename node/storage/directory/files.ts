@@ -16,7 +16,7 @@ import {
 } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import { withDescriptor } from '../../../messaging/util/atomic-file.js';
+import { withDescriptor } from '../../../messaging/files/atomic-file.js';
 
 /** Whether the file system is full, or the quota of the user or project is used up. */
 export function isNoRoom(error: unknown): boolean {

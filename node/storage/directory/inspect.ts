@@ -4,9 +4,9 @@
  */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ErrorCode, QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { relateTimelines } from '../../../messaging/position.js';
-import type { Held } from '../../../messaging/schemas/status.js';
+import { type ErrorCode, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { relateTimelines } from '../../../messaging/wire/position.js';
+import type { Held } from '../../../messaging/wire/schemas/status.js';
 import type { Index } from '../../raft/types.js';
 import {
   applicationIdOf,

@@ -5,8 +5,8 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
-import { makeDirectory } from '../../../messaging/util/make-directory.js';
+import { makeDirectory } from '../../../messaging/files/make-directory.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { type Connection, toStorageError } from '../database.js';
 import { Database } from '../sqlite.js';
 import { giveToOwner } from './files.js';

@@ -15,10 +15,10 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { QuorateError } from '../../../messaging/errors.js';
-import type { Position } from '../../../messaging/position.js';
-import { replaceFileSync, syncFolder } from '../../../messaging/util/atomic-file.js';
+import { replaceFileSync, syncFolder } from '../../../messaging/files/atomic-file.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Position } from '../../../messaging/wire/position.js';
 import { stagingFolderName } from '../model-swap/install.js';
 import type { DirectoryFacts } from './facts.js';
 import type { DirectoryLock } from './lock.js';

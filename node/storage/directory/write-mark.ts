@@ -6,7 +6,7 @@
  */
 import { closeSync, openSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { syncFolder } from '../../../messaging/util/atomic-file.js';
+import { syncFolder } from '../../../messaging/files/atomic-file.js';
 
 /** The mark as raft.db stores it. */
 export interface StoredMark {

@@ -4,7 +4,7 @@
  * member's last votes and acknowledgements. A single voter gets no required log end, because only other voters could
  * supply the missing entries.
  */
-import type { QuorateError } from '../../../messaging/errors.js';
+import type { QuorateError } from '../../../messaging/wire/errors.js';
 import { unknownLogEnd } from '../../raft/index.js';
 import type { Storage } from '../types.js';
 import { mayDrop } from './log-rules.js';

@@ -4,7 +4,7 @@
  */
 import { crc32 } from 'node:zlib';
 import { decode, encode } from '@msgpack/msgpack';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { ConfChange, Entry, Index } from '../../raft/types.js';
 
 /** A row of the table `entries`, with its columns in order: index, term, type, data, checksum. */

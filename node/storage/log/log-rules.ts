@@ -2,7 +2,7 @@
  * Invariants of the stored Raft state, shared by all implementations of storage. They are also checked in production: a
  * member stops with `InvariantViolation` rather than contradict its earlier votes or acknowledgements.
  */
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { invariant } from '../../raft/invariant.js';
 import type { Entry, HardState, Index, KnownPast, RequiredLogEnd } from '../../raft/types.js';
 import type { CompactionPoint, Identity } from '../types.js';

@@ -8,7 +8,7 @@
 import { closeSync, fdatasync, openSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { invariant } from '../../raft/invariant.js';
 import type { Entry, HardState, Index, KnownPast, RequiredLogEnd, Term } from '../../raft/types.js';
 import { type Connection, openDatabase, settingsOf, toStorageError, translate } from '../database.js';

@@ -1,8 +1,8 @@
 /** The table `state` of raft.db: small JSON values by key. Each has a checksum and is validated when it is read. */
 import { crc32 } from 'node:zlib';
 import * as z from 'zod';
-import { QuorateError } from '../../../messaging/errors.js';
-import { timelineSchema } from '../../../messaging/position.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { timelineSchema } from '../../../messaging/wire/position.js';
 import type { Connection } from '../database.js';
 
 const indexSchema = z.int().min(0);

@@ -16,9 +16,9 @@
  */
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
-import type { Member } from '../../../messaging/schemas/status.js';
-import { syncFile, syncFolder } from '../../../messaging/util/atomic-file.js';
+import { syncFile, syncFolder } from '../../../messaging/files/atomic-file.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Member } from '../../../messaging/wire/schemas/status.js';
 import type { ModelMeta } from '../../model/store.js';
 import { beginTimeline } from '../../model/timeline.js';
 import { initialConfiguration } from '../../raft/configuration.js';

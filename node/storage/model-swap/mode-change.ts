@@ -6,8 +6,9 @@
  * The rows of the journal are kept, but renumbered to 0 and below, so that they sort before the rows of the new timeline
  * (`node/model/journal.ts`).
  */
-import { QuorateError } from '../../../messaging/errors.js';
-import { syncFile } from '../../../messaging/util/atomic-file.js';
+
+import { syncFile } from '../../../messaging/files/atomic-file.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { expiredRows } from '../../model/journal.js';
 import type { ModelMeta } from '../../model/store.js';
 import { continueTimeline, legacyIndexMaxOf } from '../../model/timeline.js';

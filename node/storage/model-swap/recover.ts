@@ -10,8 +10,8 @@
 import { promises as fs } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { QuorateError } from '../../../messaging/errors.js';
-import { syncFile, syncFolder } from '../../../messaging/util/atomic-file.js';
+import { syncFile, syncFolder } from '../../../messaging/files/atomic-file.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { metaAfterRestore } from '../../model/restore.js';
 import type { ModelMeta } from '../../model/store.js';
 import { isNoRoom, removeDatabase, sideFiles, sizeOf } from '../directory/files.js';

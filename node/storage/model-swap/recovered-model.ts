@@ -3,9 +3,9 @@
  * those above the commit index, and then begins a new timeline. It works on any store. The caller decides where the
  * copy is stored, and how it replaces the model.
  */
-import { QuorateError } from '../../../messaging/errors.js';
-import type { Position, Timeline } from '../../../messaging/position.js';
-import type { Operation } from '../../../messaging/schemas/operations.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Position, Timeline } from '../../../messaging/wire/position.js';
+import type { Operation } from '../../../messaging/wire/schemas/operations.js';
 import { applyBatch } from '../../model/apply.js';
 import type { RestoreCommand } from '../../model/commands.js';
 import { type ModelRecovery, recoverModel } from '../../model/recovery.js';

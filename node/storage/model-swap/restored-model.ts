@@ -6,11 +6,11 @@
 
 import { constants, copyFileSync, mkdirSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
-import type { FeatureGate } from '../../../messaging/feature-gates.js';
-import { withoutNext } from '../../../messaging/kinds/config.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
-import { syncFile, syncFolder } from '../../../messaging/util/atomic-file.js';
+import { syncFile, syncFolder } from '../../../messaging/files/atomic-file.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
+import { withoutNext } from '../../../messaging/wire/kinds/config.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { ModelMeta } from '../../model/store.js';
 import { transitionBetween } from '../../model/transition.js';
 import { type Connection, openReadOnly, translate } from '../database.js';

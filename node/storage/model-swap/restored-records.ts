@@ -1,9 +1,10 @@
 /** Decides, bucket by bucket, which records a restored model has. All members must arrive at the same ones. */
-import type { FeatureGate } from '../../../messaging/feature-gates.js';
-import { mergeHostRegisters } from '../../../messaging/registers/host-register.js';
-import { asRestored, entryIdOf, mergeEntries } from '../../../messaging/registers/key-register.js';
-import { entriesInTags } from '../../../messaging/registers/revocation.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+
+import { mergeHostRegisters } from '../../../messaging/rules/registers/host-register.js';
+import { asRestored, entryIdOf, mergeEntries } from '../../../messaging/rules/registers/key-register.js';
+import { entriesInTags } from '../../../messaging/rules/registers/revocation.js';
+import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { staysRefused } from '../../model/deleted-routers.js';
 import type { HistoryRange, RecordBucket, RecordTypes } from '../../model/store.js';
 

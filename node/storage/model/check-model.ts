@@ -2,9 +2,10 @@
  * Reads all of model.db, page by page and row by row: for the doctor, and before operations that must not build on a damaged
  * model.
  */
-import { entitySchema } from '../../../messaging/schemas/model.js';
+
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { countsInWords } from '../../../messaging/util/words.js';
+import { entitySchema } from '../../../messaging/wire/schemas/model.js';
 import { openReadOnly, tableNames, withDatabase } from '../database.js';
 
 /** Maximum number of faulty rows that are reported individually. */

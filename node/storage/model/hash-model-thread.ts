@@ -2,8 +2,8 @@
 
 import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { type HashedModel, modelHashes } from '../../model/hash.js';
 import { openReadOnly, withDatabase } from '../database.js';
 import { cell, command, type HashJob, type HashMessage, type ModelHash, readyMaxMs } from './hash-model.js';

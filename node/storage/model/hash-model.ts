@@ -8,8 +8,8 @@
  * would need no thread, but would use all of the main thread's time.)
  */
 import { Worker } from 'node:worker_threads';
-import { QuorateError, type WireError } from '../../../messaging/errors.js';
-import type { Position } from '../../../messaging/position.js';
+import { QuorateError, type WireError } from '../../../messaging/wire/errors.js';
+import type { Position } from '../../../messaging/wire/position.js';
 import type { ModelHashes } from '../../model/hash.js';
 
 export interface ModelHash extends ModelHashes {

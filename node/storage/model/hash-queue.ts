@@ -3,7 +3,7 @@
  * the work that advances the model. Hashes therefore do not share a queue with the jobs on snapshots, and they are
  * cancelled when the model is replaced.
  */
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { JobQueue } from '../job-queue.js';
 import type { PreparedHash } from './hash-model.js';
 

@@ -6,9 +6,9 @@
 
 import { promises as fs } from 'node:fs';
 import { dirname } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
-import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Entity, EntityPatch } from '../../../messaging/wire/schemas/model.js';
 import type { HashedModel } from '../../model/hash.js';
 import { LargeChanges, smallChangeBytesMax } from '../../model/large-changes.js';
 import type {

@@ -4,7 +4,7 @@
  * thread would not work: it cannot be terminated during a system call, so the controller could not exit.
  */
 import { type ChildProcess, fork } from 'node:child_process';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { JobQueue } from '../job-queue.js';
 import type { FolderJobs, FolderMessage } from './folder-jobs.js';
 

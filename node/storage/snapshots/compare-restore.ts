@@ -4,11 +4,11 @@
  * timelines. Runs in the worker thread.
  */
 import { hash } from 'node:crypto';
-import { nextOfConfig, withoutNext } from '../../../messaging/kinds/config.js';
-import { canonicalJson } from '../../../messaging/model/entity-hash.js';
-import { affectedRouters } from '../../../messaging/rollout-policy/allowance.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
-import { type EntityDifference, entityDifferenceSchema } from '../../../messaging/schemas/router.js';
+import { affectedRouters } from '../../../messaging/rules/rollout-policy/allowance.js';
+import { nextOfConfig, withoutNext } from '../../../messaging/wire/kinds/config.js';
+import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import { type EntityDifference, entityDifferenceSchema } from '../../../messaging/wire/schemas/router.js';
 import { byCodeUnit } from '../../model/store.js';
 import { differenceBytesMax, differenceEntitiesMax } from '../../model/transition.js';
 import { openReadOnly, translate, withDatabase } from '../database.js';

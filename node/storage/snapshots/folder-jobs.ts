@@ -4,10 +4,10 @@
  */
 import { fsyncSync, openSync, readSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { QuorateError, toQuorateError, type WireError } from '../../../messaging/errors.js';
-import { syncFolder, withDescriptor } from '../../../messaging/util/atomic-file.js';
-import { makeDirectory } from '../../../messaging/util/make-directory.js';
-import { isOfOtherSpelling } from '../../../messaging/util/own-path.js';
+import { syncFolder, withDescriptor } from '../../../messaging/files/atomic-file.js';
+import { makeDirectory } from '../../../messaging/files/make-directory.js';
+import { isOfOtherSpelling } from '../../../messaging/files/own-path.js';
+import { QuorateError, toQuorateError, type WireError } from '../../../messaging/wire/errors.js';
 import { sizeOf } from '../directory/files.js';
 import { findSnapshot, listSnapshots, manifestOf, namesIn } from './catalogue.js';
 import { inspectSnapshot } from './inspect.js';

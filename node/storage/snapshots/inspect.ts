@@ -12,9 +12,9 @@ import { copyFileSync, existsSync, mkdtempSync, openSync, readSync, rmSync, stat
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { indexTypeSchema, positionSchema, timelineSchema } from '../../../messaging/position.js';
-import { withDescriptor } from '../../../messaging/util/atomic-file.js';
+import { withDescriptor } from '../../../messaging/files/atomic-file.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { indexTypeSchema, positionSchema, timelineSchema } from '../../../messaging/wire/position.js';
 import type { ModelMeta } from '../../model/store.js';
 import {
   applicationIdOf,

@@ -1,9 +1,9 @@
 /** Snapshots made by this controller: those requested by users, and those that followers fetch. */
 import { readdirSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
-import { comparable } from '../../../messaging/position.js';
-import { makeDirectory } from '../../../messaging/util/make-directory.js';
+import { makeDirectory } from '../../../messaging/files/make-directory.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { comparable } from '../../../messaging/wire/position.js';
 import type { ModelMeta } from '../../model/store.js';
 import type { Index } from '../../raft/types.js';
 import { emptyFolder, removeDatabase } from '../directory/files.js';

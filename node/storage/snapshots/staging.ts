@@ -16,9 +16,9 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { QuorateError } from '../../../messaging/errors.js';
-import { syncFile, syncFolder } from '../../../messaging/util/atomic-file.js';
+import { syncFile, syncFolder } from '../../../messaging/files/atomic-file.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { emptyFolder, isNoRoom, sizeOf } from '../directory/files.js';
 import type { ChunkSource, SnapshotFile, StagedSnapshot, Staging, StagingMeta } from '../types.js';
 import { isVerdictOnFile } from './inspect.js';

@@ -3,7 +3,7 @@
  * serves a backup folder instead: see `backup-folder.ts`.
  */
 import { parentPort } from 'node:worker_threads';
-import { toQuorateError } from '../../../messaging/errors.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { serveFolderJobs } from './folder-jobs.js';
 import { perform } from './jobs.js';
 import type { Job, JobOutcome } from './worker.js';

@@ -5,7 +5,7 @@
 
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { QuorateError, type WireError } from '../../../messaging/errors.js';
+import { QuorateError, type WireError } from '../../../messaging/wire/errors.js';
 import { type JobOptions, JobQueue } from '../job-queue.js';
 import type { RestoredModel } from '../model-swap/restored-model.js';
 import type { ModeChange, RestoreComparison, SnapshotFile } from '../types.js';

@@ -2,8 +2,8 @@
 
 import { existsSync, mkdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
-import { renameDurably, syncFile } from '../../../messaging/util/atomic-file.js';
+import { renameDurably, syncFile } from '../../../messaging/files/atomic-file.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { openReadOnly, schemaVersionOf, translate, withDatabase } from '../database.js';
 import { removeDatabase, sha256OfFile, sizeOf } from '../directory/files.js';
 import { hashContents } from '../model/content-hash.js';

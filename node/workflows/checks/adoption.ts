@@ -1,7 +1,8 @@
 /** Checks that run before routers discard their model and follow this cluster. */
-import { gateRemedy } from '../../../messaging/errors.js';
-import type { FeatureGate } from '../../../messaging/feature-gates.js';
+
 import { formatCount, listed, plural } from '../../../messaging/util/words.js';
+import { gateRemedy } from '../../../messaging/wire/errors.js';
+import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
 import { type Check, fail, ok, warn } from './check.js';
 
 const adoptionGate: FeatureGate = 'router-adoption';

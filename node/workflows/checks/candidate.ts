@@ -3,13 +3,13 @@
  * clock, disk and NATS connection, because the candidate will depend on them as a member.
  */
 
-import { gateRemedy } from '../../../messaging/errors.js';
 import { advertisedOf, advertiseRemedy, skippedInWords } from '../../../messaging/nats/advertised.js';
 import { maxPayloadNeededBytes, natsRoundTripFailMs, natsRoundTripWarnMs } from '../../../messaging/nats/needs.js';
-import { agreeVersion } from '../../../messaging/protocol.js';
-import { controllersMax } from '../../../messaging/schemas/router.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
+import { gateRemedy } from '../../../messaging/wire/errors.js';
+import { agreeVersion } from '../../../messaging/wire/protocol.js';
+import { controllersMax } from '../../../messaging/wire/schemas/router.js';
 import { gatesBeyond } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
 import { type Facts, isMemberNow, type Probe, rivalRemedy } from '../facts.js';

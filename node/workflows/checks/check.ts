@@ -3,10 +3,10 @@
  * facts to a finding.
  */
 
-import { gateRemedy } from '../../../messaging/errors.js';
-import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import type { Finding, Impact, WorkflowParameters } from '../../../messaging/index.js';
 import { plural } from '../../../messaging/util/words.js';
+import { gateRemedy } from '../../../messaging/wire/errors.js';
+import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
 import type { Facts } from '../facts.js';
 
 export interface Check {

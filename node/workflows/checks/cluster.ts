@@ -1,7 +1,7 @@
 /** Checks of the cluster's current state, which run before every change of membership or leadership. */
 
-import { awaitedRestart, isDrivenByDeploy, restarterOf } from '../../../messaging/health/operator-wait.js';
-import { howTo } from '../../../messaging/health/remedies.js';
+import { awaitedRestart, isDrivenByDeploy, restarterOf } from '../../../messaging/rules/health/operator-wait.js';
+import { howTo } from '../../../messaging/rules/health/remedies.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { heardNow, isHealthy, placeIn, rivalRemedy, unableVoters } from '../facts.js';

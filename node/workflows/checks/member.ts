@@ -1,7 +1,7 @@
 /** Checks of an existing member, for example one that is about to be removed or to become the leader. */
 
-import { replaceCommand } from '../../../messaging/health/remedies.js';
-import { inabilitiesInWords, spareVotersWithout } from '../../../messaging/health/voters.js';
+import { replaceCommand } from '../../../messaging/rules/health/remedies.js';
+import { inabilitiesInWords, spareVotersWithout } from '../../../messaging/rules/health/voters.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { isVoter } from '../../raft/index.js';

@@ -1,6 +1,6 @@
-import { formatPosition, relateTimelines } from '../../../messaging/position.js';
-import { namesText } from '../../../messaging/rollout/reports.js';
+import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { formatCount, plural } from '../../../messaging/util/words.js';
+import { formatPosition, relateTimelines } from '../../../messaging/wire/position.js';
 import { votersOf } from '../../raft/index.js';
 import type { KindDifference } from '../../storage/types.js';
 import type { Facts, RestoreAnswer, RestoreFacts } from '../facts.js';

@@ -4,9 +4,9 @@
  * first.
  */
 
-import { QuorateError } from '../../../messaging/errors.js';
-import { isAsked, type Operation, type StepRecord } from '../../../messaging/schemas/operations.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { isAsked, type Operation, type StepRecord } from '../../../messaging/wire/schemas/operations.js';
 import type { Step, Workflow } from '../definition.js';
 import { stepOf, stepsOf } from './record.js';
 

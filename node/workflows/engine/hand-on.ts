@@ -4,8 +4,8 @@
  * break the operation. So the leader transfers leadership to a voter that knows the workflow. If there is no such
  * voter, the leader raises an alarm and tries again later, while the operation waits.
  */
-import { agreeVersion, type VersionRange } from '../../../messaging/protocol.js';
-import type { Operation } from '../../../messaging/schemas/operations.js';
+import { agreeVersion, type VersionRange } from '../../../messaging/wire/protocol.js';
+import type { Operation } from '../../../messaging/wire/schemas/operations.js';
 import type { Actions } from '../actions.js';
 import type { Workflow } from '../definition.js';
 

@@ -5,18 +5,18 @@
  * when leadership begins and ends.
  */
 
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import type { FeatureGate } from '../../../messaging/feature-gates.js';
-import { canonicalJson } from '../../../messaging/model/entity-hash.js';
-import { refuseChanged } from '../../../messaging/operations/confirmed-plan.js';
-import type { ApiResult } from '../../../messaging/schemas/api.js';
+import { refuseChanged } from '../../../messaging/rules/operations/confirmed-plan.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
+import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
+import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
 import {
   type ConfirmedPlan,
   isAsked,
   type Operation,
   type OperationPlan,
   type WorkflowParameters,
-} from '../../../messaging/schemas/operations.js';
+} from '../../../messaging/wire/schemas/operations.js';
 import { isUnderWay, type OperationRecord } from '../../model/index.js';
 import type { Actions } from '../actions.js';
 import { workflowOf, workflows } from '../all.js';

@@ -1,9 +1,14 @@
 /** Plans an operation before anything changes: its target, the findings of its checks, and its effect. Pure. */
 
-import { QuorateError } from '../../../messaging/errors.js';
-import type { Finding, Operation, OperationPlan, WorkflowParameters } from '../../../messaging/schemas/operations.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type {
+  Finding,
+  Operation,
+  OperationPlan,
+  WorkflowParameters,
+} from '../../../messaging/wire/schemas/operations.js';
 import { workflowOf } from '../all.js';
 import type { Check } from '../checks/index.js';
 import { type Facts, heardNow, isMemberNow } from '../facts.js';

@@ -1,8 +1,8 @@
 /** Pure functions that create and update an operation's record. */
 
-import type { QuorateError } from '../../../messaging/errors.js';
 import type { Finding, Operation, OperationParameters, StepRecord, WireError } from '../../../messaging/index.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import type { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Workflow } from '../definition.js';
 
 export type Phase = 'steps' | 'verifications';

@@ -4,8 +4,8 @@
  * needs nothing else.
  */
 
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { isAsked, type Operation } from '../../../messaging/schemas/operations.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { isAsked, type Operation } from '../../../messaging/wire/schemas/operations.js';
 import type { OperationRecord } from '../../model/index.js';
 import type { Actions } from '../actions.js';
 import { type RecheckName, rechecks, rechecksInPause } from '../checks/rechecks.js';

@@ -1,5 +1,5 @@
 /** The backup that an operation makes before it replaces the model. */
-import { toQuorateError } from '../../../messaging/errors.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { isVoter, membersOf } from '../../raft/index.js';
 import type { BackupAnswer } from '../actions.js';
 import type { Step, Work } from '../definition.js';

@@ -3,7 +3,7 @@
  * the operator's command does it while the leader waits in the revoke step. The command republishes its report until
  * the operation ends, so that a new leader receives it too.
  */
-import { type KeyReport, revokeStepName } from '../../../messaging/schemas/operations.js';
+import { type KeyReport, revokeStepName } from '../../../messaging/wire/schemas/operations.js';
 import { cluster, keys } from '../checks/index.js';
 import type { Step, Verification, Work } from '../definition.js';
 import { contactHealthyMs } from '../facts.js';

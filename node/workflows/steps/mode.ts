@@ -5,8 +5,8 @@
  * afterwards. If the controller stops at any step, it restarts in its old or its new mode, and the operation continues.
  */
 
-import { formatPosition, type IndexType } from '../../../messaging/position.js';
 import { formatCount, plural } from '../../../messaging/util/words.js';
+import { formatPosition, type IndexType } from '../../../messaging/wire/position.js';
 import type { RoutersArrived } from '../actions.js';
 import { leftBehindBy } from '../checks/mode.js';
 import type { NoReturn, Step, Verification } from '../definition.js';

@@ -4,7 +4,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import { toQuorateError } from '../../../messaging/errors.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Work } from '../definition.js';
 import { failed, isPassing, logProgress, waitUntil } from './waits.js';
 

@@ -7,7 +7,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
-import { isErrorCode } from '../../../messaging/errors.js';
+import { isErrorCode } from '../../../messaging/wire/errors.js';
 import {
   decideStart,
   ruleFor,

@@ -1,6 +1,6 @@
 /** A leader whose log cannot be written keeps the unstored entries in memory, and transfers leadership immediately. */
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { systemClock } from '../../../node/member/clock.js';
 import { FullDisk } from '../../../node/member/disk/full-disk.js';
 import type { RaftStore } from '../../../node/storage/index.js';

@@ -1,8 +1,8 @@
 /** Runs members in one process, with a real nats-server and real files, but without the controller around them. */
 
-import { QuorateError } from '../../../messaging/errors.js';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
-import type { VersionRange } from '../../../messaging/protocol.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { VersionRange } from '../../../messaging/wire/protocol.js';
 import { eventLoopScheduler, systemClock } from '../../../node/member/clock.js';
 import { type AppliedEntry, Member, type ProposalOutcome } from '../../../node/member/member.js';
 import { SnapshotFetcher, SnapshotServer } from '../../../node/member/snapshot-transfer.js';

@@ -1,6 +1,6 @@
 import { decode, encode } from '@msgpack/msgpack';
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import {
   chunkBytesMax,
   defaultPace,

@@ -5,7 +5,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { eventLoopScheduler, systemClock } from '../../../node/member/clock.js';
 import type { AppliedEntry } from '../../../node/member/replica.js';
 import { Standalone } from '../../../node/member/standalone.js';

@@ -3,7 +3,7 @@
  * disks are simulated.
  */
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { Compaction, heldBytesMin, keptBytes } from '../../../node/member/disk/compaction.js';
 import { Member } from '../../../node/member/member.js';
 import { SnapshotFetcher, SnapshotServer } from '../../../node/member/snapshot-transfer.js';

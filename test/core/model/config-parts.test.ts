@@ -3,12 +3,12 @@
  * the router applies changes to them.
  */
 import test from 'ava';
+import { RouterModel } from '../../../messaging/clients/router/model-view.js';
+import { toChange } from '../../../messaging/clients/router/sync/change.js';
+import { partAfter, partOf } from '../../../messaging/clients/router/sync/part.js';
 import type { Entity, ModelChange } from '../../../messaging/index.js';
-import { configIdsOf } from '../../../messaging/kinds/config.js';
-import { selectionOf, selects } from '../../../messaging/model/selection.js';
-import { RouterModel } from '../../../messaging/router/model-view.js';
-import { toChange } from '../../../messaging/router/sync/change.js';
-import { partAfter, partOf } from '../../../messaging/router/sync/part.js';
+import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
+import { selectionOf, selects } from '../../../messaging/wire/kinds/selection.js';
 import { SharedModel, type Wanted } from '../../../node/server/routers/sync/shared-model.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import { ModelSource, Replica, sorted } from '../../system/router/support/source.js';

@@ -1,7 +1,7 @@
 /** Tests configs in the state machine, and the validation that the leader performs before it proposes them. */
 import test from 'ava';
 import { changeText } from '../../../console/presentation/past-changes.js';
-import { entityDraftSchema } from '../../../messaging/schemas/model.js';
+import { entityDraftSchema } from '../../../messaging/wire/schemas/model.js';
 import {
   decodeCommand,
   type EntityCommand,

@@ -4,8 +4,8 @@
  */
 
 import test from 'ava';
-import { featureGateNames } from '../../../messaging/feature-gates.js';
 import type { Member, Operation, VersionRange } from '../../../messaging/index.js';
+import { featureGateNames } from '../../../messaging/wire/feature-gates.js';
 import { applyBatch, type Command, GateCache, modelHash, UnappliableEntry } from '../../../node/model/index.js';
 import { gateToRaise } from '../../../node/server/leader/gate-keeper.js';
 import { MemoryModelStore } from '../../support/memory-model-store.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { allowanceRefusal } from '../../../messaging/rollout-policy/allowance.js';
+import { allowanceRefusal } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { type ModelStore, modelHash, recordBuckets } from '../../../node/model/index.js';
 import { Model } from './support.js';
 

@@ -1,8 +1,8 @@
 /** The command `import` keeps an entity's original id, version and times, and is idempotent. */
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/index.js';
-import { entitiesSha256 } from '../../../messaging/model/entity-hash.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { entitiesSha256 } from '../../../messaging/wire/model/entity-hash.js';
 import { everyEntity, modelHashes, prepareImport } from '../../../node/model/index.js';
 import { Model, stamp } from './support.js';
 

@@ -2,8 +2,8 @@
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { nthRequestId } from '../../../messaging/identifiers.js';
-import type { StagedRollout } from '../../../messaging/schemas/stages.js';
+import { nthRequestId } from '../../../messaging/wire/identifiers.js';
+import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import {
   type Command,
   journalBytesCeiling,

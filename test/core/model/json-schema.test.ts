@@ -1,7 +1,7 @@
 import test from 'ava';
-import { document, type JsonMap, schemaDocument } from '../../../messaging/kinds/document.js';
-import { SchemaChecker, type SchemaProblem } from '../../../messaging/kinds/json-schema.js';
-import { canonicalJson } from '../../../messaging/model/entity-hash.js';
+import { SchemaChecker, type SchemaProblem } from '../../../messaging/rules/model/json-schema.js';
+import { document, type JsonMap, schemaDocument } from '../../../messaging/wire/kinds/document.js';
+import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 
 const checker = new SchemaChecker(30_000);
 const inWords = (problem: SchemaProblem | null): string =>

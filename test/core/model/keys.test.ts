@@ -1,9 +1,9 @@
 /** The register of keys in the state machine. */
 import test from 'ava';
-import { supportedVersions } from '../../../messaging/protocol.js';
-import { entryIdOf, keyStateOf } from '../../../messaging/registers/key-register.js';
-import { keyTag, replacedKeysTag } from '../../../messaging/registers/revocation.js';
-import type { KeyEntry } from '../../../messaging/schemas/keys.js';
+import { entryIdOf, keyStateOf } from '../../../messaging/rules/registers/key-register.js';
+import { keyTag, replacedKeysTag } from '../../../messaging/rules/registers/revocation.js';
+import { supportedVersions } from '../../../messaging/wire/protocol.js';
+import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import { type Command, keyEntries, recoverModel } from '../../../node/model/index.js';
 import { inShort, Model } from './support.js';
 

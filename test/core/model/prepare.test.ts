@@ -1,5 +1,5 @@
 import test from 'ava';
-import { entityDraftSchema } from '../../../messaging/schemas/model.js';
+import { entityDraftSchema } from '../../../messaging/wire/schemas/model.js';
 import {
   decodeCommand,
   encodeCommand,

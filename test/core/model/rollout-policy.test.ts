@@ -1,7 +1,7 @@
 /** The rollout policy, as the state machine enforces it. */
 import test from 'ava';
-import { retiredTag, revokedTag } from '../../../messaging/registers/revocation.js';
-import type { StagedRollout } from '../../../messaging/schemas/stages.js';
+import { retiredTag, revokedTag } from '../../../messaging/rules/registers/revocation.js';
+import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { type Outcome, policyChanges, prepareUpdate } from '../../../node/model/index.js';
 import { FleetModel } from '../../support/fleet-model.js';
 import { firstStage } from '../../support/reports.js';

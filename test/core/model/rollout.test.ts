@@ -1,6 +1,6 @@
 /** The rules that the state machine enforces during a staged rollout. */
 import test from 'ava';
-import type { RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
+import type { RolloutPlan, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { decodeCommand, encodeCommand, schemaSha256Of, UnappliableEntry } from '../../../node/model/index.js';
 import { inShort, Model, stamp } from './support.js';
 

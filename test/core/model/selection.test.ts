@@ -1,5 +1,5 @@
 import test from 'ava';
-import { selectionOf, selects } from '../../../messaging/model/selection.js';
+import { selectionOf, selects } from '../../../messaging/wire/kinds/selection.js';
 import { everyEntity } from '../../../node/model/index.js';
 import { Model } from './support.js';
 

@@ -1,7 +1,7 @@
 /** Helpers for the model's tests, mainly a model that applies each command as one log entry. */
 
-import { QuorateError } from '../../../messaging/errors.js';
-import { entityDraftSchema } from '../../../messaging/schemas/model.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { entityDraftSchema } from '../../../messaging/wire/schemas/model.js';
 import {
   applyBatch,
   beginTimeline,

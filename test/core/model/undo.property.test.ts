@@ -1,8 +1,8 @@
 /** Property tests for writes and their undo, with seeded random changes that use arbitrary valid keys and values. */
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
-import { changeOf } from '../../../messaging/router/connection/link.js';
-import { type Entity, entitySchema } from '../../../messaging/schemas/model.js';
+import { changeOf } from '../../../messaging/clients/router/connection/link.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { type Entity, entitySchema } from '../../../messaging/wire/schemas/model.js';
 import {
   applyBatch,
   type ChangeRow,

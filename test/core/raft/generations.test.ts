@@ -6,7 +6,7 @@ import {
   encodeConfChange,
   encodeRaftMessage,
   type RaftWireMessage,
-} from '../../../messaging/raft-codec.js';
+} from '../../../messaging/wire/raft-codec.js';
 import {
   applyConfChange,
   type Configuration,

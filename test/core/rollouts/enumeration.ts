@@ -4,10 +4,10 @@
  */
 import test from 'ava';
 import { planWithinPolicy } from '../../../console/rollout/policy.js';
-import { parseStages } from '../../../messaging/rollout/stage-sizes.js';
-import { exposedTo, failuresWith } from '../../../messaging/rollout-policy/failed-changes.js';
-import type { Applied } from '../../../messaging/schemas/rollout.js';
-import type { FailedChange, StagedRollout } from '../../../messaging/schemas/stages.js';
+import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { exposedTo, failuresWith } from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
+import type { FailedChange, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { conditionsIn, conditionsWith, stateOf } from '../../../node/server/rollouts/router-state.js';
 import { decideStage, type StageDecision, wholeChange } from '../../../node/server/rollouts/stage-decision.js';
 import { firstStage, written } from '../../support/reports.js';

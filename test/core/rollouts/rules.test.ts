@@ -1,8 +1,8 @@
 /** The smaller rules of a rollout. */
 import test from 'ava';
-import { skipRefusal } from '../../../messaging/rollout/report-verdict.js';
-import { unintendedStop } from '../../../messaging/rollout/router-effects.js';
-import type { Rejection } from '../../../messaging/schemas/rollout.js';
+import { skipRefusal } from '../../../messaging/rules/rollout/report-verdict.js';
+import { unintendedStop } from '../../../messaging/rules/rollout/router-effects.js';
+import type { Rejection } from '../../../messaging/wire/schemas/rollout.js';
 import { hasStalled } from '../../../node/server/rollouts/next-step.js';
 import { conditionsIn, conditionsWith, type RouterState, stateOf } from '../../../node/server/rollouts/router-state.js';
 import { firstStage, written } from '../../support/reports.js';

@@ -1,6 +1,6 @@
 /** What the leader does with a stage, for each state of its routers. */
 import test from 'ava';
-import { outcomeText } from '../../../messaging/rollout/reports.js';
+import { outcomeText } from '../../../messaging/rules/rollout/reports.js';
 import { type Fleet, type Given, stageOf, timeoutMs } from './support.js';
 
 /** Lets time pass until the leader takes a step. `late` marks a step that has to wait for a timeout. */

@@ -1,6 +1,6 @@
 /** A stage of a rollout on a fleet in memory, judged on injected time. Each letter is a router. */
-import type { Applied, Rejection } from '../../../messaging/schemas/rollout.js';
-import type { PlannedWrite, StagedRollout } from '../../../messaging/schemas/stages.js';
+import type { Applied, Rejection } from '../../../messaging/wire/schemas/rollout.js';
+import type { PlannedWrite, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { type RouterVerdict, stateAt } from '../../../node/server/rollouts/command-changes.js';
 import { nextStep } from '../../../node/server/rollouts/next-step.js';
 import { participantsOf, type Stage } from '../../../node/server/rollouts/participants.js';

@@ -1,7 +1,7 @@
 /** Fills the given disk, and prints the responses of storage as JSON. See full-disk.test.ts. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { openStorage } from '../../../node/storage/index.js';
 import { entity } from './model-store-contract.js';
 import { entry } from './raft-store-contract.js';

@@ -5,7 +5,7 @@ import { constants } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { toStorageError } from '../../../node/storage/database.js';
 import { isNoRoom } from '../../../node/storage/directory/files.js';
 import { Database } from '../../../node/storage/sqlite.js';

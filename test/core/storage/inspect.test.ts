@@ -4,7 +4,7 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } fro
 import { join } from 'node:path';
 import ava from 'ava';
 import Database from 'better-sqlite3';
-import { type ErrorCode, QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { type ErrorCode, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { examineDirectory } from '../../../node/storage/directory/doctor.js';
 import { pendingReset, resetNoteName } from '../../../node/storage/directory/reset.js';
 import { openStorage, type SnapshotFile } from '../../../node/storage/index.js';

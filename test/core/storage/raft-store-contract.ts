@@ -1,6 +1,6 @@
 /** Contract tests for `RaftStore`, which run against the SQLite and the in-memory implementation. */
 import type { TestFn } from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { unknownLogEnd } from '../../../node/raft/data-loss.js';
 import { InvariantViolation } from '../../../node/raft/invariant.js';
 import type { Entry, HardState } from '../../../node/raft/types.js';

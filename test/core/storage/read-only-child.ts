@@ -4,7 +4,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { toQuorateError } from '../../../messaging/errors.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { examineDirectory } from '../../../node/storage/directory/doctor.js';
 import { inspectDirectory, lockDirectory, openStorage } from '../../../node/storage/index.js';
 import { remount, SmallDisk } from '../../support/small-disk.js';

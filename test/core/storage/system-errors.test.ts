@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { toQuorateError } from '../../../messaging/errors.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { openDatabase, toStorageError } from '../../../node/storage/database.js';
 import { raftSchema } from '../../../node/storage/schema.js';
 import { Database } from '../../../node/storage/sqlite.js';

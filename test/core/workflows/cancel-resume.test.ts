@@ -1,7 +1,7 @@
 /** Cancelling an operation at each step, and resuming one that failed. */
 import test, { type ExecutionContext } from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
 import type { Operation, WorkflowParameters } from '../../../messaging/index.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { byCodeUnit } from '../../../node/model/index.js';
 import { type Configuration, membersOf } from '../../../node/raft/index.js';
 import { stepsOf } from '../../../node/workflows/engine/record.js';

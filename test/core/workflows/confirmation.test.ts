@@ -1,6 +1,5 @@
 /** A confirmation covers only the plan that was shown. */
 import test from 'ava';
-import { toQuorateError } from '../../../messaging/errors.js';
 import type { Finding } from '../../../messaging/index.js';
 import {
   confirmedOf,
@@ -8,7 +7,8 @@ import {
   refuseChanged,
   type ShownPlan,
   worseFindings,
-} from '../../../messaging/operations/confirmed-plan.js';
+} from '../../../messaging/rules/operations/confirmed-plan.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { inWords, workflows } from '../../../node/workflows/all.js';
 import { judgeCancel } from '../../../node/workflows/engine/control.js';
 import { planFrom } from '../../../node/workflows/engine/plan.js';

@@ -1,8 +1,8 @@
 /** Runs each row of `guards.ts` through the engine, in every workflow that must have it. */
 import test from 'ava';
-import { mayShareRestart } from '../../../messaging/health/operator-wait.js';
 import type { Operation, OperationParameters } from '../../../messaging/index.js';
-import { reservationPrefixes } from '../../../messaging/schemas/reservation.js';
+import { mayShareRestart } from '../../../messaging/rules/health/operator-wait.js';
+import { reservationPrefixes } from '../../../messaging/wire/schemas/reservation.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { type RecheckName, rechecks } from '../../../node/workflows/checks/rechecks.js';
 import { newOperation, withStep } from '../../../node/workflows/engine/record.js';

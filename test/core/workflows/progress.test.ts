@@ -1,6 +1,6 @@
 /** Slow is not failed: single steps in virtual time, against members that are slow, silent or broken. */
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { StallWatch } from '../../../node/server/routers/presence/stall-watch.js';
 import type { Work } from '../../../node/workflows/definition.js';

@@ -4,7 +4,6 @@
  * the leader before or after any of its actions.
  */
 
-import { QuorateError } from '../../../messaging/errors.js';
 import type {
   IndexType,
   Member,
@@ -14,6 +13,7 @@ import type {
   VersionRange,
   WorkflowParameters,
 } from '../../../messaging/index.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import {
   applyBatch,
   encodeCommand,

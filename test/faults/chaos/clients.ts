@@ -3,8 +3,8 @@
  * request began, when it was answered, and the answer. A request that a client abandons has an unknown outcome.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isRetryable, QuorateError } from '../../../messaging/errors.js';
 import type { ApiClient } from '../../../messaging/index.js';
+import { isRetryable, QuorateError } from '../../../messaging/wire/errors.js';
 import type { Random } from '../../support/random.js';
 import { eventually } from '../../support/wait.js';
 import type { EntityInput, EntityOperation, EntityOutput } from '../simulator/entity-history.js';

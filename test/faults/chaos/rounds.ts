@@ -4,7 +4,7 @@
  * clients' history and the journals.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
+import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
 import type { ModelChange, Position } from '../../../messaging/index.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';

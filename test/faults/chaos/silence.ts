@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { followCluster } from '../../../console/admin/cluster-view.js';
-import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
+import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 
 export interface Silence {

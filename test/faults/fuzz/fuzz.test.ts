@@ -3,10 +3,10 @@
  * `npm run faults fuzz -- --messages 1000000`.
  */
 import test from 'ava';
-import { createApiClient } from '../../../messaging/api-client.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { permissionsOf } from '../../../messaging/nats/permissions.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { testSeed } from '../../support/seed.js';
 import { eventually } from '../../support/wait.js';
 import { anySubjectOf, reaches } from './listeners.js';

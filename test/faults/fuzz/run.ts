@@ -10,7 +10,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { costOf } from '../../bench/costs.js';
 import { openPseudoTerminal } from '../../bench/pseudo-terminal.js';
 import { isAlive } from '../../support/children.js';

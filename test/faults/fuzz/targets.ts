@@ -1,7 +1,7 @@
 /** The targets of the fuzzer: each subscribed subject with a valid message for it. The keys are those of `Subjects`. */
-import { QuorateError } from '../../../messaging/errors.js';
-import { apiVerbs } from '../../../messaging/schemas/api.js';
-import { keepaliveAddressee, lanes, routerVerbs, type Subjects } from '../../../messaging/subjects.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { apiVerbs } from '../../../messaging/wire/schemas/api.js';
+import { keepaliveAddressee, lanes, routerVerbs, type Subjects } from '../../../messaging/wire/subjects.js';
 import type { PeerVerb } from '../../../node/member/transport/index.js';
 import type { Random } from '../../support/random.js';
 

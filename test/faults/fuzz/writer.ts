@@ -1,5 +1,5 @@
 /** A client process that writes continuously until it receives SIGTERM, and then prints its statistics as JSON. */
-import { createApiClient } from '../../../messaging/api-client.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 
 const [url = '', cluster = ''] = process.argv.slice(2);

@@ -4,8 +4,8 @@
  * changes that the cluster has lost.
  */
 import { cpSync, rmSync } from 'node:fs';
-import type { Position } from '../../../messaging/position.js';
-import { connectRouter, type RouterClient } from '../../../messaging/router/client.js';
+import { connectRouter, type RouterClient } from '../../../messaging/clients/router/client.js';
+import type { Position } from '../../../messaging/wire/position.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import type { Random } from '../../support/random.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

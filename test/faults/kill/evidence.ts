@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import type { ModelChange, Position } from '../../../messaging/index.js';
-import { compareModels } from '../../../messaging/model/comparison.js';
+import { compareModels } from '../../../messaging/rules/model/comparison.js';
 import { examineDirectory } from '../../../node/storage/directory/doctor.js';
 import type { TestCluster } from '../../support/cluster.js';
 import type { History } from '../chaos/clients.js';

@@ -4,7 +4,7 @@
  * cluster that accepts writes. With `--bootstrap`, all controllers but one must be refused, and the command that the
  * refusal names must make them members.
  */
-import { createApiClient } from '../../../messaging/api-client.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
 import type { NodeStatus } from '../../../messaging/index.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { callQuorate } from '../../support/cli.js';

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { decodeRaftMessage, encodeRaftMessage, type RaftWireMessage } from '../../../messaging/raft-codec.js';
+import { decodeRaftMessage, encodeRaftMessage, type RaftWireMessage } from '../../../messaging/wire/raft-codec.js';
 import { Member } from '../../../node/member/member.js';
 import { SnapshotFetcher, SnapshotServer } from '../../../node/member/snapshot-transfer.js';
 import type { Message, RequiredLogEnd } from '../../../node/raft/types.js';
@@ -37,20 +37,22 @@ export const olderBuild: Build | undefined = folder === undefined ? undefined : 
 
 async function load(dist: string): Promise<Build> {
   const urlOf = (file: string): string => pathToFileURL(path.join(path.resolve(dist), file)).href;
-  const errors = urlOf('messaging/errors.js');
+  // Releases before 0.7.0 have no folder `wire`.
+  const wire = existsSync(path.join(dist, 'messaging', 'wire')) ? 'messaging/wire' : 'messaging';
+  const errors = urlOf(`${wire}/errors.js`);
   // Both builds must use the same error class, because the older member handles errors that the simulated disk throws.
   registerHooks({
     resolve(specifier, context, nextResolve) {
       const resolved = nextResolve(specifier, context);
       return resolved.url === errors
-        ? { ...resolved, url: new URL('../../../messaging/errors.js', import.meta.url).href }
+        ? { ...resolved, url: new URL('../../../messaging/wire/errors.js', import.meta.url).href }
         : resolved;
     },
   });
   // Releases before 0.3.0 name this folder differently.
   const member = existsSync(path.join(dist, 'node', 'member')) ? 'node/member' : 'node/cluster';
   const parts: readonly object[] = await Promise.all(
-    ['messaging/raft-codec.js', `${member}/member.js`, `${member}/snapshot-transfer.js`].map(
+    [`${wire}/raft-codec.js`, `${member}/member.js`, `${member}/snapshot-transfer.js`].map(
       (file) => import(urlOf(file)),
     ),
   );

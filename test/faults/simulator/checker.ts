@@ -3,7 +3,7 @@
  * uses none of the core's code, and counts majorities itself. Each log has its own checker, because a recovery begins a
  * new log while the remaining members of the old log must stay consistent.
  */
-import type { Timeline } from '../../../messaging/position.js';
+import type { Timeline } from '../../../messaging/wire/position.js';
 import type { AppliedEntry } from '../../../node/member/member.js';
 import { decodeCommand, type ModelMeta, type ModelStore, type Outcome } from '../../../node/model/index.js';
 import type {

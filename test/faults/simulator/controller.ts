@@ -3,9 +3,9 @@
  * incarnation has its own clock, transport and storage. Starts are decided by `decideStart`, as in production.
  */
 import { encode } from '@msgpack/msgpack';
-import { QuorateError } from '../../../messaging/errors.js';
-import type { Timeline } from '../../../messaging/position.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Timeline } from '../../../messaging/wire/position.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Clock } from '../../../node/member/clock.js';
 import type { AppliedEntry, Member } from '../../../node/member/member.js';
 import type { SnapshotServer } from '../../../node/member/snapshot-transfer.js';

@@ -8,8 +8,8 @@
  * - Installing a snapshot replaces the model and the log atomically.
  */
 
-import { QuorateError } from '../../../messaging/errors.js';
-import type { Timeline } from '../../../messaging/position.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Timeline } from '../../../messaging/wire/position.js';
 import {
   byCodeUnit,
   findKind,

@@ -7,7 +7,7 @@
  * A recovery may lose only the acknowledged writes that the chosen survivor's log lacks. Every write in that log must
  * be in the new model exactly once.
  */
-import type { Timeline } from '../../../messaging/position.js';
+import type { Timeline } from '../../../messaging/wire/position.js';
 import type { ModelMeta, ModelStore } from '../../../node/model/index.js';
 import { type Configuration, type Index, membersOf, type NodeId } from '../../../node/raft/index.js';
 import type { Checker } from './checker.js';

@@ -753,7 +753,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'version not compared',
-    file: 'messaging/model/rules.js',
+    file: 'messaging/rules/model/rules.js',
     find: 'if (version === null || version === entity.version)',
     replace: 'if (true)',
     why: 'A compare-and-set overwrites a change that its client has not seen.',

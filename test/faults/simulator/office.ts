@@ -4,8 +4,8 @@
  * and `Office` connects them to the simulation.
  */
 
-import type { Timeline } from '../../../messaging/position.js';
-import type { NodeState, NodeStatus } from '../../../messaging/schemas/status.js';
+import type { Timeline } from '../../../messaging/wire/position.js';
+import type { NodeState, NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Clock } from '../../../node/member/clock.js';
 import type { Transport } from '../../../node/member/transport/index.js';
 import type { OtherLog } from '../../../node/member/transport/other-log.js';

@@ -4,8 +4,8 @@
  * dropped.
  */
 
-import { toQuorateError } from '../../../messaging/errors.js';
-import { isAsked, type Operation, type WorkflowParameters } from '../../../messaging/schemas/operations.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import { isAsked, type Operation, type WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
 import type { Member } from '../../../node/member/member.js';
 import type { SnapshotServer } from '../../../node/member/snapshot-transfer.js';
 import { isUnderWay, type ModelStore } from '../../../node/model/index.js';

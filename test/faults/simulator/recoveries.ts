@@ -3,8 +3,9 @@
  * survivor with the production code, either online (`node/server/start/recovery.ts`) or on its data directory. The lost
  * voters may still return, alone or as a majority that elects a leader, and may at first be cut off from the new log.
  */
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { isMoreUpToDate, viewOfRecovery } from '../../../messaging/operations/recovery.js';
+
+import { isMoreUpToDate, viewOfRecovery } from '../../../messaging/rules/operations/recovery.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { NodeId } from '../../../node/raft/index.js';
 import type { SimulatedController } from './controller.js';
 import { PowerLoss } from './disk.js';

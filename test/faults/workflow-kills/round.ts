@@ -4,7 +4,7 @@
  * be left half done, and writes must continue.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isAsked, isKnown, type OperationView, type StepRecord } from '../../../messaging/schemas/operations.js';
+import { isAsked, isKnown, type OperationView, type StepRecord } from '../../../messaging/wire/schemas/operations.js';
 import { workflows } from '../../../node/workflows/index.js';
 import { type RunningProcess, startQuorate, tailOf } from '../../support/process.js';
 import { eventually, within } from '../../support/wait.js';

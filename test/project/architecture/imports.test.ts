@@ -10,7 +10,11 @@ test('no file in the checkout violates the import rules', (t) => {
 
 const refused: readonly (readonly [file: string, source: string])[] = [
   ['messaging/index.ts', "import { x } from '../node/raft/index.js';"],
-  ['messaging/schemas/api.ts', "export * from '../../console/theme.js';"],
+  ['messaging/wire/schemas/api.ts', "export * from '../../console/theme.js';"],
+  ['messaging/util/poll.ts', "import { x } from '../wire/errors.js';"],
+  ['messaging/wire/subjects.ts', "import { x } from '../nats/connection.js';"],
+  ['messaging/nats/connection.ts', "import type { X } from '../clients/api/client.js';"],
+  ['messaging/clients/router/client.ts', "import { x } from '../../rules/health/limits.js';"],
   ['node/raft/core.ts', "import { subjectsOf } from '../../messaging/index.js';"],
   ['node/raft/core.ts', "import type { Subjects } from '../../messaging/index.js';"],
   ['node/raft/core.ts', "import assert from 'node:assert';"],

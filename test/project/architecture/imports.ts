@@ -16,6 +16,20 @@ export interface Direction {
   readonly lazily?: { readonly files: readonly string[]; readonly folders: readonly string[] };
 }
 
+/** The folders of `messaging`, from the lowest layer up, and its entry points. Each may import those before it. */
+const messagingRooms = [
+  'version',
+  'util',
+  'wire',
+  'files',
+  'nats',
+  'clients',
+  'rules',
+  'testing',
+  'internal',
+  'index',
+].map((room) => `messaging/${room}`);
+
 /** The folders of `node/server`, from the lowest layer up. Each may import those before it. */
 const serverRooms = [
   ...['log', 'limits', 'config', 'routers', 'publish', 'context', 'watch', 'replica', 'history', 'backups'],
@@ -37,7 +51,7 @@ const consoleRooms = [
 ].map((room) => `console/${room}`);
 
 export const directions: readonly Direction[] = [
-  { folder: 'messaging', ours: [], packages: true },
+  ...messagingRooms.map((folder, at) => ({ folder, ours: messagingRooms.slice(0, at), packages: true })),
   { folder: 'node/raft', ours: [], packages: false },
   { folder: 'node/storage', ours: ['messaging', 'node/raft', 'node/model'], packages: true },
   { folder: 'node/model', ours: ['messaging', 'node/raft', 'node/storage'], packages: true },

@@ -6,7 +6,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import type { Finding } from '../../../messaging/schemas/operations.js';
+import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { checkoutRoot, findTool, toolPath } from '../../support/checkout.js';
 import { type RunningProcess, startProcess } from '../../support/process.js';
 import { scenario } from '../../support/shared-setup.js';

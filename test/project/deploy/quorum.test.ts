@@ -2,11 +2,11 @@
 import test from 'ava';
 import { factsOf } from '../../../console/admin/cluster-view.js';
 import { answeredFinding, unansweredFinding } from '../../../console/deploy/quorum-check.js';
-import { QuorateError } from '../../../messaging/errors.js';
-import { judgeHealth } from '../../../messaging/health/judge.js';
-import { membersOf } from '../../../messaging/health/members.js';
-import { spareVotersWithout } from '../../../messaging/health/voters.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { judgeHealth } from '../../../messaging/rules/health/judge.js';
+import { membersOf } from '../../../messaging/rules/health/members.js';
+import { spareVotersWithout } from '../../../messaging/rules/health/voters.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { blankStatus, fullStatus, progressOf, statusOf } from '../../ui/console/fixtures.js';
 
 for (const [voters, outgoing, able, spare] of [

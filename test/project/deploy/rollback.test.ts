@@ -10,8 +10,8 @@ import {
   restartFinding,
   rollbackFinding,
 } from '../../../console/deploy/rolling/rollback-checks.js';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { fullStatus, progressOf, statusOf } from '../../ui/console/fixtures.js';
 
 const ids = ['n1', 'n2', 'n3'];

@@ -4,8 +4,8 @@
  */
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { softwareVersion } from '../../../messaging/version.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { type RunningProcess, startProcess } from '../../support/process.js';
 import { scenario } from '../../support/shared-setup.js';

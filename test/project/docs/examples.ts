@@ -4,7 +4,7 @@
  * `fresh.test.ts` validates each against its schema.
  */
 import { randomUUID } from 'node:crypto';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { startCluster } from '../../support/cluster.js';
 import { patiently } from '../../support/wait.js';
 

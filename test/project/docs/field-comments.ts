@@ -13,12 +13,12 @@ export class FieldComments {
   readonly #included = new Map<string, readonly string[]>();
 
   constructor() {
-    const schemas = readdirSync(path.join(checkoutRoot, 'messaging', 'schemas'));
+    const schemas = readdirSync(path.join(checkoutRoot, 'messaging', 'wire', 'schemas'));
     const files = [
-      ...schemas.map((name) => `messaging/schemas/${name}`),
-      'messaging/position.ts',
-      'messaging/errors.ts',
-      'messaging/protocol.ts',
+      ...schemas.map((name) => `messaging/wire/schemas/${name}`),
+      'messaging/wire/position.ts',
+      'messaging/wire/errors.ts',
+      'messaging/wire/protocol.ts',
       'test/project/docs/json-output.ts',
       'test/project/docs/json-output-local.ts',
     ];

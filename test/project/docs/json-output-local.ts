@@ -4,14 +4,14 @@
  */
 import * as z from 'zod';
 import { contextSchema } from '../../../console/cli/config/contexts.js';
-import { positionSchema, timelineSchema } from '../../../messaging/position.js';
-import { snapshotViewSchema } from '../../../messaging/schemas/api.js';
-import { eventSchema } from '../../../messaging/schemas/events.js';
-import { keyEntrySchema } from '../../../messaging/schemas/keys.js';
-import { entitySchema } from '../../../messaging/schemas/model.js';
-import { findingSchema } from '../../../messaging/schemas/operations.js';
-import { rolloutSchema } from '../../../messaging/schemas/rollout.js';
-import { nodeStatusSchema, silentMemberSchema } from '../../../messaging/schemas/status.js';
+import { positionSchema, timelineSchema } from '../../../messaging/wire/position.js';
+import { snapshotViewSchema } from '../../../messaging/wire/schemas/api.js';
+import { eventSchema } from '../../../messaging/wire/schemas/events.js';
+import { keyEntrySchema } from '../../../messaging/wire/schemas/keys.js';
+import { entitySchema } from '../../../messaging/wire/schemas/model.js';
+import { findingSchema } from '../../../messaging/wire/schemas/operations.js';
+import { rolloutSchema } from '../../../messaging/wire/schemas/rollout.js';
+import { nodeStatusSchema, silentMemberSchema } from '../../../messaging/wire/schemas/status.js';
 
 const remarkSchema = z.object({ kind: z.string(), name: z.string(), why: z.string() });
 const countsSchema = z.record(z.string(), z.number());

@@ -5,19 +5,19 @@
 
 import * as z from 'zod';
 import { contextSchema } from '../../../console/cli/config/contexts.js';
-import { wireErrorSchema } from '../../../messaging/errors.js';
-import { positionSchema } from '../../../messaging/position.js';
-import { versionRangeSchema } from '../../../messaging/protocol.js';
-import { apiVerbs } from '../../../messaging/schemas/api.js';
-import { pastChangeSchema, undoPlanSchema } from '../../../messaging/schemas/changes.js';
-import { eventSchema } from '../../../messaging/schemas/events.js';
-import { entitySchema } from '../../../messaging/schemas/model.js';
-import { operationPlanSchema, operationViewSchema } from '../../../messaging/schemas/operations.js';
-import { rolloutSchema } from '../../../messaging/schemas/rollout.js';
-import { policyViewSchema } from '../../../messaging/schemas/rollout-policy.js';
-import { routerViewSchema } from '../../../messaging/schemas/router.js';
-import { rolloutViewSchema, stagedRolloutSchema } from '../../../messaging/schemas/stages.js';
-import { nodeStatusSchema } from '../../../messaging/schemas/status.js';
+import { wireErrorSchema } from '../../../messaging/wire/errors.js';
+import { positionSchema } from '../../../messaging/wire/position.js';
+import { versionRangeSchema } from '../../../messaging/wire/protocol.js';
+import { apiVerbs } from '../../../messaging/wire/schemas/api.js';
+import { pastChangeSchema, undoPlanSchema } from '../../../messaging/wire/schemas/changes.js';
+import { eventSchema } from '../../../messaging/wire/schemas/events.js';
+import { entitySchema } from '../../../messaging/wire/schemas/model.js';
+import { operationPlanSchema, operationViewSchema } from '../../../messaging/wire/schemas/operations.js';
+import { rolloutSchema } from '../../../messaging/wire/schemas/rollout.js';
+import { policyViewSchema } from '../../../messaging/wire/schemas/rollout-policy.js';
+import { routerViewSchema } from '../../../messaging/wire/schemas/router.js';
+import { rolloutViewSchema, stagedRolloutSchema } from '../../../messaging/wire/schemas/stages.js';
+import { nodeStatusSchema } from '../../../messaging/wire/schemas/status.js';
 import * as local from './json-output-local.js';
 
 const routersRetrySchema = z.object({

@@ -1,38 +1,38 @@
 /** The tables of docs/reference/protocol.md, made from the schemas. */
 import * as z from 'zod';
-import { wireErrorSchema } from '../../../messaging/errors.js';
-import { identifierPattern } from '../../../messaging/identifiers.js';
-import { kinds } from '../../../messaging/kinds/index.js';
 import { type Principal, permissionsOf, readOnlyVerbs } from '../../../messaging/nats/permissions.js';
-import { positionSchema, timelineSchema } from '../../../messaging/position.js';
-import { versionRangeSchema } from '../../../messaging/protocol.js';
-import { apiRequestSchema, apiResponseSchema, apiVerbs } from '../../../messaging/schemas/api.js';
+import { wireErrorSchema } from '../../../messaging/wire/errors.js';
+import { identifierPattern } from '../../../messaging/wire/identifiers.js';
+import { kinds } from '../../../messaging/wire/kinds/index.js';
+import { positionSchema, timelineSchema } from '../../../messaging/wire/position.js';
+import { versionRangeSchema } from '../../../messaging/wire/protocol.js';
+import { apiRequestSchema, apiResponseSchema, apiVerbs } from '../../../messaging/wire/schemas/api.js';
 import {
   changeCountSchema,
   pastChangeSchema,
   undoObstacleSchema,
   undoPlanSchema,
   undoStepSchema,
-} from '../../../messaging/schemas/changes.js';
+} from '../../../messaging/wire/schemas/changes.js';
 import {
   broadcastSchema,
   partChangeSchema,
   partMessageSchema,
   partReplySchema,
-} from '../../../messaging/schemas/directed.js';
+} from '../../../messaging/wire/schemas/directed.js';
 import {
   alertEventSchema,
   clusterEventSchema,
   clusterEventTypes,
   entityChangeEventSchema,
   routerEventSchema,
-} from '../../../messaging/schemas/events.js';
+} from '../../../messaging/wire/schemas/events.js';
 import {
   entityDraftSchema,
   entityPatchSchema,
   entitySchema,
   modelChangeSchema,
-} from '../../../messaging/schemas/model.js';
+} from '../../../messaging/wire/schemas/model.js';
 import {
   confirmedPlanSchema,
   findingSchema,
@@ -42,8 +42,8 @@ import {
   startParametersSchema,
   stepRecordSchema,
   workflowParametersSchema,
-} from '../../../messaging/schemas/operations.js';
-import { appliedSchema, rejectionSchema } from '../../../messaging/schemas/rollout.js';
+} from '../../../messaging/wire/schemas/operations.js';
+import { appliedSchema, rejectionSchema } from '../../../messaging/wire/schemas/rollout.js';
 import {
   endpointListSchema,
   endpointSchema,
@@ -57,15 +57,15 @@ import {
   routerViewSchema,
   syncReplySchema,
   syncRequestSchema,
-} from '../../../messaging/schemas/router.js';
+} from '../../../messaging/wire/schemas/router.js';
 import {
   alarmSchema,
   configurationSchema,
   memberSchema,
   nodeStatusSchema,
   progressSchema,
-} from '../../../messaging/schemas/status.js';
-import { subjectPatternsOf } from '../../../messaging/subjects.js';
+} from '../../../messaging/wire/schemas/status.js';
+import { subjectPatternsOf } from '../../../messaging/wire/subjects.js';
 
 import { type NamedSchema, SchemaTables } from './schema-tables.js';
 

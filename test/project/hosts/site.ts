@@ -6,11 +6,11 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
+import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
 import type { NodeStatus, OperationView } from '../../../messaging/index.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { toolPath } from '../../support/checkout.js';
 import { quorateMain, type RunningProcess, runQuorate, startProcess, tailOf } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

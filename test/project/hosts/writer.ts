@@ -5,9 +5,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { serversOf } from '../../../console/admin/auth/deployment.js';
 import { AuthStore } from '../../../console/admin/auth/store.js';
-import { createApiClient } from '../../../messaging/api-client.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 
 const store = new AuthStore(process.argv[2] ?? '');
 const deployment = store.read();

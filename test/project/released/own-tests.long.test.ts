@@ -34,6 +34,15 @@ const replaced = [
   'test/system/router/support/fake-cluster.js',
 ];
 
+/** Today's path of each of those modules that has moved. */
+const moved: Readonly<Record<string, string>> = {
+  'messaging/api-client.js': 'messaging/clients/api/client.js',
+  'messaging/errors.js': 'messaging/wire/errors.js',
+  'messaging/feature-gates.js': 'messaging/wire/feature-gates.js',
+  'messaging/protocol.js': 'messaging/wire/protocol.js',
+  'messaging/router/client.js': 'messaging/clients/router/client.js',
+};
+
 async function prepare(release: Release): Promise<string> {
   const cwd = await compileRelease(release);
   // Directed delivery has made most of the fetches unnecessary that this test of 0.3.0 counts.
@@ -41,7 +50,7 @@ async function prepare(release: Release): Promise<string> {
   if (release === '0.3.0') writeFileSync(parts, readFileSync(parts, 'utf8').replace(/^ *t\..*\bresyncs\b.*;$/gm, ''));
   symlinkSync(path.join(checkoutRoot, 'dist/packed'), path.join(cwd, 'dist/packed'));
   for (const name of replaced) {
-    const url = pathToFileURL(path.join(checkoutRoot, 'dist', name));
+    const url = pathToFileURL(path.join(checkoutRoot, 'dist', moved[name] ?? name));
     writeFileSync(path.join(cwd, 'dist', name), `export * from ${JSON.stringify(url)};\n`);
   }
   return cwd;

@@ -7,7 +7,7 @@ import test, { type ExecutionContext } from 'ava';
 import { loadConfigFile } from '../../../console/cli/config/file.js';
 import { readEntityFile } from '../../../console/model-files/apply/entity-files.js';
 import type { EntityDocument } from '../../../console/model-files/formats/entity-document.js';
-import { isJsonMap } from '../../../messaging/kinds/document.js';
+import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { seededRandom } from '../../support/random.js';
 import { testSeed } from '../../support/seed.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

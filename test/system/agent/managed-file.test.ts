@@ -4,7 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import { editsKeptMax } from '../../../console/agent/edit-keeper.js';
 import { legacyKeyOf } from '../../../console/agent/record.js';
-import { noConfig } from '../../../messaging/router/config/guard-state.js';
+import { noConfig } from '../../../messaging/clients/router/config/guard-state.js';
 import { isAlive, signalIfThere } from '../../support/children.js';
 import { eventually } from '../../support/wait.js';
 import { type Given, load, machine, never } from './support/machine.js';

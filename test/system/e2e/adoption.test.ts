@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { callWorkflow } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { hasAlarm, startForeignRouter } from '../../support/foreign-router.js';

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { supportedVersions } from '../../../messaging/protocol.js';
-import { endpointFileName } from '../../../messaging/router/disk/endpoint-file.js';
-import { endpointListSchema } from '../../../messaging/schemas/router.js';
+import { endpointFileName } from '../../../messaging/clients/router/disk/endpoint-file.js';
+import { supportedVersions } from '../../../messaging/wire/protocol.js';
+import { endpointListSchema } from '../../../messaging/wire/schemas/router.js';
 import { startCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 

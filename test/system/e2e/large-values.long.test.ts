@@ -1,8 +1,8 @@
 /** A real cluster whose journal outgrows its limit in bytes. */
 import test from 'ava';
-import { historyPages } from '../../../messaging/history/read.js';
-import { nthRequestId } from '../../../messaging/identifiers.js';
+import { historyPages } from '../../../messaging/rules/history/read.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
+import { nthRequestId } from '../../../messaging/wire/identifiers.js';
 import { recentIndexes } from '../../../node/model/index.js';
 import { pageBytesMax } from '../../../node/server/limits/answers.js';
 import { callQuorate } from '../../support/cli.js';

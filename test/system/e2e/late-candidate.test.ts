@@ -1,6 +1,6 @@
 import test from 'ava';
 import { natsHeaders } from '../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { startCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 

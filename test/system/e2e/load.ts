@@ -1,7 +1,7 @@
 /** Clients that write continuously. They record the acknowledged writes, and the longest gap between them. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiClient } from '../../../messaging/index.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { TestProcess } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 

@@ -7,9 +7,9 @@
  * its swap, or find the disk full at that point (`full-before-commit`, `full-after-commit`).
  */
 import { readFileSync } from 'node:fs';
-import { QuorateError } from '../../../messaging/errors.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { operationSchema } from '../../../messaging/schemas/operations.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { operationSchema } from '../../../messaging/wire/schemas/operations.js';
 import { runController } from '../../../node/server/run.js';
 import { SqliteRaftStore } from '../../../node/storage/log/raft-store.js';
 

@@ -5,9 +5,9 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
-import { newRequestId } from '../../../messaging/identifiers.js';
+import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
+import { newRequestId } from '../../../messaging/wire/identifiers.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { startNatsServer } from '../../support/nats.js';
 import { type RunningProcess, startProcess, startQuorate } from '../../support/process.js';

@@ -4,10 +4,10 @@
  * step.
  */
 import test, { type ExecutionContext } from 'ava';
-import { readIncidents } from '../../../messaging/history/read.js';
+import { connectRouter } from '../../../messaging/clients/router/client.js';
 import type { NodeStatus, OperationView, QuorateError, RouterView } from '../../../messaging/index.js';
-import { connectRouter } from '../../../messaging/router/client.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { readIncidents } from '../../../messaging/rules/history/read.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { firstDisagreement } from '../../support/agreement.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';

@@ -6,7 +6,7 @@ import { cpSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
-import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
+import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { startNatsServer } from '../../support/nats.js';
 import { startQuorate } from '../../support/process.js';

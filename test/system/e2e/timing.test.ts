@@ -1,7 +1,7 @@
 /** At short and long election timeouts, health reports neither a false failure nor a false success. */
 import test from 'ava';
-import { judgeHealth } from '../../../messaging/health/judge.js';
-import { heard } from '../../../messaging/health/members.js';
+import { judgeHealth } from '../../../messaging/rules/health/judge.js';
+import { heard } from '../../../messaging/rules/health/members.js';
 import { type Statuses, startCluster } from '../../support/cluster.js';
 import { untilHealth } from '../../support/health.js';
 

@@ -8,12 +8,12 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
+import { endpointFileName, readEndpointFile } from '../../../messaging/clients/router/disk/endpoint-file.js';
 import type { QuorateEvent } from '../../../messaging/index.js';
-import { supportedVersions } from '../../../messaging/protocol.js';
-import { endpointFileName, readEndpointFile } from '../../../messaging/router/disk/endpoint-file.js';
-import { endpointListSchema, heartbeatSchema } from '../../../messaging/schemas/router.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { supportedVersions } from '../../../messaging/wire/protocol.js';
+import { endpointListSchema, heartbeatSchema } from '../../../messaging/wire/schemas/router.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { type Launch, startCluster, startOperation, type TestCluster } from '../../support/cluster.js';
 import { wholeLines } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';

@@ -11,12 +11,12 @@ import {
   makeServerCertificate,
 } from '../../../console/admin/auth/certificate.js';
 import { AuthStore } from '../../../console/admin/auth/store.js';
-import { dayMs } from '../../../messaging/health/limits.js';
+import { connectRouter } from '../../../messaging/clients/router/client.js';
 import { isRenewalOf } from '../../../messaging/nats/authority-renewal.js';
 import { expiryOf } from '../../../messaging/nats/certificates.js';
 import { connect, openConnection } from '../../../messaging/nats/connection.js';
 import { ServerInspector } from '../../../messaging/nats/server-inspector.js';
-import { connectRouter } from '../../../messaging/router/client.js';
+import { dayMs } from '../../../messaging/util/time-units.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
 import { reservePort } from '../../support/ports.js';

@@ -2,11 +2,11 @@
 import { mock } from 'node:test';
 import test from 'ava';
 import { withRequestIds } from '../../../console/cli/commands/request-ids.js';
-import type { ForeignConnection } from '../../../messaging/api-client.js';
-import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
-import { QuorateError } from '../../../messaging/errors.js';
+import type { ForeignConnection } from '../../../messaging/clients/api/client.js';
+import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { startNatsServer } from '../../support/nats.js';
 import { runQuorate } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';

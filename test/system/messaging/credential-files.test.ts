@@ -2,9 +2,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
 import { readCreds, tlsMaterial } from '../../../messaging/nats/credential-files.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 

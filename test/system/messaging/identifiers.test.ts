@@ -1,5 +1,5 @@
 import test from 'ava';
-import { newRequestId, requestIdSchema } from '../../../messaging/identifiers.js';
+import { newRequestId, requestIdSchema } from '../../../messaging/wire/identifiers.js';
 
 test('request ids are unique UUIDs of version 7 that begin with their creation time', (t) => {
   const before = Date.now();

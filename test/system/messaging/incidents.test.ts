@@ -1,7 +1,7 @@
 /** How events become incidents: their grouping, duration and cause. */
 import test from 'ava';
-import { type Incident, incidentsOf, isOutage, writesDuring } from '../../../messaging/history/incidents.js';
 import type { AlertEvent, ClusterEvent, QuorateEvent } from '../../../messaging/index.js';
+import { type Incident, incidentsOf, isOutage, writesDuring } from '../../../messaging/rules/history/incidents.js';
 
 const began = Date.parse('2026-12-20T10:00:00Z');
 let count = 0;

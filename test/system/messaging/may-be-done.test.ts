@@ -1,10 +1,10 @@
 /** A caller that gives up learns whether its change may have been carried out. */
 import test from 'ava';
 import { withRequestIds } from '../../../console/cli/commands/request-ids.js';
-import { createApiClient } from '../../../messaging/api-client.js';
-import { type ErrorCode, QuorateError } from '../../../messaging/errors.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { type ErrorCode, QuorateError } from '../../../messaging/wire/errors.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { startNatsServer } from '../../support/nats.js';
 import { once } from '../../support/shared-setup.js';
 

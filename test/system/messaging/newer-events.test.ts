@@ -1,10 +1,10 @@
 /** Readers count and skip unknown events from a newer version, and keep reading. */
 import test from 'ava';
-import { createApiClient } from '../../../messaging/api-client.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
+import { connectRouter } from '../../../messaging/clients/router/client.js';
 import type { EntityChangeEvent, QuorateEvent } from '../../../messaging/index.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { connectRouter } from '../../../messaging/router/client.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { startNatsServer } from '../../support/nats.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';

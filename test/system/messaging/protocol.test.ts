@@ -1,9 +1,9 @@
 /** How two sides agree on a version, and the switch that makes a process act as an older one. */
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
-import { featureGates } from '../../../messaging/feature-gates.js';
-import { agreeVersion, spokenVersions, supportedVersions } from '../../../messaging/protocol.js';
-import { apiVerbs } from '../../../messaging/schemas/api.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { featureGates } from '../../../messaging/wire/feature-gates.js';
+import { agreeVersion, spokenVersions, supportedVersions } from '../../../messaging/wire/protocol.js';
+import { apiVerbs } from '../../../messaging/wire/schemas/api.js';
 
 test('two peers agree on their highest common protocol version, or on none', (t) => {
   t.is(agreeVersion({ min: 1, max: 2 }, { min: 1, max: 1 }), 1);

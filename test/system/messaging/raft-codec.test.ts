@@ -6,7 +6,7 @@ import {
   encodeConfChange,
   encodeRaftMessage,
   type RaftWireMessage,
-} from '../../../messaging/raft-codec.js';
+} from '../../../messaging/wire/raft-codec.js';
 
 const logTimeline = { id: 't', epoch: 2 };
 const protocol = { min: 1, max: 2 };

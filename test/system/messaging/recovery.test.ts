@@ -2,7 +2,7 @@
 import test from 'ava';
 import { mayBeLost } from '../../../console/presentation/recovery.js';
 import type { NodeState, NodeStatus, Timeline } from '../../../messaging/index.js';
-import { viewOfRecovery } from '../../../messaging/operations/recovery.js';
+import { viewOfRecovery } from '../../../messaging/rules/operations/recovery.js';
 import { missingView } from '../../../node/server/routers/presence/router-views.js';
 import { nodeStatus } from '../../core/workflows/world.js';
 

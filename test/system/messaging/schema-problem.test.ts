@@ -1,8 +1,8 @@
 import test from 'ava';
 import * as z from 'zod';
-import { validate } from '../../../messaging/errors.js';
-import { apiVerbs } from '../../../messaging/schemas/api.js';
-import { entityDraftSchema } from '../../../messaging/schemas/model.js';
+import { validate } from '../../../messaging/wire/errors.js';
+import { apiVerbs } from '../../../messaging/wire/schemas/api.js';
+import { entityDraftSchema } from '../../../messaging/wire/schemas/model.js';
 
 const draft = { kind: 'service', name: 'web' };
 const cases: readonly (readonly [z.ZodType, unknown, string])[] = [

@@ -1,7 +1,10 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { natsServerVersionShipped, serverVersionFindings } from '../../../messaging/nats/server-versions.js';
+import {
+  natsServerVersionShipped,
+  serverVersionFindings,
+} from '../../../messaging/rules/operations/server-versions.js';
 import { checkoutRoot } from '../../support/checkout.js';
 
 /** A version, its outcome without a port for leaf nodes, and its outcome with one. `ok` mentions a fault. */

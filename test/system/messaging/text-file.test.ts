@@ -4,8 +4,8 @@
 import { truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
-import { decodeText, readTextFile, readTextStream } from '../../../messaging/util/text-file.js';
+import { decodeText, readTextFile, readTextStream } from '../../../messaging/files/text-file.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const text = 'name: Türöffner 東\nsite: Zürich\n';

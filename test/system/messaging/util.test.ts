@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { replaceFile, replaceFileSync } from '../../../messaging/util/atomic-file.js';
+import { replaceFile, replaceFileSync } from '../../../messaging/files/atomic-file.js';
 import { boundedCache, cached, sizedCache } from '../../../messaging/util/caches.js';
 import { type PollClock, pollUntil, retryWhile } from '../../../messaging/util/poll.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

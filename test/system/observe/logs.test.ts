@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { routerLogCodes } from '../../../messaging/router/log-codes.js';
+import { routerLogCodes } from '../../../messaging/clients/router/log-codes.js';
 import type { LogFormat } from '../../../messaging/util/log-line.js';
 import type { Clock } from '../../../node/member/clock.js';
 import { logCodes } from '../../../node/server/log/codes.js';
@@ -194,7 +194,7 @@ test("every documented log code is used in the controller's source", (t) => {
 });
 
 test('every warning of the router client has a documented code, and every documented code is used', (t) => {
-  const sources = ['messaging/router', 'console/agent']
+  const sources = ['messaging/clients/router', 'console/agent']
     .flatMap((folder) => filesBelow(path.join(checkoutRoot, folder)))
     .filter((file) => !file.endsWith('log-codes.ts'));
   const all = sources.map((file) => readFileSync(file, 'utf8')).join('\n');

@@ -3,8 +3,8 @@ import { copyFileSync, linkSync, mkdirSync, readdirSync, symlinkSync, utimesSync
 import { dirname, join } from 'node:path';
 import test from 'ava';
 import { mergedSnapshots, unprunedNote } from '../../../console/presentation/snapshots.js';
-import { formatPosition } from '../../../messaging/position.js';
-import type { SnapshotView } from '../../../messaging/schemas/api.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { SnapshotView } from '../../../messaging/wire/schemas/api.js';
 import { cataloguedMax } from '../../../node/storage/snapshots/catalogue.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';

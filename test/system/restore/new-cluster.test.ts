@@ -3,7 +3,7 @@ import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
-import { createApiClient } from '../../../messaging/api-client.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
 import type { NodeStatus } from '../../../messaging/index.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';

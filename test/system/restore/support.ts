@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { ApiClient, OperationView, WorkflowParameters } from '../../../messaging/index.js';
-import { compareModels } from '../../../messaging/model/comparison.js';
-import { uploadChunkBytesMax } from '../../../messaging/schemas/api.js';
+import { compareModels } from '../../../messaging/rules/model/comparison.js';
+import { uploadChunkBytesMax } from '../../../messaging/wire/schemas/api.js';
 import type { TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 

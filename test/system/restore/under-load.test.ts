@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
+import { connectRouter } from '../../../messaging/clients/router/client.js';
 import type { QuorateEvent } from '../../../messaging/index.js';
-import { connectRouter } from '../../../messaging/router/client.js';
 import { byCodeUnit } from '../../../node/model/index.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
 import { startCluster, startOperation } from '../../support/cluster.js';

@@ -1,6 +1,6 @@
 /** How the size of answers follows the link. */
 import test from 'ava';
-import { answerBytes, nextAnswerBytes } from '../../../messaging/router/connection/answer-size.js';
+import { answerBytes, nextAnswerBytes } from '../../../messaging/clients/router/connection/answer-size.js';
 
 test('a router asks for what its link carries in a few seconds', (t) => {
   const table = [

@@ -1,12 +1,12 @@
 /** Tests the queue of the apply handler, and the rate and wording of reports, without a cluster. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
+import { Applier, type ApplyHandler } from '../../../messaging/clients/router/apply/applier.js';
+import { ReportPacer } from '../../../messaging/clients/router/apply/report-pacer.js';
+import { routerLimits } from '../../../messaging/clients/router/limits.js';
 import type { Position, RouterChange } from '../../../messaging/index.js';
-import { applyStateOf, rolloutText } from '../../../messaging/rollout/reports.js';
-import { Applier, type ApplyHandler } from '../../../messaging/router/apply/applier.js';
-import { ReportPacer } from '../../../messaging/router/apply/report-pacer.js';
-import { routerLimits } from '../../../messaging/router/limits.js';
-import { appliedSchema } from '../../../messaging/schemas/rollout.js';
+import { applyStateOf, rolloutText } from '../../../messaging/rules/rollout/reports.js';
+import { appliedSchema } from '../../../messaging/wire/schemas/rollout.js';
 import { eventually } from '../../support/wait.js';
 import { ManualClock } from './support/manual-clock.js';
 

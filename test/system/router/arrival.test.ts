@@ -2,11 +2,11 @@
  * Tests the check that each router matches the model at the position that it reports, while the model keeps changing.
  */
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
+import { contains, partOf } from '../../../messaging/clients/router/sync/part.js';
 import type { RouterView } from '../../../messaging/index.js';
-import { entitiesSha256 } from '../../../messaging/model/entity-hash.js';
-import { RunningSum } from '../../../messaging/model/entity-sum.js';
-import { contains, partOf } from '../../../messaging/router/sync/part.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { entitiesSha256 } from '../../../messaging/wire/model/entity-hash.js';
+import { RunningSum } from '../../../messaging/wire/model/entity-sum.js';
 import { RouterArrival } from '../../../node/server/routers/index.js';
 import { copyModel } from '../../../node/server/routers/sync/model-copy.js';
 import type { ContentsReport } from '../../../node/server/routers/verification/expected-contents.js';

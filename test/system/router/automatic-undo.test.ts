@@ -1,6 +1,6 @@
 /** An automatic undo does not take down a router that serves, and an operator's undo is obeyed. On injected time. */
 import test from 'ava';
-import { isAutomaticUndo } from '../../../messaging/identifiers.js';
+import { isAutomaticUndo } from '../../../messaging/wire/identifiers.js';
 import { followsAutomaticUndo } from '../../../node/server/routers/undo-cause.js';
 import { GuardedProgram, settledProgram } from './support/guarded-program.js';
 

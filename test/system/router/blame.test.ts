@@ -1,5 +1,5 @@
 import test from 'ava';
-import { blame } from '../../../messaging/router/config/blame.js';
+import { blame } from '../../../messaging/clients/router/config/blame.js';
 
 for (const [title, workedBefore, wasSuspected, expected] of [
   // The blame before going back, if that has not helped, and if it has.

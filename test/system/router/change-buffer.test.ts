@@ -1,7 +1,7 @@
 /** The buffer keeps changes that arrive early in order and without duplicates. Its holders do not affect each other. */
 import test from 'ava';
-import type { Change } from '../../../messaging/router/sync/change.js';
-import { type ChangeBuffer, noChanges } from '../../../messaging/router/sync/change-buffer.js';
+import type { Change } from '../../../messaging/clients/router/sync/change.js';
+import { type ChangeBuffer, noChanges } from '../../../messaging/clients/router/sync/change-buffer.js';
 import { seededRandom } from '../../support/random.js';
 
 const change = (index: number): Change => ({

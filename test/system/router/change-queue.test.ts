@@ -1,8 +1,8 @@
 /** A `for await` loop gets each change once and in order, gets queued changes after the end, and ends if it is too slow. */
 import test from 'ava';
-import { ChangeQueue } from '../../../messaging/router/apply/change-queue.js';
-import { routerLimits } from '../../../messaging/router/limits.js';
-import type { RouterChange } from '../../../messaging/router/model-view.js';
+import { ChangeQueue } from '../../../messaging/clients/router/apply/change-queue.js';
+import { routerLimits } from '../../../messaging/clients/router/limits.js';
+import type { RouterChange } from '../../../messaging/clients/router/model-view.js';
 
 const change = (index: number): RouterChange => ({
   type: 'created',

@@ -1,8 +1,8 @@
 /** Which configs a rejection names after a restart. */
 import test from 'ava';
-import { contentOf } from '../../../messaging/router/config/config-store.js';
-import { ConfigVersions } from '../../../messaging/router/config/config-versions.js';
-import type { ModelView } from '../../../messaging/router/model-view.js';
+import { contentOf } from '../../../messaging/clients/router/config/config-store.js';
+import { ConfigVersions } from '../../../messaging/clients/router/config/config-versions.js';
+import type { ModelView } from '../../../messaging/clients/router/model-view.js';
 import { ManualClock } from './support/manual-clock.js';
 
 const position = { timeline: { id: 't', epoch: 1 }, indexType: 'raft', index: 1 } as const;

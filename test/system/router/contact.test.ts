@@ -1,6 +1,6 @@
 /** How an idle router knows that its controllers are still there. */
 import test, { type ExecutionContext } from 'ava';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { eventually } from '../../support/wait.js';
 import { clusterName } from './support/fake-cluster.js';
 import { ManualClock } from './support/manual-clock.js';

@@ -1,11 +1,11 @@
 /** Routers continue across a migration and a restore without fetching the model again. Real processes. */
 import test, { type ExecutionContext } from 'ava';
+import { connectRouterWith } from '../../../messaging/clients/router/client.js';
 import type { Position, RouterChange, RouterClient } from '../../../messaging/index.js';
-import { entitiesSha256 } from '../../../messaging/model/entity-hash.js';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
-import { connectRouterWith } from '../../../messaging/router/client.js';
-import { syncReplySchema } from '../../../messaging/schemas/router.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { entitiesSha256 } from '../../../messaging/wire/model/entity-hash.js';
+import { syncReplySchema } from '../../../messaging/wire/schemas/router.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { differenceEntitiesMax } from '../../../node/model/transition.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

@@ -1,11 +1,11 @@
 /** Directed delivery between real router clients and the real router service, on a real NATS server. */
 import test, { type ExecutionContext } from 'ava';
+import { connectRouterWith, type RouterClient } from '../../../messaging/clients/router/client.js';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import { formatCreds } from '../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
-import { signScopedUser } from '../../../messaging/nats/user-jwt.js';
-import { connectRouterWith, type RouterClient } from '../../../messaging/router/client.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { signScopedUser } from '../../../messaging/rules/registers/user-jwt.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';
 import { bySpecification, differenceOf } from '../../support/parts.js';
 import { seededRandom } from '../../support/random.js';

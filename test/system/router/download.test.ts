@@ -1,10 +1,10 @@
 /** Large answers in pieces, between the router's `Download` and the controller's `SplitAnswers`. */
 import { randomBytes } from 'node:crypto';
 import test from 'ava';
-import { compress, decodePiece, decompress } from '../../../messaging/api/answer-piece.js';
-import { answerBytes, measuredForMs } from '../../../messaging/router/connection/answer-size.js';
-import { Download } from '../../../messaging/router/connection/download.js';
-import type { SyncRequest } from '../../../messaging/schemas/router.js';
+import { answerBytes, measuredForMs } from '../../../messaging/clients/router/connection/answer-size.js';
+import { Download } from '../../../messaging/clients/router/connection/download.js';
+import { compress, decodePiece, decompress } from '../../../messaging/wire/answer-piece.js';
+import type { SyncRequest } from '../../../messaging/wire/schemas/router.js';
 import { SplitAnswers } from '../../../node/server/routers/sync/split-answers.js';
 
 const request: SyncRequest = { v: 1, router: 'r1', want: { what: 'model', cursor: null } };

@@ -1,8 +1,8 @@
 /** Follows reports of drift and of a lost config through a real controller to the commands that show them. */
 import test, { type ExecutionContext } from 'ava';
 import { routerTrouble } from '../../../console/tui/state/lists/trouble.js';
-import { connectRouter } from '../../../messaging/router/client.js';
-import type { RenderingHandler } from '../../../messaging/router/config/config-handler.js';
+import { connectRouter } from '../../../messaging/clients/router/client.js';
+import type { RenderingHandler } from '../../../messaging/clients/router/config/config-handler.js';
 import { startCluster } from '../../../messaging/testing/index.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';

@@ -1,6 +1,6 @@
 /** Routers on real controllers whose membership changes. Kills under load: promises-counted.test.ts. */
 import test from 'ava';
-import { connectRouter, type RouterClient } from '../../../messaging/router/client.js';
+import { connectRouter, type RouterClient } from '../../../messaging/clients/router/client.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';

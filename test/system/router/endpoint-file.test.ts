@@ -3,8 +3,12 @@ import fsPromises from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { basename, dirname, join } from 'node:path';
 import test from 'ava';
+import {
+  endpointFileName,
+  readEndpointFile,
+  writeEndpointFile,
+} from '../../../messaging/clients/router/disk/endpoint-file.js';
 import type { EndpointList } from '../../../messaging/index.js';
-import { endpointFileName, readEndpointFile, writeEndpointFile } from '../../../messaging/router/disk/endpoint-file.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const list: EndpointList = {

@@ -1,15 +1,15 @@
 /** Which lists of controllers are accepted: a table, and generated lists. */
 import test from 'ava';
-import type { Endpoint, EndpointList } from '../../../messaging/index.js';
-import { serverListsOf } from '../../../messaging/router/connection/servers.js';
+import { serverListsOf } from '../../../messaging/clients/router/connection/servers.js';
 import {
   asEndpointList,
   decideEndpoints,
   type EndpointDecision,
   type EndpointRule,
-} from '../../../messaging/router/sync/endpoints.js';
-import { initialState, reduce } from '../../../messaging/router/sync/router-state.js';
-import { endpointListSchema } from '../../../messaging/schemas/router.js';
+} from '../../../messaging/clients/router/sync/endpoints.js';
+import { initialState, reduce } from '../../../messaging/clients/router/sync/router-state.js';
+import type { Endpoint, EndpointList } from '../../../messaging/index.js';
+import { endpointListSchema } from '../../../messaging/wire/schemas/router.js';
 import { makeEndpointList } from '../../../node/server/routers/index.js';
 import { seededRandom } from '../../support/random.js';
 import { anyList, isGoodAfter } from './support/lists.js';

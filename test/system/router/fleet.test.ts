@@ -4,7 +4,7 @@
  * dist/test/system/router/fleet.test.js`.
  */
 import test from 'ava';
-import { connectRouter, type RouterClient } from '../../../messaging/router/client.js';
+import { connectRouter, type RouterClient } from '../../../messaging/clients/router/client.js';
 import { startNatsServer } from '../../support/nats.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';

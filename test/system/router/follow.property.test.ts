@@ -7,13 +7,8 @@
  * every change.
  */
 import test from 'ava';
-import { toQuorateError } from '../../../messaging/errors.js';
-import type { Entity, ModelChange } from '../../../messaging/index.js';
-import { RunningSum } from '../../../messaging/model/entity-sum.js';
-import { selectionOf, selects } from '../../../messaging/model/selection.js';
-import { comparable, type Position, relateTimelines } from '../../../messaging/position.js';
-import { RouterModel } from '../../../messaging/router/model-view.js';
-import type { Change } from '../../../messaging/router/sync/change.js';
+import { RouterModel } from '../../../messaging/clients/router/model-view.js';
+import type { Change } from '../../../messaging/clients/router/sync/change.js';
 import {
   type Follow,
   type FollowEffect,
@@ -27,8 +22,13 @@ import {
   pause,
   resume,
   type SyncOutcome,
-} from '../../../messaging/router/sync/follow.js';
-import { type SyncRequest, syncReplySchema } from '../../../messaging/schemas/router.js';
+} from '../../../messaging/clients/router/sync/follow.js';
+import type { Entity, ModelChange } from '../../../messaging/index.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import { selectionOf, selects } from '../../../messaging/wire/kinds/selection.js';
+import { RunningSum } from '../../../messaging/wire/model/entity-sum.js';
+import { comparable, type Position, relateTimelines } from '../../../messaging/wire/position.js';
+import { type SyncRequest, syncReplySchema } from '../../../messaging/wire/schemas/router.js';
 import { SharedChanges } from '../../../node/server/routers/sync/shared-changes.js';
 import { SharedDifference } from '../../../node/server/routers/sync/shared-difference.js';
 import { SharedModel } from '../../../node/server/routers/sync/shared-model.js';

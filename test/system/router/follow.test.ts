@@ -1,7 +1,6 @@
 /** How a router follows the model, as conversations of arriving messages and the router's reactions. */
 import test from 'ava';
-import type { Entity, ModelChange, Position, Timeline } from '../../../messaging/index.js';
-import { routerLimits } from '../../../messaging/router/limits.js';
+import { routerLimits } from '../../../messaging/clients/router/limits.js';
 import {
   type Follow,
   type FollowCounter,
@@ -17,7 +16,8 @@ import {
   reload,
   resume,
   type SyncOutcome,
-} from '../../../messaging/router/sync/follow.js';
+} from '../../../messaging/clients/router/sync/follow.js';
+import type { Entity, ModelChange, Position, Timeline } from '../../../messaging/index.js';
 import { largeConfig } from '../../support/large-configs.js';
 
 const first: Timeline = { id: 'first', epoch: 1 };

@@ -1,13 +1,13 @@
 /** Keepalives between real router clients and the real router service, and the rules on both sides. */
 import test, { type ExecutionContext } from 'ava';
+import { realClock } from '../../../messaging/clients/router/clock.js';
+import { CheckSchedule } from '../../../messaging/clients/router/connection/check-schedule.js';
+import { HeartbeatFilter } from '../../../messaging/clients/router/connection/heartbeat-filter.js';
 import { type Heartbeat, heartbeatSchema } from '../../../messaging/index.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { supportedVersions } from '../../../messaging/protocol.js';
-import { realClock } from '../../../messaging/router/clock.js';
-import { CheckSchedule } from '../../../messaging/router/connection/check-schedule.js';
-import { HeartbeatFilter } from '../../../messaging/router/connection/heartbeat-filter.js';
-import type { Applied } from '../../../messaging/schemas/rollout.js';
-import { keepaliveAddressee, subjectsOf } from '../../../messaging/subjects.js';
+import { supportedVersions } from '../../../messaging/wire/protocol.js';
+import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
+import { keepaliveAddressee, subjectsOf } from '../../../messaging/wire/subjects.js';
 import { Keepalives } from '../../../node/server/routers/presence/keepalives.js';
 import { eventually } from '../../support/wait.js';
 import { clusterName, type FakeClusterOptions } from './support/fake-cluster.js';

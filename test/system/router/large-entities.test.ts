@@ -1,11 +1,11 @@
 /** The queues of a router, and the pages that a controller keeps for routers, are limited in bytes. */
 import test from 'ava';
+import { Applier } from '../../../messaging/clients/router/apply/applier.js';
+import { ChangeQueue } from '../../../messaging/clients/router/apply/change-queue.js';
+import { routerLimits } from '../../../messaging/clients/router/limits.js';
+import { toChange } from '../../../messaging/clients/router/sync/change.js';
+import { noChanges } from '../../../messaging/clients/router/sync/change-buffer.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import { Applier } from '../../../messaging/router/apply/applier.js';
-import { ChangeQueue } from '../../../messaging/router/apply/change-queue.js';
-import { routerLimits } from '../../../messaging/router/limits.js';
-import { toChange } from '../../../messaging/router/sync/change.js';
-import { noChanges } from '../../../messaging/router/sync/change-buffer.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';
 import { PageBodies } from '../../../node/server/routers/sync/page-bodies.js';

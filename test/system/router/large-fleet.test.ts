@@ -1,9 +1,9 @@
 /** What keeps the controllers responsive among thousands of routers. One connection plays all the routers. */
 import test, { type ExecutionContext } from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { supportedVersions } from '../../../messaging/protocol.js';
-import type { Heartbeat } from '../../../messaging/schemas/router.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { supportedVersions } from '../../../messaging/wire/protocol.js';
+import type { Heartbeat } from '../../../messaging/wire/schemas/router.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';
 import { filterRouters } from '../../../node/server/routers/sync/slices.js';
 import { eventually } from '../../support/wait.js';

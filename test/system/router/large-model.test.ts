@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
-import { ModelGraph } from '../../../messaging/model/graph.js';
+import { ModelGraph } from '../../../messaging/wire/model/graph.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';
 import { ExpectedContents } from '../../../node/server/routers/verification/expected-contents.js';
 

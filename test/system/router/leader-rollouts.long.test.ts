@@ -1,8 +1,8 @@
 /** Rollouts that the leader drives: paused, detached, tolerant, under a policy, and with canaries that test nothing. */
 import test from 'ava';
+import type { RenderingHandler } from '../../../messaging/clients/router/config/config-handler.js';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
-import { retiredTag, revokedTag } from '../../../messaging/registers/revocation.js';
-import type { RenderingHandler } from '../../../messaging/router/config/config-handler.js';
+import { retiredTag, revokedTag } from '../../../messaging/rules/registers/revocation.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { LinkQuality } from '../../../messaging/router/connection/link-quality.js';
+import { LinkQuality } from '../../../messaging/clients/router/connection/link-quality.js';
 import { ManualClock } from './support/manual-clock.js';
 
 const links: readonly (readonly [string, number[], congestedMs: number, timeouts: number[]])[] = [

@@ -2,8 +2,8 @@
 import test, { type ExecutionContext } from 'ava';
 import { connectRouter, type Heartbeat, type RouterClient } from '../../../messaging/index.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
-import type { RouterDirect } from '../../../messaging/schemas/router.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import type { RouterDirect } from '../../../messaging/wire/schemas/router.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

@@ -2,8 +2,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { connectRouterWith } from '../../../messaging/clients/router/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { connectRouterWith } from '../../../messaging/router/client.js';
 import { startCluster } from '../../../messaging/testing/index.js';
 import { callQuorate } from '../../support/cli.js';
 import { eventually } from '../../support/wait.js';

@@ -1,7 +1,7 @@
 /** The work for a change follows what enters or leaves the parts, whichever edges of the model are shared. */
 import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
-import { ModelGraph } from '../../../messaging/model/graph.js';
+import { ModelGraph } from '../../../messaging/wire/model/graph.js';
 import { applyChange } from '../../../node/server/routers/directed/effects.js';
 import { layersOf } from '../../../node/server/routers/sync/layers.js';
 

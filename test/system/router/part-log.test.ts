@@ -1,6 +1,6 @@
 /** What directed delivery claims to know about a router's part, and the size of its messages. */
 import test from 'ava';
-import type { PartChange } from '../../../messaging/schemas/directed.js';
+import type { PartChange } from '../../../messaging/wire/schemas/directed.js';
 import { StepEncoder } from '../../../node/server/routers/directed/encoder.js';
 import { PartLog, type Step } from '../../../node/server/routers/directed/part-log.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';

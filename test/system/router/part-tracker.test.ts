@@ -1,10 +1,10 @@
 /** What the controllers work out for directed routers, compared with the definition of a part. */
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
+import { Broadcasts } from '../../../messaging/clients/router/sync/broadcasts.js';
 import type { Entity } from '../../../messaging/index.js';
-import { ModelGraph } from '../../../messaging/model/graph.js';
-import { Broadcasts } from '../../../messaging/router/sync/broadcasts.js';
-import { digestOfRouter, type PartDelta } from '../../../messaging/schemas/directed.js';
+import { ModelGraph } from '../../../messaging/wire/model/graph.js';
+import { digestOfRouter, type PartDelta } from '../../../messaging/wire/schemas/directed.js';
 import { applyChange } from '../../../node/server/routers/directed/effects.js';
 import { PartLog } from '../../../node/server/routers/directed/part-log.js';
 import { PartTracker } from '../../../node/server/routers/directed/tracker.js';

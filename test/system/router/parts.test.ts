@@ -1,12 +1,12 @@
 /** A router's own part of the model: how controllers choose and share it, and how the router applies changes to it. */
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
+import { RouterModel } from '../../../messaging/clients/router/model-view.js';
+import { toChange } from '../../../messaging/clients/router/sync/change.js';
+import { partAfter, partOf } from '../../../messaging/clients/router/sync/part.js';
 import type { Entity } from '../../../messaging/index.js';
-import { ModelGraph } from '../../../messaging/model/graph.js';
-import { RouterModel } from '../../../messaging/router/model-view.js';
-import { toChange } from '../../../messaging/router/sync/change.js';
-import { partAfter, partOf } from '../../../messaging/router/sync/part.js';
-import { syncReplySchema } from '../../../messaging/schemas/router.js';
+import { ModelGraph } from '../../../messaging/wire/model/graph.js';
+import { syncReplySchema } from '../../../messaging/wire/schemas/router.js';
 import { layersOf } from '../../../node/server/routers/sync/layers.js';
 import { SharedModel, type Wanted } from '../../../node/server/routers/sync/shared-model.js';
 import { bySpecification } from '../../support/parts.js';

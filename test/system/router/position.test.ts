@@ -1,6 +1,6 @@
 /** The rules by which positions are compared, as a table. */
 import test from 'ava';
-import { type Position, type PositionRelation, relate } from '../../../messaging/position.js';
+import { type Position, type PositionRelation, relate } from '../../../messaging/wire/position.js';
 
 const at = (index: number, epoch = 1, id = 'A', indexType: Position['indexType'] = 'raft'): Position => ({
   timeline: { id, epoch },

@@ -5,7 +5,7 @@
 import test from 'ava';
 import type { Heartbeat } from '../../../messaging/index.js';
 import type { Msg, NatsConnection } from '../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { RouterService, type RouterServiceEvent, serviceLimits } from '../../../node/server/routers/index.js';
 
 const subjects = subjectsOf('test');

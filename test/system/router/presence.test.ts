@@ -1,7 +1,7 @@
 /** The presence of routers: which changes are published, by which member, and when none may be. */
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
 import type { Heartbeat, HelloRequest, Position } from '../../../messaging/index.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { Presence } from '../../../node/server/routers/presence/presence.js';
 import type { Standing } from '../../../node/server/routers/presence/router-record.js';
 

@@ -4,7 +4,7 @@
  * the same check at scale.
  */
 import test, { type ExecutionContext } from 'ava';
-import { entitiesSha256 } from '../../../messaging/model/entity-hash.js';
+import { entitiesSha256 } from '../../../messaging/wire/model/entity-hash.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { CountedLoad, differences, inJournal, servingNode } from '../../support/counted-load.js';
 import { createFleet, type Fleet, type FleetReport } from '../../support/fleet.js';

@@ -1,6 +1,6 @@
 /** What the leader pushes to a router on a slow link. */
 import test from 'ava';
-import type { Position } from '../../../messaging/position.js';
+import type { Position } from '../../../messaging/wire/position.js';
 import { PushLimit } from '../../../node/server/routers/directed/push-limit.js';
 
 const at = (index: number): Position => ({ timeline: { id: 'a', epoch: 1 }, indexType: 'raft', index });

@@ -1,9 +1,9 @@
 /** A load that breaks off, between the router's `follow.ts` and the controllers' `SharedModel`. */
 import test from 'ava';
-import { toQuorateError } from '../../../messaging/errors.js';
-import { byKindAndId } from '../../../messaging/model/entity-hash.js';
-import * as following from '../../../messaging/router/sync/follow.js';
-import { partReplySchema } from '../../../messaging/schemas/directed.js';
+import * as following from '../../../messaging/clients/router/sync/follow.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import { byKindAndId } from '../../../messaging/wire/model/entity-hash.js';
+import { partReplySchema } from '../../../messaging/wire/schemas/directed.js';
 import { inPageOrder } from '../../../node/server/routers/sync/page-order.js';
 import { SharedModel } from '../../../node/server/routers/sync/shared-model.js';
 import { ModelSource, Replica, sorted } from './support/source.js';

@@ -3,10 +3,7 @@
  * the tests supply the time.
  */
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
-import type { EndpointList, HelloReply } from '../../../messaging/index.js';
-import { protocolVersion } from '../../../messaging/protocol.js';
-import { routerLimits } from '../../../messaging/router/limits.js';
+import { routerLimits } from '../../../messaging/clients/router/limits.js';
 import {
   initialState,
   phaseOf,
@@ -14,7 +11,10 @@ import {
   type RouterInput,
   type RouterState,
   reduce,
-} from '../../../messaging/router/sync/router-state.js';
+} from '../../../messaging/clients/router/sync/router-state.js';
+import type { EndpointList, HelloReply } from '../../../messaging/index.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
 import { checkEndpoints } from '../../../node/server/routers/verification/mark-check.js';
 
 const list: EndpointList = {

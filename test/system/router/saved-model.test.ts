@@ -3,10 +3,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { parseFile, readExport } from '../../../console/model-files/formats/export-file.js';
+import { readModelFile } from '../../../messaging/clients/router/disk/model-file.js';
+import { ModelSaver } from '../../../messaging/clients/router/disk/model-saver.js';
+import { RouterModel } from '../../../messaging/clients/router/model-view.js';
 import { type RouterOptions, realClock } from '../../../messaging/index.js';
-import { readModelFile } from '../../../messaging/router/disk/model-file.js';
-import { ModelSaver } from '../../../messaging/router/disk/model-saver.js';
-import { RouterModel } from '../../../messaging/router/model-view.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import type { FakeCluster } from './support/fake-cluster.js';

@@ -6,7 +6,7 @@ import {
   helloReplySchema,
   type SyncReply,
   syncReplySchema,
-} from '../../../messaging/schemas/router.js';
+} from '../../../messaging/wire/schemas/router.js';
 import { TokenBucket } from '../../../node/server/limits/token-bucket.js';
 import { answerHello, type HelloFacts } from '../../../node/server/routers/greeting/hello.js';
 import { makeEndpointList } from '../../../node/server/routers/index.js';

@@ -1,7 +1,7 @@
 /** What the leader writes for a stage of a rollout. */
 import test from 'ava';
-import { revokedTag } from '../../../messaging/registers/revocation.js';
-import type { RolloutPlan } from '../../../messaging/schemas/stages.js';
+import { revokedTag } from '../../../messaging/rules/registers/revocation.js';
+import type { RolloutPlan } from '../../../messaging/wire/schemas/stages.js';
 import type { EntityCommand } from '../../../node/model/index.js';
 import { StageWrites } from '../../../node/server/rollouts/stage-writes.js';
 import { firstStage } from '../../support/reports.js';

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
-import { formatPosition } from '../../../messaging/position.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startQuorate } from '../../support/process.js';

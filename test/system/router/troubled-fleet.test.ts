@@ -1,7 +1,7 @@
 /** What the leader enforces for every client if a change has failed before, or if the routers are silent. */
 import test from 'ava';
-import { createApiClient } from '../../../messaging/api-client.js';
-import { dataReader } from '../../../messaging/rollout/router-effects.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
+import { dataReader } from '../../../messaging/rules/rollout/router-effects.js';
 import { eventually } from '../../support/wait.js';
 import { fileOf, fleet, ids, routersWith, startPolicyFleet } from './support/policy-fleet.js';
 

@@ -1,8 +1,8 @@
 /** Tests the record of verdicts for each version of an entity, and the merging of reports. */
 import test from 'ava';
+import { mergeReports, replacedKeptMs, Verdicts } from '../../../messaging/clients/router/apply/verdicts.js';
 import type { Position } from '../../../messaging/index.js';
-import { mergeReports, replacedKeptMs, Verdicts } from '../../../messaging/router/apply/verdicts.js';
-import { appliedSchema } from '../../../messaging/schemas/rollout.js';
+import { appliedSchema } from '../../../messaging/wire/schemas/rollout.js';
 import { ManualClock } from './support/manual-clock.js';
 
 const at = (index: number): Position => ({ timeline: { id: 'first', epoch: 1 }, indexType: 'raft', index });

@@ -6,8 +6,8 @@ import { certificateFiles, writeFiles } from '../../../console/admin/auth/operat
 import { readHostsPlan } from '../../../console/admin/auth/plan-file.js';
 import { firstPlan, withHost } from '../../../console/deploy/plan.js';
 import { adoptPlan, ensureKey, writeBundle } from '../../../console/deploy/write-bundles.js';
-import { dayMs } from '../../../messaging/health/limits.js';
 import { readGreeting } from '../../../messaging/nats/server-probe.js';
+import { dayMs } from '../../../messaging/util/time-units.js';
 import { openWhenAccepted } from '../../../node/server/start/refused-key.js';
 import { callQuorate } from '../../support/cli.js';
 import { hasLoopbackHosts, startFromFolder } from '../../support/operator-mode.js';

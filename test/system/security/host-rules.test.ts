@@ -4,8 +4,8 @@ import { chooseLinks } from '../../../console/admin/auth/operator/leaf-links.js'
 import { withLevel } from '../../../console/admin/auth/operator/revocations.js';
 import { entriesOfPlan, type KnownHosts, withKnownHosts } from '../../../console/admin/auth/plan-file.js';
 import { firstPlan, withHost, withoutHost } from '../../../console/deploy/plan.js';
-import { dayMs } from '../../../messaging/health/limits.js';
-import { changedHosts } from '../../../messaging/registers/host-register.js';
+import { changedHosts } from '../../../messaging/rules/registers/host-register.js';
+import { dayMs } from '../../../messaging/util/time-units.js';
 import { type AuditResult, type AuditTarget, ServerAudit } from '../../../node/server/enrolment/server-audit.js';
 import { StandingProbes } from '../../../node/server/watch/standing-probes.js';
 

@@ -6,7 +6,7 @@ import { closeSync, constants, openSync, rmSync, writeFileSync, writeSync } from
 import path from 'node:path';
 import ava from 'ava';
 import { type OperationView, openConnection, protocolVersion, subjectsOf } from '../../../messaging/index.js';
-import { revokeStepName } from '../../../messaging/schemas/operations.js';
+import { revokeStepName } from '../../../messaging/wire/schemas/operations.js';
 import { callQuorate } from '../../support/cli.js';
 import { hasLoopbackHosts, startOperatorServers } from '../../support/operator-mode.js';
 import { startQuorate } from '../../support/process.js';

@@ -16,7 +16,6 @@ import {
 import { routerConfig } from '../../../console/admin/auth/router-config.js';
 import { createKeyPair, isSignedBy, publicKeyOf, signText } from '../../../messaging/nats/nkeys.js';
 import { permissionsOf, templateOf } from '../../../messaging/nats/permissions.js';
-import { signScopedUser } from '../../../messaging/nats/user-jwt.js';
 import {
   entriesInTags,
   formatTokenTag,
@@ -24,7 +23,8 @@ import {
   replacedKeysTag,
   revokedTag,
   tokenTag,
-} from '../../../messaging/registers/revocation.js';
+} from '../../../messaging/rules/registers/revocation.js';
+import { signScopedUser } from '../../../messaging/rules/registers/user-jwt.js';
 import { decideKey, replacedKeysMax } from '../../../node/server/enrolment/decide.js';
 
 const keyOf = (letter: string): string => `U${letter.repeat(55)}`;

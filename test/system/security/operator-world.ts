@@ -4,10 +4,10 @@
  */
 import { copyFileSync, mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { createApiClient } from '../../../messaging/api-client.js';
-import { toQuorateError } from '../../../messaging/errors.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { callQuorate } from '../../support/cli.js';
 import { steadyLeader } from '../../support/cluster.js';
 import { startOperatorServers } from '../../support/operator-mode.js';

@@ -12,13 +12,13 @@ import { accountName, readAccount, signAccount } from '../../../console/admin/au
 import { withResolvers } from '../../../console/admin/auth/operator/resolvers.js';
 import { signingSeed } from '../../../console/admin/auth/operator/signing-keys.js';
 import type { AuthStore } from '../../../console/admin/auth/store.js';
-import { createApiClient } from '../../../messaging/api-client.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { connectRouter } from '../../../messaging/index.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { formatCreds, userClaimsOf } from '../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
 import { linkPermissionsOf } from '../../../messaging/nats/permissions.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { findTool } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
 import { startFromFolder } from '../../support/operator-mode.js';

@@ -4,7 +4,6 @@
  */
 import test from 'ava';
 import { signingSeed } from '../../../console/admin/auth/operator/signing-keys.js';
-import { QuorateError } from '../../../messaging/errors.js';
 import { type NatsConnection, NatsEvents, openConnection } from '../../../messaging/nats/connection.js';
 import { formatCreds } from '../../../messaging/nats/creds.js';
 import { denialOf } from '../../../messaging/nats/failure.js';
@@ -17,9 +16,10 @@ import {
   rules,
   speakerOf,
 } from '../../../messaging/nats/permissions.js';
-import { signScopedUser } from '../../../messaging/nats/user-jwt.js';
-import { apiVerbs } from '../../../messaging/schemas/api.js';
-import { roles, routerVerbs, type Subjects, subjectPatternsOf, subjectsOf } from '../../../messaging/subjects.js';
+import { signScopedUser } from '../../../messaging/rules/registers/user-jwt.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { apiVerbs } from '../../../messaging/wire/schemas/api.js';
+import { roles, routerVerbs, type Subjects, subjectPatternsOf, subjectsOf } from '../../../messaging/wire/subjects.js';
 import { startOperatorServers } from '../../support/operator-mode.js';
 import { startSecuredServer } from '../../support/secured.js';
 import { eventually } from '../../support/wait.js';

@@ -7,8 +7,8 @@ import {
   keyStateOf,
   mergeEntries,
   nextOrder,
-} from '../../../messaging/registers/key-register.js';
-import type { KeyEntry } from '../../../messaging/schemas/keys.js';
+} from '../../../messaging/rules/registers/key-register.js';
+import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import { keyEntryOf } from '../../ui/console/scenes.js';
 
 type Fields = Partial<KeyEntry>;

@@ -1,9 +1,9 @@
 /** A controller's answers on each kind of subject, on a real nats-server. */
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { type ApiResponse, apiResponseSchema, apiVerbs } from '../../../messaging/schemas/api.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { type ApiResponse, apiResponseSchema, apiVerbs } from '../../../messaging/wire/schemas/api.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { systemClock } from '../../../node/member/clock.js';
 import type { ApiHandlers } from '../../../node/server/api/dispatch.js';
 import { ApiServer } from '../../../node/server/api/index.js';

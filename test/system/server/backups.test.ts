@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import ava from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { ScheduledBackups } from '../../../node/server/backups/schedule.js';
 import type { Context } from '../../../node/server/context/index.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';

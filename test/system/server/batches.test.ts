@@ -2,11 +2,11 @@
  * Writes that share a message: the API client against a real controller, and against one that does not support batches.
  */
 import test from 'ava';
-import { createApiClient } from '../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { apiResponseSchema, batchRequestsMax } from '../../../messaging/schemas/api.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { apiResponseSchema, batchRequestsMax } from '../../../messaging/wire/schemas/api.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
 

@@ -1,7 +1,7 @@
 /** The leader calls back a member that has become blank, and blames that member's version only with evidence. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
-import { type ErrorCode, QuorateError } from '../../../messaging/errors.js';
+import { type ErrorCode, QuorateError } from '../../../messaging/wire/errors.js';
 import { systemClock } from '../../../node/member/clock.js';
 import { LargeChanges } from '../../../node/model/large-changes.js';
 import { initialConfiguration } from '../../../node/raft/index.js';

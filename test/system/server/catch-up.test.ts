@@ -3,10 +3,10 @@
  * test covers a new leader, which could otherwise send all routers an outdated list of members.
  */
 import test from 'ava';
-import { parseJson } from '../../../messaging/api-client.js';
+import { parseJson } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { type EndpointList, endpointListSchema } from '../../../messaging/schemas/router.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { type EndpointList, endpointListSchema } from '../../../messaging/wire/schemas/router.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import type { ReadCallback } from '../../../node/member/replica.js';
 import { defaultTiming } from '../../../node/member/timing.js';
 import type { Leadership, Message } from '../../../node/raft/index.js';

@@ -5,7 +5,7 @@
 
 import { join } from 'node:path';
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { systemClock } from '../../../node/member/clock.js';
 import { writeWhenRoom } from '../../../node/member/disk/full-disk.js';
 import { initialConfiguration } from '../../../node/raft/index.js';

@@ -1,8 +1,8 @@
 /** The limits per sender: a flood from one sender blocks neither the event loop nor the answers to other senders. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { type ApiResponse, apiResponseSchema } from '../../../messaging/schemas/api.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { type ApiResponse, apiResponseSchema } from '../../../messaging/wire/schemas/api.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { systemClock } from '../../../node/member/clock.js';
 import type { ApiHandlers } from '../../../node/server/api/dispatch.js';
 import { ApiServer } from '../../../node/server/api/index.js';

@@ -1,7 +1,7 @@
 /** The evidence that a leader needs for an alarm about lost changes, and how long that alarm stays. */
 import test from 'ava';
-import type { HistoryMark } from '../../../messaging/history/mark.js';
 import type { Position } from '../../../messaging/index.js';
+import type { HistoryMark } from '../../../messaging/wire/history-mark.js';
 import {
   applyBatch,
   beginTimeline,

@@ -1,7 +1,7 @@
 /** `$SRV` requests of NATS tools are answered only on the operators' shared inbox. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { answerAsNatsService } from '../../../node/server/api/nats-service.js';
 import { startNatsServer } from '../../support/nats.js';
 import { startSecuredServer } from '../../support/secured.js';

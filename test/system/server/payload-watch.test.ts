@@ -1,6 +1,6 @@
 /** If the `max_payload` of NATS is too low, an alarm reports it, no controller exits, and the alarm's remedy works. */
 import test from 'ava';
-import type { EntityChangeEvent } from '../../../messaging/schemas/events.js';
+import type { EntityChangeEvent } from '../../../messaging/wire/schemas/events.js';
 import { startCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 

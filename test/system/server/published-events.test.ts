@@ -1,7 +1,7 @@
 /** How members know which changes of the model were published. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { systemClock } from '../../../node/member/clock.js';
 import type { ChangeRow } from '../../../node/model/store.js';
 import { Log } from '../../../node/server/log/index.js';

@@ -1,7 +1,7 @@
 /** Configs that are written together are checked together, in a real worker thread. */
 import type { Worker } from 'node:worker_threads';
 import test from 'ava';
-import { toQuorateError } from '../../../messaging/errors.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { prepareCreate } from '../../../node/model/index.js';
 import { SchemaChecks } from '../../../node/server/changes/schema-checks.js';
 import { entity } from '../../core/storage/model-store-contract.js';

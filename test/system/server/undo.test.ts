@@ -1,8 +1,8 @@
 /** An undo consists of ordinary changes: their content, their order, and their conflicts. */
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
-import { nthRequestId } from '../../../messaging/identifiers.js';
 import type { ApiParsedParams, Entity } from '../../../messaging/index.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { nthRequestId } from '../../../messaging/wire/identifiers.js';
 import {
   type Command,
   type EntityCommand,

@@ -4,7 +4,7 @@ import { allSettings } from '../../../console/cli/commands/help/help.js';
 import { commands, root } from '../../../console/cli/commands/index.js';
 import { parseLine } from '../../../console/cli/commands/parse.js';
 import { resolveSettings } from '../../../console/cli/config/resolve.js';
-import { toQuorateError } from '../../../messaging/errors.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
 
 const read = (line: string) => parseLine(line.split(' '), root, commands);
 

@@ -8,7 +8,7 @@ import test, { type ExecutionContext } from 'ava';
 import * as z from 'zod';
 import type { NatsFacts, ServerFacts } from '../../../console/admin/nats-check/facts.js';
 import { judgeNats } from '../../../console/admin/nats-check/judge.js';
-import { findingSchema } from '../../../messaging/schemas/operations.js';
+import { findingSchema } from '../../../messaging/wire/schemas/operations.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
 import { runQuorate } from '../../support/process.js';

@@ -10,8 +10,8 @@ import { resolveSettings } from '../../../console/cli/config/resolve.js';
 import { readEntityFile } from '../../../console/model-files/apply/entity-files.js';
 import { parseDuration } from '../../../console/presentation/duration.js';
 import { readKeys } from '../../../console/tui/files.js';
-import { QuorateError } from '../../../messaging/errors.js';
 import { formatDuration } from '../../../messaging/util/words.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const settings = new Map(

@@ -6,7 +6,7 @@ import { connectionSettings, setting } from '../../../console/cli/config/common.
 import { configFilePath, loadConfigFile } from '../../../console/cli/config/file.js';
 import { resolveSettings } from '../../../console/cli/config/resolve.js';
 import { anyText, durationMs, integer, list, onOff } from '../../../console/cli/config/setting.js';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const table = {

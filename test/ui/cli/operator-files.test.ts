@@ -9,7 +9,7 @@ import { renderMan } from '../../../console/cli/commands/help/man.js';
 import { commands, root } from '../../../console/cli/commands/index.js';
 import { chooseContext, readContexts, withContext } from '../../../console/cli/config/contexts.js';
 import { tarOf } from '../../../console/cli/output/tar.js';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

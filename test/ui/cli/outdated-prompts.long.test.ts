@@ -1,6 +1,6 @@
 /** Prompts that stay open while another client writes, on a real terminal. */
 import test from 'ava';
-import { formatPosition } from '../../../messaging/position.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { quorateMain } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

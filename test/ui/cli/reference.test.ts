@@ -3,7 +3,7 @@
 import test from 'ava';
 import { allSettings } from '../../../console/cli/commands/help/help.js';
 import { commands } from '../../../console/cli/commands/index.js';
-import { isDangerous, type WorkflowName } from '../../../messaging/schemas/operations.js';
+import { isDangerous, type WorkflowName } from '../../../messaging/wire/schemas/operations.js';
 import { byCodeUnit } from '../../../node/model/index.js';
 import { jsonOutputs } from '../../project/docs/json-output.js';
 

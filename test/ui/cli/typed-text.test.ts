@@ -7,11 +7,11 @@ import { parseSets } from '../../../console/cli/commands/model/model-input.js';
 import { parseDocuments } from '../../../console/model-files/formats/entity-document.js';
 import { toJson, toYaml } from '../../../console/model-files/formats/serialize.js';
 import { parseYaml } from '../../../console/model-files/yaml/typed-yaml.js';
-import { QuorateError } from '../../../messaging/errors.js';
-import { kinds } from '../../../messaging/kinds/index.js';
-import { documentFields, specFields } from '../../../messaging/schemas/model.js';
 import { hasLogField, logLine } from '../../../messaging/util/log-line.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { kinds } from '../../../messaging/wire/kinds/index.js';
+import { documentFields, specFields } from '../../../messaging/wire/schemas/model.js';
 
 test('text fields of an entity in YAML or JSON keep the typed text, even if it looks like a number', (t) => {
   const [document] = parseDocuments(

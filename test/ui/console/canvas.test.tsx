@@ -65,7 +65,7 @@ test('time alone needs one frame a second, and any other change needs one at onc
 });
 
 test('every mark in the source of the screens has an ASCII replacement, and names keep their letters', (t) => {
-  for (const folder of ['console/tui', 'console/presentation', 'messaging/health']) {
+  for (const folder of ['console/tui', 'console/presentation', 'messaging/rules/health']) {
     const entries = readdirSync(path.join(checkoutRoot, folder), { recursive: true, withFileTypes: true });
     for (const { parentPath, name } of entries.filter((entry) => entry.isFile())) {
       const source = withAsciiMarks(readFileSync(path.join(parentPath, name), 'utf8'));

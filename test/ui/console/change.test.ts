@@ -4,8 +4,8 @@ import { changeOf } from '../../../console/tui/state/actions/change.js';
 import type { Effect, Message, Request } from '../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import type { State } from '../../../console/tui/state/state.js';
-import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/index.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import {
   answerOf,
   at,

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { followCluster } from '../../../console/admin/cluster-view.js';
 import { formatClock } from '../../../console/presentation/format.js';
 import { startShell } from '../../../console/tui/screens/shell.js';
-import { judgeHealth } from '../../../messaging/health/judge.js';
+import { judgeHealth } from '../../../messaging/rules/health/judge.js';
 import { currentMoment, wallTime } from '../../../messaging/util/steady-time.js';
 import { eventually } from '../../support/wait.js';
 import { fakeCluster } from './fake-cluster.js';

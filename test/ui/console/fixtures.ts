@@ -4,8 +4,8 @@ import { changeOf } from '../../../console/tui/state/actions/change.js';
 import type { Answer, Message, RequestVerb } from '../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { initialState, type State } from '../../../console/tui/state/state.js';
-import { QuorateError } from '../../../messaging/errors.js';
 import type { PastChange, Position, UndoPlan } from '../../../messaging/index.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import {
   type AlertEvent,
   alertEventSchema,
@@ -15,16 +15,16 @@ import {
   entityChangeEventSchema,
   type RouterEvent,
   routerEventSchema,
-} from '../../../messaging/schemas/events.js';
-import { type Entity, entitySchema } from '../../../messaging/schemas/model.js';
+} from '../../../messaging/wire/schemas/events.js';
+import { type Entity, entitySchema } from '../../../messaging/wire/schemas/model.js';
 import {
   type Operation,
   type OperationPlan,
   operationPlanSchema,
   operationSchema,
-} from '../../../messaging/schemas/operations.js';
-import { type RouterView, routerViewSchema } from '../../../messaging/schemas/router.js';
-import { type NodeStatus, nodeStatusSchema } from '../../../messaging/schemas/status.js';
+} from '../../../messaging/wire/schemas/operations.js';
+import { type RouterView, routerViewSchema } from '../../../messaging/wire/schemas/router.js';
+import { type NodeStatus, nodeStatusSchema } from '../../../messaging/wire/schemas/status.js';
 
 // Screens show local time, so the time zone is fixed to make the golden frames the same everywhere.
 process.env.TZ = 'UTC';

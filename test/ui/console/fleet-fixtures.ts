@@ -1,10 +1,10 @@
 /** A fleet in which one change is applied, received, rejected, pending and missed. */
 
 import type { State } from '../../../console/tui/state/state.js';
-import { endOfRollout } from '../../../messaging/rollout/events.js';
-import type { Rejections, ReportSummary } from '../../../messaging/schemas/rollout.js';
-import type { RouterView } from '../../../messaging/schemas/router.js';
-import type { RolloutView, StagedRollout } from '../../../messaging/schemas/stages.js';
+import { endOfRollout } from '../../../messaging/rules/rollout/events.js';
+import type { Rejections, ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import type { RolloutView, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { answerOf, at, healthyState, keys, routerOf, type size, stateAfter, statusOf, tick } from './fixtures.js';
 
 const change = at(18_190);

@@ -2,12 +2,12 @@ import test from 'ava';
 import { memberRole, memberState } from '../../../console/presentation/columns/members.js';
 import type { Message } from '../../../console/tui/state/messages.js';
 import type { State } from '../../../console/tui/state/state.js';
-import { featureGateNames } from '../../../messaging/feature-gates.js';
-import { insecurityOf } from '../../../messaging/health/insecurity.js';
-import { judgeHealth } from '../../../messaging/health/judge.js';
-import { lagOf, membersOf } from '../../../messaging/health/members.js';
 import type { NodeStatus, ProgressView } from '../../../messaging/index.js';
-import { supportedVersions } from '../../../messaging/protocol.js';
+import { insecurityOf } from '../../../messaging/rules/health/insecurity.js';
+import { judgeHealth } from '../../../messaging/rules/health/judge.js';
+import { lagOf, membersOf } from '../../../messaging/rules/health/members.js';
+import { featureGateNames } from '../../../messaging/wire/feature-gates.js';
+import { supportedVersions } from '../../../messaging/wire/protocol.js';
 import { firstDisagreement } from '../../support/agreement.js';
 import { blankStatus, freshState, progressOf, startAt, stateAfter, statusOf, tick } from './fixtures.js';
 

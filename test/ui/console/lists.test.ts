@@ -8,7 +8,7 @@ import { bindings, keymapOf } from '../../../console/tui/key-bindings.js';
 import { headingSpans } from '../../../console/tui/screens/components/heading.js';
 import { cursorOf, selectedRow } from '../../../console/tui/state/lists/rows.js';
 import { placeOf, type State } from '../../../console/tui/state/state.js';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import {
   answerOf,
   changeEvent,

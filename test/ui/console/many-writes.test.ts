@@ -5,8 +5,8 @@ import { shownRows } from '../../../console/tui/state/lists/rows.js';
 import type { Message, Request } from '../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import type { State } from '../../../console/tui/state/state.js';
-import { QuorateError } from '../../../messaging/errors.js';
-import type { PastChange } from '../../../messaging/schemas/changes.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { PastChange } from '../../../messaging/wire/schemas/changes.js';
 import {
   answerOf,
   at,

@@ -5,11 +5,11 @@
 import test from 'ava';
 import { titleOf } from '../../../console/presentation/operation.js';
 import type { State } from '../../../console/tui/state/state.js';
-import { createApiClient } from '../../../messaging/api-client.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { type OperationView, operationViewSchema } from '../../../messaging/schemas/operations.js';
-import { type NodeStatus, nodeStatusSchema } from '../../../messaging/schemas/status.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { type OperationView, operationViewSchema } from '../../../messaging/wire/schemas/operations.js';
+import { type NodeStatus, nodeStatusSchema } from '../../../messaging/wire/schemas/status.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually } from '../../support/wait.js';
 import { answerOf, doneJoin, healthyState, keys, progressOf, startAt, stateAfter, statusOf, tick } from './fixtures.js';

@@ -4,7 +4,7 @@ import { dialogOf } from '../../../console/tui/state/actions/workflow.js';
 import type { Message, Request } from '../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import type { State } from '../../../console/tui/state/state.js';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import {
   answerOf,
   failedJoin,

@@ -5,8 +5,8 @@ import { historyRetryMs } from '../../../console/tui/state/limits.js';
 import { shownRows } from '../../../console/tui/state/lists/rows.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { initialState, type State } from '../../../console/tui/state/state.js';
-import { QuorateError } from '../../../messaging/errors.js';
-import type { QuorateEvent } from '../../../messaging/schemas/events.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import { RecentMetrics } from '../../../node/server/history/recent-metrics.js';
 import {
   answerOf,

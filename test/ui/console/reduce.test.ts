@@ -8,7 +8,7 @@ import { shownRows } from '../../../console/tui/state/lists/rows.js';
 import type { Effect, Message } from '../../../console/tui/state/messages.js';
 import { reduce, reduceAll } from '../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../console/tui/state/state.js';
-import { confirmedOf } from '../../../messaging/operations/confirmed-plan.js';
+import { confirmedOf } from '../../../messaging/rules/operations/confirmed-plan.js';
 import {
   answerOf,
   at,

@@ -5,7 +5,7 @@ import { preparingOf, snapshotRows } from '../../../console/tui/state/data/snaps
 import type { Message, Request } from '../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import type { State } from '../../../console/tui/state/state.js';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { answerOf, at, healthyState, keys, startAt, stateAfter, tick, typing } from './fixtures.js';
 
 const file = { sha256: 'cd'.repeat(32), sizeBytes: 1_000 };

@@ -6,7 +6,7 @@ import { shownRows } from '../../../console/tui/state/lists/rows.js';
 import type { Message } from '../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import type { State } from '../../../console/tui/state/state.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import {
   answerOf,
   at,

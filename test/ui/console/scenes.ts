@@ -4,9 +4,9 @@ import { changeOf } from '../../../console/tui/state/actions/change.js';
 import { dialogOf } from '../../../console/tui/state/actions/workflow.js';
 import { preparingOf } from '../../../console/tui/state/data/snapshots.js';
 import type { State } from '../../../console/tui/state/state.js';
-import { QuorateError } from '../../../messaging/errors.js';
 import type { Operation, OperationPlan, SnapshotView, UndoPlan } from '../../../messaging/index.js';
-import type { KeyEntry } from '../../../messaging/schemas/keys.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import {
   answerOf,
   at,

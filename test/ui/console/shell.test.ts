@@ -1,7 +1,7 @@
 import test from 'ava';
 import { startShell } from '../../../console/tui/screens/shell.js';
 import { keyFrameMs } from '../../../console/tui/state/limits.js';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { eventually } from '../../support/wait.js';
 import { type Answerer, fakeCluster } from './fake-cluster.js';
 import {

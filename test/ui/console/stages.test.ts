@@ -7,8 +7,8 @@ import { rolloutRows } from '../../../console/tui/state/lists/rollout-rows.js';
 import type { Message } from '../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../console/tui/state/state.js';
-import { parseStages } from '../../../messaging/rollout/stage-sizes.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { answerOf, at, healthyState, keys, stateAfter, typing, validAnswer, validated } from './fixtures.js';
 import {
   afterRollout,

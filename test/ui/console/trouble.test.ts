@@ -2,7 +2,7 @@
 import test from 'ava';
 import { shownRows } from '../../../console/tui/state/lists/rows.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
-import type { RouterView } from '../../../messaging/schemas/router.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import {
   answerOf,
   at,

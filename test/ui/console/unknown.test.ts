@@ -2,7 +2,7 @@
 import test from 'ava';
 import { tables } from '../../../console/tui/state/lists/tables.js';
 import type { State } from '../../../console/tui/state/state.js';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import {
   answerOf,
   cutOffState,

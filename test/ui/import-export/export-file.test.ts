@@ -12,8 +12,8 @@ import {
 } from '../../../console/model-files/formats/export-file.js';
 import { linesOfFile, linesOfText } from '../../../console/model-files/formats/export-stream.js';
 import { streamSource } from '../../../console/model-files/import/read-source.js';
-import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/index.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const entity = (kind: string, id: string, given: Partial<Entity> = {}): Entity => ({

@@ -4,9 +4,9 @@
  */
 import test from 'ava';
 import { readModel } from '../../../console/model-files/cluster/read-model.js';
-import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiClient, Entity, Position } from '../../../messaging/index.js';
-import { entitiesSha256 } from '../../../messaging/model/entity-hash.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { entitiesSha256 } from '../../../messaging/wire/model/entity-hash.js';
 import { everyEntity, type ModelStore } from '../../../node/model/index.js';
 import { Model, stamp } from '../../core/model/support.js';
 import { nodeStatus } from '../../core/workflows/world.js';

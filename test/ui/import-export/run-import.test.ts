@@ -4,8 +4,8 @@
  */
 import test from 'ava';
 import { runImport } from '../../../console/model-files/import/run-import.js';
-import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiClient, Entity } from '../../../messaging/index.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { commandIdOf } from '../../../node/model/index.js';
 
 const wanted = ['a', 'b', 'c'].map((id) => {

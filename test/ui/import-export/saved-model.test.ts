@@ -2,8 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { readModelFile, writeModelFile } from '../../../messaging/router/disk/model-file.js';
-import { modelFileName } from '../../../messaging/router/disk/model-path.js';
+import { readModelFile, writeModelFile } from '../../../messaging/clients/router/disk/model-file.js';
+import { modelFileName } from '../../../messaging/clients/router/disk/model-path.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 async function findingAfter(edit: (text: string) => string) {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { labelOf, parseSelector, selectorIn } from '../../../messaging/model/selector.js';
+import { labelOf, parseSelector, selectorIn } from '../../../messaging/rules/model/selector.js';
 
 const entities = {
   a: { tags: { site: 'berlin', tier: 'db' }, spec: { roleAttributes: ['edge'], cost: 5 } },

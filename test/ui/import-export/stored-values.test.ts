@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { formatPosition } from '../../../messaging/position.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
 import { entity } from '../../core/storage/model-store-contract.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';

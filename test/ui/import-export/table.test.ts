@@ -7,8 +7,8 @@ import { makeExport, writeExport } from '../../../console/model-files/formats/ex
 import { readTable } from '../../../console/model-files/formats/table.js';
 import { isTable } from '../../../console/model-files/formats/table-header.js';
 import { isSame } from '../../../console/model-files/import/import-plan.js';
-import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/index.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 
 const rows = [
   ['Name', 'Role Attributes', 'cost', 'disabled', 'tags.site', 'Bemerkung'],

@@ -5,9 +5,9 @@
 
 import { getPriority } from 'node:os';
 import test from 'ava';
-import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiClient } from '../../../messaging/index.js';
-import { compareModels, minorityOf } from '../../../messaging/model/comparison.js';
+import { compareModels, minorityOf } from '../../../messaging/rules/model/comparison.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { modelHashes } from '../../../node/model/hash.js';
 import { openStorage, type PreparedHash, type Storage } from '../../../node/storage/index.js';
 import { begin, write } from '../../core/storage/storage-contract.js';

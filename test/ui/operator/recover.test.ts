@@ -3,7 +3,7 @@ import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import Database from 'better-sqlite3';
 import type { QuorateEvent } from '../../../messaging/index.js';
-import { type Operation, type OperationView, operationSchema } from '../../../messaging/schemas/operations.js';
+import { type Operation, type OperationView, operationSchema } from '../../../messaging/wire/schemas/operations.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { quorateMain } from '../../support/process.js';

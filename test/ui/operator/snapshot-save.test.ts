@@ -3,9 +3,9 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import { join } from 'node:path';
 import test from 'ava';
 import { addIdentity } from '../../../console/admin/auth/operator/index.js';
-import { createApiClient } from '../../../messaging/api-client.js';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { subjectPatternsOf } from '../../../messaging/subjects.js';
+import { subjectPatternsOf } from '../../../messaging/wire/subjects.js';
 import { downloadsMax } from '../../../node/server/backups/downloads.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
 import { callQuorate } from '../../support/cli.js';

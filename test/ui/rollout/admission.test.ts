@@ -2,11 +2,11 @@
 import test from 'ava';
 import * as fc from 'fast-check';
 import { planStages } from '../../../console/rollout/stage-plan.js';
-import { countOf, parseStages } from '../../../messaging/rollout/stage-sizes.js';
-import { admitRollout, type ProposedRollout } from '../../../messaging/rollout-policy/admission.js';
-import { checkPolicy } from '../../../messaging/rollout-policy/settings.js';
-import type { CurrentPolicy } from '../../../messaging/schemas/rollout-policy.js';
-import type { PlannedWrite } from '../../../messaging/schemas/stages.js';
+import { countOf, parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { admitRollout, type ProposedRollout } from '../../../messaging/rules/rollout-policy/admission.js';
+import { checkPolicy } from '../../../messaging/rules/rollout-policy/settings.js';
+import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
+import type { PlannedWrite } from '../../../messaging/wire/schemas/stages.js';
 import { able, changeOf, config, entity, reporting, router } from './support.js';
 
 const policy: CurrentPolicy = { stages: '1,50%,100%', bakeMs: 1_000, allowance: { limit: 1, used: [] } };

@@ -2,8 +2,8 @@
 import test from 'ava';
 import { lostServices } from '../../../console/rollout/lost-services.js';
 import { planWithinPolicy } from '../../../console/rollout/policy.js';
-import { parseStages } from '../../../messaging/rollout/stage-sizes.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { able, changeOf, config, entity } from './support.js';
 
 const edge = (id: string, roleAttributes: string[], more = {}) =>

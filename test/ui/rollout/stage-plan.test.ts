@@ -3,10 +3,10 @@ import test from 'ava';
 import { needsStages, stagingOfEdits } from '../../../console/cli/commands/rollout/staged-edits.js';
 import type { Step } from '../../../console/model-files/apply/apply-plan.js';
 import { planStages } from '../../../console/rollout/stage-plan.js';
-import { routerEffects } from '../../../messaging/rollout/router-effects.js';
-import { parseStages } from '../../../messaging/rollout/stage-sizes.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
-import type { RouterView } from '../../../messaging/schemas/router.js';
+import { routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
+import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { able, changeOf, config, entity, reporting, router } from './support.js';
 
 function planOf(before: readonly Entity[], changed: readonly Entity[], routers: readonly RouterView[], stages: string) {

@@ -1,8 +1,8 @@
 /** Small fleets and their changes, for the planner of stages. */
 import type { Step } from '../../../console/model-files/apply/apply-plan.js';
 import { fieldChanges } from '../../../console/presentation/field-changes.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
-import type { RouterView } from '../../../messaging/schemas/router.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { routerOf } from '../console/fixtures.js';
 
 export const entity = (kind: string, id: string, spec: Entity['spec'], tags: Entity['tags'] = {}): Entity => ({

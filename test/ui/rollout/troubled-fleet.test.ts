@@ -1,10 +1,10 @@
 /** What the commands plan under a policy if routers are silent or unhealthy, or if a change has failed before. */
 import test from 'ava';
 import { impactOf, planWithinPolicy, usesStages } from '../../../console/rollout/policy.js';
-import { parseStages } from '../../../messaging/rollout/stage-sizes.js';
-import { failuresAfter, failuresWith, repeatedChange } from '../../../messaging/rollout-policy/failed-changes.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
-import type { CurrentPolicy } from '../../../messaging/schemas/rollout-policy.js';
+import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { failuresAfter, failuresWith, repeatedChange } from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
 import { firstStage } from '../../support/reports.js';
 import { able, changeOf, config, entity, reporting, router } from './support.js';
 

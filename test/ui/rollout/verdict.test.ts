@@ -3,10 +3,10 @@ import test from 'ava';
 import { driveRollout } from '../../../console/rollout/drive.js';
 import { followWrite } from '../../../console/rollout/follow-write.js';
 import { promoteRollout } from '../../../console/rollout/older-leader.js';
-import type { ApiClient } from '../../../messaging/api-client.js';
-import { isMerelyUnverified, judgeReports, type Verdict } from '../../../messaging/rollout/report-verdict.js';
-import type { ReportSummary } from '../../../messaging/schemas/rollout.js';
-import type { StageProgress } from '../../../messaging/schemas/stages.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { isMerelyUnverified, judgeReports, type Verdict } from '../../../messaging/rules/rollout/report-verdict.js';
+import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
+import type { StageProgress } from '../../../messaging/wire/schemas/stages.js';
 import { firstStage, rejecting, summaryOf, unhealthy, written } from '../../support/reports.js';
 
 const table: readonly (readonly [string, ReportSummary, Verdict, 'promotes' | 'refuses', string])[] = [

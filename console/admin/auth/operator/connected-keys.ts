@@ -1,9 +1,9 @@
 /** Reads from the NATS servers which keys their clients and leaf nodes use. */
 import * as z from 'zod';
-import { parseJson } from '../../../../messaging/api-client.js';
+import { parseJson } from '../../../../messaging/clients/api/client.js';
 import { userClaimsOf } from '../../../../messaging/nats/creds.js';
-import { entryOfJwt } from '../../../../messaging/nats/user-jwt.js';
-import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
+import { entryOfJwt } from '../../../../messaging/rules/registers/user-jwt.js';
+import type { KeyEntry } from '../../../../messaging/wire/schemas/keys.js';
 import type { Access } from '../access.js';
 import { trustOf } from '../deployment.js';
 import { entriesOf } from '../key-entries.js';

@@ -1,9 +1,9 @@
 /** Creates the folder of a deployment in operator mode, and changes its list of hosts. */
 import { join } from 'node:path';
 import { encodeOperator, encodeUser } from '@nats-io/jwt';
-import { QuorateError, validate } from '../../../../messaging/errors.js';
 import { formatCreds } from '../../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
+import { QuorateError, validate } from '../../../../messaging/wire/errors.js';
 import {
   type Deployment,
   deploymentSchema,

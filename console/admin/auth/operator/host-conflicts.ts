@@ -1,6 +1,6 @@
 /** Without a quorum, an old folder may give a new host an id that is in use. Its keys for that host are then withdrawn. */
 import { rmSync } from 'node:fs';
-import { firstOrder, heldBy, isValidKey } from '../../../../messaging/registers/key-register.js';
+import { firstOrder, heldBy, isValidKey } from '../../../../messaging/rules/registers/key-register.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { listed } from '../../../../messaging/util/words.js';
 import { type Access, flagsOf } from '../access.js';

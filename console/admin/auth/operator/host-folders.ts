@@ -1,7 +1,7 @@
 /** The folders `hosts/HOST/` of `quorate auth init --mode operator`, for NATS servers that are set up by hand. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readTextFile } from '../../../../messaging/util/text-file.js';
+import { readTextFile } from '../../../../messaging/files/text-file.js';
 import { inOperatorMode } from '../deployment.js';
 import { plainHost } from '../host.js';
 import { fileNames, hasLeafPortLines } from '../nats-config.js';

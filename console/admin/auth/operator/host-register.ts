@@ -1,11 +1,11 @@
 /** Merges the folder's hosts and leaf nodes with those that the cluster knows, in both directions. */
 import { isDeepStrictEqual } from 'node:util';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { hostsOfMembers } from '../../../../messaging/health/places.js';
-import { changedHosts, pushedEntry } from '../../../../messaging/registers/host-register.js';
-import type { HostEntry, HostRegister } from '../../../../messaging/schemas/hosts.js';
-import type { NodeStatus } from '../../../../messaging/schemas/status.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { hostsOfMembers } from '../../../../messaging/rules/health/places.js';
+import { changedHosts, pushedEntry } from '../../../../messaging/rules/registers/host-register.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import type { HostEntry, HostRegister } from '../../../../messaging/wire/schemas/hosts.js';
+import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { type Access, withControllers } from '../access.js';
 import { type Deployment, identityOf, serversOf, trustOf, wasRevoked } from '../deployment.js';
 import { plainHost } from '../host.js';

@@ -1,16 +1,16 @@
 /** Issues the creds of controllers, operators and routers. This requires no change on the NATS servers. */
 
 import { existsSync } from 'node:fs';
-import { QuorateError, validate } from '../../../../messaging/errors.js';
+import { readTextFile } from '../../../../messaging/files/text-file.js';
 import { readCreds } from '../../../../messaging/nats/credential-files.js';
 import { formatCreds } from '../../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import { speakerOf } from '../../../../messaging/nats/permissions.js';
-import { signScopedUser } from '../../../../messaging/nats/user-jwt.js';
-import { heldBy, isRevoked, isValidKey, nextOrder } from '../../../../messaging/registers/key-register.js';
-import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
+import { heldBy, isRevoked, isValidKey, nextOrder } from '../../../../messaging/rules/registers/key-register.js';
+import { signScopedUser } from '../../../../messaging/rules/registers/user-jwt.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
-import { readTextFile } from '../../../../messaging/util/text-file.js';
+import { QuorateError, validate } from '../../../../messaging/wire/errors.js';
+import type { KeyEntry } from '../../../../messaging/wire/schemas/keys.js';
 import {
   type Deployment,
   type Identity,

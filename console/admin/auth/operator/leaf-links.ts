@@ -1,12 +1,12 @@
 /** Which link a leaf node uses. Only the NATS servers know it, because the newest link may never have been installed. */
 import { join } from 'node:path';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { leafServerName } from '../../../../messaging/registers/host-register.js';
-import { heldBy, isValidKey } from '../../../../messaging/registers/key-register.js';
-import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
+import { heldBy, isValidKey } from '../../../../messaging/rules/registers/key-register.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { listed } from '../../../../messaging/util/words.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { leafServerName } from '../../../../messaging/wire/schemas/hosts.js';
+import type { KeyEntry } from '../../../../messaging/wire/schemas/keys.js';
 import { type Access, flagsOf } from '../access.js';
 import { type Applied, leafLabel, serversIn } from '../effect.js';
 import { entriesOf } from '../key-entries.js';

@@ -1,9 +1,9 @@
 import { encodeUser } from '@nats-io/jwt';
-import { QuorateError } from '../../../../messaging/errors.js';
 import { formatCreds } from '../../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import { linkPermissionsOf, type Permissions } from '../../../../messaging/nats/permissions.js';
-import { leafServerName } from '../../../../messaging/registers/host-register.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { leafServerName } from '../../../../messaging/wire/schemas/hosts.js';
 import type { Access } from '../access.js';
 import { type Deployment, inOperatorMode, type Leaf, type OperatorDeployment } from '../deployment.js';
 import { notInFolder } from '../folder-flags.js';

@@ -1,5 +1,5 @@
 /** Keys in operator mode. Each key is recorded in the folder and in the register before it is handed out. */
-import { isRetryable, QuorateError } from '../../../../messaging/errors.js';
+
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import {
   heldBy,
@@ -7,10 +7,11 @@ import {
   isRevoked,
   isValidKey,
   replacedKeysIn,
-} from '../../../../messaging/registers/key-register.js';
-import type { KeyEntry, KeyHolder } from '../../../../messaging/schemas/keys.js';
+} from '../../../../messaging/rules/registers/key-register.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
 import { plural } from '../../../../messaging/util/words.js';
+import { isRetryable, QuorateError } from '../../../../messaging/wire/errors.js';
+import type { KeyEntry, KeyHolder } from '../../../../messaging/wire/schemas/keys.js';
 import { type Access, flagsOf, withControllers } from '../access.js';
 import { type Deployment, known, trustOf } from '../deployment.js';
 import { type Applied, isConfirmed, nothingToApply, testedSentence } from '../effect.js';

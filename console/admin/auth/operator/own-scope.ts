@@ -1,7 +1,7 @@
 /** The role of routers whose keys have the scope `own`, in the account of a deployment. */
 import type { SigningKey } from '@nats-io/jwt';
-import { QuorateError } from '../../../../messaging/errors.js';
 import { publicKeyOf } from '../../../../messaging/nats/nkeys.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { AuthStore } from '../store.js';
 import { type AccountState, scopeOf } from './account.js';
 import { signingSeed } from './signing-keys.js';

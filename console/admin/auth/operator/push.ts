@@ -3,12 +3,12 @@
  * push is the union of the register, the folder and what the servers have, and is repeated until they all hold it.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { QuorateError } from '../../../../messaging/errors.js';
 import { formatCreds } from '../../../../messaging/nats/creds.js';
 import { createKeyPair, type KeyPair } from '../../../../messaging/nats/nkeys.js';
-import { signScopedUser } from '../../../../messaging/nats/user-jwt.js';
-import { isValidKey } from '../../../../messaging/registers/key-register.js';
-import type { KeyEntry, KeyHolder } from '../../../../messaging/schemas/keys.js';
+import { isValidKey } from '../../../../messaging/rules/registers/key-register.js';
+import { signScopedUser } from '../../../../messaging/rules/registers/user-jwt.js';
+import type { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { KeyEntry, KeyHolder } from '../../../../messaging/wire/schemas/keys.js';
 import type { Access } from '../access.js';
 import { type Deployment, inOperatorMode, trustOf } from '../deployment.js';
 import { type Applied, isConfirmed, type ServerEffect } from '../effect.js';

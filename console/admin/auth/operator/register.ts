@@ -1,7 +1,7 @@
 /** Merges the folder's copy of the register with that of the controllers, in both directions. */
 import { existsSync } from 'node:fs';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { readTextFile } from '../../../../messaging/files/text-file.js';
 import { userClaimsOf } from '../../../../messaging/nats/creds.js';
 import {
   asRestored,
@@ -10,10 +10,10 @@ import {
   heldBy,
   isRevoked,
   listKeys,
-} from '../../../../messaging/registers/key-register.js';
-import { entriesInTags } from '../../../../messaging/registers/revocation.js';
-import { type KeyEntry, type KeyHolder, keyPageMax } from '../../../../messaging/schemas/keys.js';
-import { readTextFile } from '../../../../messaging/util/text-file.js';
+} from '../../../../messaging/rules/registers/key-register.js';
+import { entriesInTags } from '../../../../messaging/rules/registers/revocation.js';
+import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import { type KeyEntry, type KeyHolder, keyPageMax } from '../../../../messaging/wire/schemas/keys.js';
 import { allOfKind } from '../../../model-files/cluster/read-routers.js';
 import { type Access, flagsOf, withControllers } from '../access.js';
 import { isQuorumHeard } from '../controller-checks.js';

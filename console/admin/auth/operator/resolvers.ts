@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
-import { parseJson } from '../../../../messaging/api-client.js';
+import { parseJson } from '../../../../messaging/clients/api/client.js';
 import type { Msg, NatsConnection } from '../../../../messaging/nats/connection.js';
 import { isJwtSignedBy } from '../../../../messaging/nats/nkeys.js';
 import { pollUntil } from '../../../../messaging/util/poll.js';

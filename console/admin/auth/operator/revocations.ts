@@ -1,8 +1,9 @@
 /** The list of revoked keys in the account's JWT, and its limits. Pure. */
-import { QuorateError } from '../../../../messaging/errors.js';
-import { isRevoked } from '../../../../messaging/registers/key-register.js';
-import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
+
+import { isRevoked } from '../../../../messaging/rules/registers/key-register.js';
 import { formatCount } from '../../../../messaging/util/words.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { KeyEntry } from '../../../../messaging/wire/schemas/keys.js';
 
 /** For each revoked key, the time up to which its JWTs are invalid, in seconds since 1970. */
 export type Revocations = Readonly<Record<string, number>>;

@@ -1,10 +1,10 @@
 /** Revokes an identity or a single key, and looks for signs of a key that the revocation has missed. */
 import { rmSync } from 'node:fs';
-import { QuorateError } from '../../../../messaging/errors.js';
 import { isPublicUserKey } from '../../../../messaging/nats/nkeys.js';
-import { heldBy, isValidKey } from '../../../../messaging/registers/key-register.js';
-import type { KeyEntry, KeyHolder } from '../../../../messaging/schemas/keys.js';
+import { heldBy, isValidKey } from '../../../../messaging/rules/registers/key-register.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { KeyEntry, KeyHolder } from '../../../../messaging/wire/schemas/keys.js';
 import { type Access, flagsOf, withControllers } from '../access.js';
 import { type Applied, isConfirmed } from '../effect.js';
 import { notInFolder } from '../folder-flags.js';

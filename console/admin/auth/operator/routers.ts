@@ -1,19 +1,19 @@
 /** The tokens of routers, and the keys that routers have replaced. The controllers sign and record the keys themselves. */
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { isIdentifier } from '../../../../messaging/identifiers.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
-import { signScopedUser } from '../../../../messaging/nats/user-jwt.js';
-import { heldBy, isRevoked, isValidKey, nextOrder } from '../../../../messaging/registers/key-register.js';
+import { heldBy, isRevoked, isValidKey, nextOrder } from '../../../../messaging/rules/registers/key-register.js';
 import {
   formatTokenTag,
   keyTag,
   replacedKeysOf,
   replacedKeysTag,
   tokenTag,
-} from '../../../../messaging/registers/revocation.js';
-import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
+} from '../../../../messaging/rules/registers/revocation.js';
+import { signScopedUser } from '../../../../messaging/rules/registers/user-jwt.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { isIdentifier } from '../../../../messaging/wire/identifiers.js';
+import type { KeyEntry } from '../../../../messaging/wire/schemas/keys.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { allOfKind } from '../../../model-files/cluster/read-routers.js';
 import { type Access, withControllers } from '../access.js';
 import { trustOf } from '../deployment.js';

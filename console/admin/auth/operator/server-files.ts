@@ -3,7 +3,7 @@
  */
 import { join } from 'node:path';
 import { isLoopback } from '../../../../messaging/nats/security.js';
-import { isValidKey } from '../../../../messaging/registers/key-register.js';
+import { isValidKey } from '../../../../messaging/rules/registers/key-register.js';
 import { makeServerCertificate } from '../certificate.js';
 import { inOperatorMode, type OperatorDeployment, type Trust } from '../deployment.js';
 import { hostAndPort, plainHost } from '../host.js';

@@ -1,12 +1,12 @@
 /** Tests whether the servers and leaf nodes enforce a push. A server counts as `applied` only after it has refused a revoked key. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { QuorateError } from '../../../../messaging/errors.js';
 import { addressOf } from '../../../../messaging/nats/address.js';
 import { type TrialKeys, tryRevocation } from '../../../../messaging/nats/revocation-trial.js';
 import { ServerInspector } from '../../../../messaging/nats/server-inspector.js';
-import { leafServerName } from '../../../../messaging/registers/host-register.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { leafServerName } from '../../../../messaging/wire/schemas/hosts.js';
 import { type Access, commonOptions, withControllers } from '../access.js';
 import { serversOf } from '../deployment.js';
 import { awayAttemptsMin, leafLabel, type ServerEffect } from '../effect.js';

@@ -1,11 +1,11 @@
 /** The signing keys in the folder `signing/`. Each key can create users of its own role only. */
 import { join } from 'node:path';
-import { QuorateError } from '../../../../messaging/errors.js';
+import { readTextFile } from '../../../../messaging/files/text-file.js';
 import { createKeyPair, publicKeyOf } from '../../../../messaging/nats/nkeys.js';
 import { ownScopeSigningSeed } from '../../../../messaging/nats/own-scope.js';
 import type { Speaker } from '../../../../messaging/nats/permissions.js';
-import { witnessOf } from '../../../../messaging/nats/revocation-level.js';
-import { readTextFile } from '../../../../messaging/util/text-file.js';
+import { witnessOf } from '../../../../messaging/rules/registers/revocation-level.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { AuthStore } from '../store.js';
 
 /** The roles whose signing keys are stored. That of `own-router` is derived. */

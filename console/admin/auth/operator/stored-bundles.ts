@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import * as z from 'zod';
-import { toQuorateError } from '../../../../messaging/errors.js';
-import { parseOrUndefined } from '../../../../messaging/util/atomic-file.js';
-import { readTextFile } from '../../../../messaging/util/text-file.js';
+import { readTextFile } from '../../../../messaging/files/text-file.js';
+import { parseOrUndefined } from '../../../../messaging/util/try-or.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { Access } from '../access.js';
 import { inOperatorMode } from '../deployment.js';
 import { bundleFileOf, readPlan } from '../plan-file.js';

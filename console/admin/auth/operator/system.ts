@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Msg, NatsConnection } from '../../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../../messaging/subjects.js';
 import { pollUntil } from '../../../../messaging/util/poll.js';
+import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { type Access, connectWith, registrar } from '../access.js';
 import { systemUser } from '../deployment.js';
 

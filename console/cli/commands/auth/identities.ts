@@ -2,8 +2,8 @@
 
 import { isPublicUserKey } from '../../../../messaging/nats/nkeys.js';
 import { type OperatorAccess, operatorAccesses } from '../../../../messaging/nats/permissions.js';
-import { heldBy, isValidKey } from '../../../../messaging/registers/key-register.js';
-import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
+import { heldBy, isValidKey } from '../../../../messaging/rules/registers/key-register.js';
+import type { KeyEntry } from '../../../../messaging/wire/schemas/keys.js';
 import { keyPathOf, withControllers } from '../../../admin/auth/access.js';
 import { type Identity, known } from '../../../admin/auth/deployment.js';
 import { appliedJson } from '../../../admin/auth/effect.js';

@@ -2,10 +2,10 @@
  * `quorate auth init` and `set`: create a deployment's identities and the configuration of its NATS servers.
  */
 
-import { QuorateError } from '../../../../messaging/errors.js';
-import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { keyModes } from '../../../../messaging/nats/permissions.js';
 import { shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { keyPathOf } from '../../../admin/auth/access.js';
 import { type ManagedRole, registrarName } from '../../../admin/auth/deployment.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';

@@ -4,10 +4,10 @@
  * possible to revoke a stolen key without a quorum.
  */
 
-import { QuorateError } from '../../../../messaging/errors.js';
-import { effectDifferences, worseFindings } from '../../../../messaging/operations/confirmed-plan.js';
-import type { Finding, KeyParameters, OperationPlan } from '../../../../messaging/schemas/operations.js';
+import { effectDifferences, worseFindings } from '../../../../messaging/rules/operations/confirmed-plan.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { Finding, KeyParameters, OperationPlan } from '../../../../messaging/wire/schemas/operations.js';
 import { type Access, flagsOf } from '../../../admin/auth/access.js';
 import { keyLossFindings, mergeFindings, uncheckedByLeader } from '../../../admin/auth/controller-checks.js';
 import { askControllers, type ControllerFacts } from '../../../admin/auth/controllers.js';

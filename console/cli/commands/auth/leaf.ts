@@ -1,11 +1,11 @@
 /** `quorate auth leaf`: the configuration of a leaf node for a site of routers. */
 
 import * as z from 'zod';
-import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { probeServer } from '../../../../messaging/nats/server-probe.js';
-import { serverVersionFindings } from '../../../../messaging/nats/server-versions.js';
+import { serverVersionFindings } from '../../../../messaging/rules/operations/server-versions.js';
 import { shellOperands, shellWord } from '../../../../messaging/util/shell-word.js';
 import { listed } from '../../../../messaging/util/words.js';
+import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import type { Access } from '../../../admin/auth/access.js';
 import { inOperatorMode } from '../../../admin/auth/deployment.js';
 import { appliedJson } from '../../../admin/auth/effect.js';

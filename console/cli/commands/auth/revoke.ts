@@ -1,8 +1,8 @@
 /** `quorate auth revoke` and `quorate auth push`: revoke keys, and bring the NATS servers up to date. */
 
-import { QuorateError } from '../../../../messaging/errors.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { plural } from '../../../../messaging/util/words.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { type Access, flagsOf } from '../../../admin/auth/access.js';
 import { keysOf, managedRoles } from '../../../admin/auth/deployment.js';
 import { appliedJson } from '../../../admin/auth/effect.js';

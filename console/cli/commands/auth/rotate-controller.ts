@@ -4,13 +4,13 @@
  */
 
 import { existsSync } from 'node:fs';
-import { QuorateError } from '../../../../messaging/errors.js';
+import { readTextFile } from '../../../../messaging/files/text-file.js';
 import { fileIdOf } from '../../../../messaging/nats/credential-files.js';
 import { userClaimsOf } from '../../../../messaging/nats/creds.js';
-import { ok } from '../../../../messaging/operations/finding.js';
-import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { ok } from '../../../../messaging/rules/operations/finding.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
-import { readTextFile } from '../../../../messaging/util/text-file.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
 import { type Access, flagsOf, keyPathOf } from '../../../admin/auth/access.js';
 import { keyLossFindings, reloadFindings } from '../../../admin/auth/controller-checks.js';
 import { askControllers, type ControllerFacts, createKeyOn, switchKeyOn } from '../../../admin/auth/controllers.js';

@@ -1,8 +1,8 @@
 /** `quorate auth rotate`: replaces a key. */
 
 import { existsSync } from 'node:fs';
-import { QuorateError } from '../../../../messaging/errors.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { type Access, flagsOf, keyPathOf } from '../../../admin/auth/access.js';
 import { identityOf, known } from '../../../admin/auth/deployment.js';
 import { type Applied, appliedJson } from '../../../admin/auth/effect.js';

@@ -1,7 +1,7 @@
 /** `quorate check nats`: tests whether the NATS servers meet the needs of a deployment. */
 
-import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { holderOfCreds } from '../../../../messaging/nats/creds.js';
+import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import type { Role } from '../../../admin/nats-check/facts.js';
 import { plural } from '../../../presentation/format.js';
 import { clientSettings, connectionSettings, controllerIdFlag, setting } from '../../config/common.js';

@@ -2,8 +2,9 @@
  * The clusters that the console can switch to. This module lists the contexts, checks the health of each cluster, and
  * provides the settings for connecting to it.
  */
-import { toQuorateError } from '../../../../messaging/errors.js';
+
 import { shellOption } from '../../../../messaging/util/shell-word.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import type { Clusters, Origin } from '../../../tui/state/clusters.js';
 import { clientSettings } from '../../config/common.js';

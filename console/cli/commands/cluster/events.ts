@@ -1,17 +1,17 @@
 /** `quorate events`: shows live events, and past events that the controllers have stored. */
 
 import * as z from 'zod';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { type HistoryKind, historyKindOf, historyKinds } from '../../../../messaging/history/kinds.js';
-import { type HistoryQuery, historyPages } from '../../../../messaging/history/read.js';
-import { formatPosition, type Position } from '../../../../messaging/position.js';
-import { protocolVersion } from '../../../../messaging/protocol.js';
-import type { EntityChangeEvent, QuorateEvent } from '../../../../messaging/schemas/events.js';
-import type { HistoryPage } from '../../../../messaging/schemas/history.js';
-import { entityTypeOfKind, type ModelChange } from '../../../../messaging/schemas/model.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { type HistoryQuery, historyPages } from '../../../../messaging/rules/history/read.js';
 import { boundedCache } from '../../../../messaging/util/caches.js';
 import { jsonBytes } from '../../../../messaging/util/json-size.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { type HistoryKind, historyKindOf, historyKinds } from '../../../../messaging/wire/history-kinds.js';
+import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
+import { protocolVersion } from '../../../../messaging/wire/protocol.js';
+import type { EntityChangeEvent, QuorateEvent } from '../../../../messaging/wire/schemas/events.js';
+import type { HistoryPage } from '../../../../messaging/wire/schemas/history.js';
+import { entityTypeOfKind, type ModelChange } from '../../../../messaging/wire/schemas/model.js';
 import { eventRowOf } from '../../../presentation/event-row.js';
 import { formatCount, formatTime } from '../../../presentation/format.js';
 import { fitted } from '../../../presentation/text.js';

@@ -3,7 +3,7 @@
  * stored.
  */
 
-import { readIncidents } from '../../../../messaging/history/read.js';
+import { readIncidents } from '../../../../messaging/rules/history/read.js';
 import { incidentColumns } from '../../../presentation/columns/incidents.js';
 import { formatTime } from '../../../presentation/format.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';

@@ -1,7 +1,7 @@
 /** Asks controllers for the snapshots in their backup directories. */
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { toQuorateError } from '../../../../messaging/errors.js';
-import type { SnapshotView } from '../../../../messaging/schemas/api.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import type { SnapshotView } from '../../../../messaging/wire/schemas/api.js';
 import { type ListedSnapshot, mergedSnapshots } from '../../../presentation/snapshots.js';
 
 export interface SnapshotList {

@@ -1,5 +1,5 @@
 /** The table of controllers that `status` and `members` show. */
-import type { MemberRow } from '../../../../messaging/health/members.js';
+import type { MemberRow } from '../../../../messaging/rules/health/members.js';
 import type { ClusterView } from '../../../admin/cluster-view.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { memberColumns } from '../../../presentation/columns/members.js';

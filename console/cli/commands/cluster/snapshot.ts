@@ -1,9 +1,9 @@
 /** `quorate snapshot`: writes, lists and verifies snapshots of the model. */
 import { resolve } from 'node:path';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { prunerIds } from '../../../../messaging/health/members.js';
-import { formatPosition } from '../../../../messaging/position.js';
-import type { SnapshotView } from '../../../../messaging/schemas/api.js';
+import { prunerIds } from '../../../../messaging/rules/health/members.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { formatPosition } from '../../../../messaging/wire/position.js';
+import type { SnapshotView } from '../../../../messaging/wire/schemas/api.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { snapshotColumns } from '../../../presentation/columns/snapshots.js';

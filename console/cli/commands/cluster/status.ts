@@ -1,12 +1,12 @@
 /** `quorate status`: shows the cluster's health in one sentence, with reasons and members. */
 
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { insecurityOf } from '../../../../messaging/health/insecurity.js';
-import type { Reason } from '../../../../messaging/health/reasons.js';
-import { gateText } from '../../../../messaging/health/version-reasons.js';
-import type { OperationView } from '../../../../messaging/schemas/operations.js';
-import type { Rejections } from '../../../../messaging/schemas/rollout.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { insecurityOf } from '../../../../messaging/rules/health/insecurity.js';
+import type { Reason } from '../../../../messaging/rules/health/reasons.js';
+import { gateText } from '../../../../messaging/rules/health/version-reasons.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
+import type { OperationView } from '../../../../messaging/wire/schemas/operations.js';
+import type { Rejections } from '../../../../messaging/wire/schemas/rollout.js';
 import { type ClusterView, followCluster, newestOperations, readCluster } from '../../../admin/cluster-view.js';
 import { aimedText } from '../../../presentation/aimed-commands.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';

@@ -1,11 +1,11 @@
 /** `quorate verify`: checks whether all members hold the same model. */
 
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import type { MemberRow } from '../../../../messaging/health/members.js';
-import { compareModels, type ModelComparison, minorityOf } from '../../../../messaging/model/comparison.js';
-import { formatPosition } from '../../../../messaging/position.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import type { MemberRow } from '../../../../messaging/rules/health/members.js';
+import { compareModels, type ModelComparison, minorityOf } from '../../../../messaging/rules/model/comparison.js';
 import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import { formatPosition } from '../../../../messaging/wire/position.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import { listed } from '../../../presentation/format.js';
 import { clientSettings, setting, switchSetting, yesSetting } from '../../config/common.js';

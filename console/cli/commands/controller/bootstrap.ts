@@ -1,9 +1,9 @@
 /** `quorate bootstrap`: lets waiting controllers begin an empty cluster under a name that was used before. */
 
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
-import type { NodeStatus } from '../../../../messaging/schemas/status.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { listed } from '../../../../messaging/util/words.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { blankAmong } from '../../../admin/leaderless.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { clientSettings, dryRunSetting, fileSetting, nodeSetting } from '../../config/common.js';

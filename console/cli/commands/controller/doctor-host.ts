@@ -1,14 +1,14 @@
 /** The checks of `quorate doctor` on a deployed host. They need no login, so they also work when the cluster is down. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { expiryInWords, isExpiring } from '../../../../messaging/health/certificates.js';
-import { serverProblemOf } from '../../../../messaging/health/nats-servers.js';
-import { howTo, renewalRemedy } from '../../../../messaging/health/remedies.js';
 import { hostOf } from '../../../../messaging/nats/address.js';
 import { ServerInspector } from '../../../../messaging/nats/server-inspector.js';
-import { fail, ok, warn } from '../../../../messaging/operations/finding.js';
-import type { NatsServerStatus } from '../../../../messaging/schemas/hosts.js';
-import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { expiryInWords, isExpiring } from '../../../../messaging/rules/health/certificates.js';
+import { serverProblemOf } from '../../../../messaging/rules/health/nats-servers.js';
+import { howTo, renewalRemedy } from '../../../../messaging/rules/health/remedies.js';
+import { fail, ok, warn } from '../../../../messaging/rules/operations/finding.js';
+import type { NatsServerStatus } from '../../../../messaging/wire/schemas/hosts.js';
+import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
 import { authorityFile, hostConfigPaths, unitFolder, units } from '../../../deploy/layout.js';
 import { unitState } from '../../../deploy/system.js';
 import { loadConfigFile } from '../../config/file.js';

@@ -1,9 +1,9 @@
 /** `quorate doctor`: examines a stopped controller's data directory. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifiers.js';
-import { fail, ok } from '../../../../messaging/operations/finding.js';
-import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { fail, ok } from '../../../../messaging/rules/operations/finding.js';
+import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
+import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
 import { plural } from '../../../presentation/format.js';
 import { connectionSettings, controllerIdFlag, dataDirectorySetting, setting } from '../../config/common.js';
 import { type SettingValues, text } from '../../config/setting.js';

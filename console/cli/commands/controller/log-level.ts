@@ -1,5 +1,5 @@
 /** `quorate log-level`: shows or changes the log level of a running controller. */
-import { nodeIdSchema } from '../../../../messaging/identifiers.js';
+import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { formatTime } from '../../../presentation/format.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';
 import { choice, durationMs, formatDuration, text } from '../../config/setting.js';

@@ -3,10 +3,10 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { withoutUserInfo } from '../../../../messaging/nats/security.js';
-import { spokenVersions } from '../../../../messaging/protocol.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
+import { spokenVersions } from '../../../../messaging/wire/protocol.js';
 import { upgradePendingFile } from '../../../deploy/layout.js';
 import { deployedPlace } from '../../../deploy/own-place.js';
 import {

@@ -1,8 +1,8 @@
 /** `quorate bootstrap --recover-from FILE`: begins the successor of a lost cluster on a running blank controller. */
 
 import { resolve } from 'node:path';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { newRequestId } from '../../../../messaging/identifiers.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { newRequestId } from '../../../../messaging/wire/identifiers.js';
 import { begin, blankAmong, collectMs, planBeginning } from '../../../admin/leaderless.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { readLocal } from '../../../admin/snapshot-upload.js';

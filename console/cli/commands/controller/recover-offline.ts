@@ -1,8 +1,8 @@
 /** `quorate recover --data-dir`: continues a cluster from the data directory of a stopped controller. */
 
 import { randomUUID } from 'node:crypto';
-import type { RecoveryView, Survivor } from '../../../../messaging/operations/recovery.js';
-import { formatPosition } from '../../../../messaging/position.js';
+import type { RecoveryView, Survivor } from '../../../../messaging/rules/operations/recovery.js';
+import { formatPosition } from '../../../../messaging/wire/position.js';
 import { mayBeLost, survivorDifferences } from '../../../presentation/recovery.js';
 import { isOfService, startService } from '../../config/host.js';
 import { isOutdated } from '../../output/confirm.js';

@@ -1,5 +1,5 @@
 /** The report of `quorate recover`: the logs of the survivors, possible losses, and the steps left afterwards. */
-import type { RecoveryView, Survivor } from '../../../../messaging/operations/recovery.js';
+import type { RecoveryView, Survivor } from '../../../../messaging/rules/operations/recovery.js';
 import { formatTime, listed, plural } from '../../../presentation/format.js';
 import type { Output } from '../../output/output.js';
 import { tableLines } from '../../output/table.js';

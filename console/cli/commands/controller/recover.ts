@@ -2,13 +2,13 @@
 
 import { randomUUID } from 'node:crypto';
 import { resolve } from 'node:path';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifiers.js';
-import { isMoreUpToDate, type Survivor, viewOfRecovery } from '../../../../messaging/operations/recovery.js';
-import { formatPosition } from '../../../../messaging/position.js';
-import { isKnown } from '../../../../messaging/schemas/operations.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { isMoreUpToDate, type Survivor, viewOfRecovery } from '../../../../messaging/rules/operations/recovery.js';
 import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
+import { formatPosition } from '../../../../messaging/wire/position.js';
+import { isKnown } from '../../../../messaging/wire/schemas/operations.js';
 import { chooseSurvivor, collectMs, lossesOf, recoveryMaxMs, untilItLeads } from '../../../admin/leaderless.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { aimedText } from '../../../presentation/aimed-commands.js';

@@ -1,10 +1,10 @@
 /** `quorate reset`: empties the data directory of a stopped controller. */
 
 import { basename, resolve } from 'node:path';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { beforeReset } from '../../../../messaging/health/removed.js';
-import { formatPosition } from '../../../../messaging/position.js';
+import { beforeReset } from '../../../../messaging/rules/health/removed.js';
 import { shellOperands, shellWord } from '../../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { formatPosition } from '../../../../messaging/wire/position.js';
 import {
   dataDirectorySetting,
   dryRunSetting,

@@ -4,11 +4,11 @@
  */
 
 import { resolve } from 'node:path';
-import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { isWebSocket } from '../../../../messaging/nats/address.js';
 import { holderOfCreds } from '../../../../messaging/nats/creds.js';
-import { formatPosition, type Position } from '../../../../messaging/position.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
+import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
 import { countsInWords, formatBytes, listed } from '../../../presentation/format.js';
 import { type FlagValue, startCommand } from '../../../presentation/start-command.js';
 import {

@@ -1,7 +1,8 @@
 /** Kills, starts and resets the processes of a demo for its console. */
-import { QuorateError } from '../../../../messaging/errors.js';
+
 import { endOf, seeLog } from '../../../../messaging/testing/process.js';
 import { SerialQueue } from '../../../../messaging/util/serial-queue.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { program } from '../../../place.js';
 import type { ManagedProcess, ProcessControl, ProcessRequest } from '../../../tui/state/processes.js';
 import { type Child, startChild } from './processes.js';

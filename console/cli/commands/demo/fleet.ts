@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { type EntityDraft, entityDraftSchema } from '../../../../messaging/schemas/model.js';
+import { type EntityDraft, entityDraftSchema } from '../../../../messaging/wire/schemas/model.js';
 import { packageRoot } from '../../../place.js';
 
 const exampleFolder = join(packageRoot, 'deploy', 'tcp-router');

@@ -1,9 +1,9 @@
 /** A small model for the demo, with regular changes so that the screens show activity. */
 
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { ignoring } from '../../../../messaging/errors.js';
-import type { EntityDraft } from '../../../../messaging/schemas/model.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { createWhenReady } from '../../../../messaging/testing/create-entities.js';
+import { ignoring } from '../../../../messaging/wire/errors.js';
+import type { EntityDraft } from '../../../../messaging/wire/schemas/model.js';
 import { type DemoRouter, proxyConfigId } from './fleet.js';
 
 const sites = ['berlin', 'lagos', 'osaka', 'quito', 'tromso'] as const;

@@ -1,7 +1,7 @@
-import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { isAlive, signalIfThere } from '../../../../messaging/testing/children.js';
 import { type RunningProcess, startProcess, withoutOwnSettings } from '../../../../messaging/testing/process.js';
 import { pollUntil } from '../../../../messaging/util/poll.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
 
 export { isAlive };
 

@@ -1,4 +1,4 @@
-import type { ApiClient } from '../../../../messaging/api-client.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import type { NatsConnection } from '../../../../messaging/nats/connection.js';
 import type { ClusterProcesses } from '../../../../messaging/testing/cluster-processes.js';
 import type { DemoFleet } from './fleet.js';

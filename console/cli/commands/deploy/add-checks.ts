@@ -1,9 +1,9 @@
 /** The checks that `quorate deploy add` runs before it issues a key or touches the new host. */
 import { lookup } from 'node:dns/promises';
-import { toQuorateError } from '../../../../messaging/errors.js';
-import { fail, warn } from '../../../../messaging/operations/finding.js';
-import type { Finding, WorkflowParameters } from '../../../../messaging/schemas/operations.js';
+import { fail, warn } from '../../../../messaging/rules/operations/finding.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import type { Finding, WorkflowParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { type PlannedHost, readHostsPlan } from '../../../admin/auth/plan-file.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
 import { staleFolderRemedy } from '../../../deploy/rolling/checks.js';

@@ -1,8 +1,8 @@
 /** Reads the rules of the agent that `quorate deploy router` installs. */
 import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { readTextFile } from '../../../../messaging/util/text-file.js';
+import { readTextFile } from '../../../../messaging/files/text-file.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { AgentInstallation } from '../../../deploy/agent-unit.js';
 import { hostConfigPaths } from '../../../deploy/layout.js';
 import { loadConfigFile } from '../../config/file.js';

@@ -3,10 +3,10 @@
 import { existsSync } from 'node:fs';
 import { basename, relative } from 'node:path';
 import * as z from 'zod';
-import { QuorateError } from '../../../../messaging/errors.js';
 import { isLoopback } from '../../../../messaging/nats/security.js';
-import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { shellOperands, shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
 import { isDetour } from '../../../admin/auth/access.js';
 import { authorityWarning } from '../../../admin/auth/authority.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';

@@ -1,8 +1,8 @@
 /** Makes an upgrade final, at the end of `quorate deploy upgrade` or in `quorate deploy finalize`. */
 
-import { toQuorateError } from '../../../../messaging/errors.js';
-import { worseFindings } from '../../../../messaging/operations/confirmed-plan.js';
-import { fail, ok } from '../../../../messaging/operations/finding.js';
+import { worseFindings } from '../../../../messaging/rules/operations/confirmed-plan.js';
+import { fail, ok } from '../../../../messaging/rules/operations/finding.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import { isConfirmed, testedSentence } from '../../../admin/auth/effect.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { openKeys } from '../../../admin/auth/keys.js';

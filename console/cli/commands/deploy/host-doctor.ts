@@ -1,9 +1,9 @@
 /** `quorate doctor` without options on a host of `quorate deploy`. */
 import { existsSync } from 'node:fs';
-import { toQuorateError } from '../../../../messaging/errors.js';
-import type { Level } from '../../../../messaging/health/level.js';
-import { fail, ok, warn } from '../../../../messaging/operations/finding.js';
-import type { Finding } from '../../../../messaging/schemas/operations.js';
+import type { Level } from '../../../../messaging/rules/health/level.js';
+import { fail, ok, warn } from '../../../../messaging/rules/operations/finding.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import * as at from '../../../deploy/layout.js';
 import { dataDirectorySetting } from '../../config/common.js';

@@ -1,11 +1,11 @@
-import { toQuorateError } from '../../../../messaging/errors.js';
-import { natsServersOf } from '../../../../messaging/health/nats-servers.js';
 import { addressOf } from '../../../../messaging/nats/address.js';
 import { requestPeer } from '../../../../messaging/nats/peer-request.js';
-import { fail } from '../../../../messaging/operations/finding.js';
-import type { Finding } from '../../../../messaging/schemas/operations.js';
-import { subjectsOf } from '../../../../messaging/subjects.js';
+import { natsServersOf } from '../../../../messaging/rules/health/nats-servers.js';
+import { fail } from '../../../../messaging/rules/operations/finding.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
+import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import type { Change } from '../../../deploy/changes.js';
 import { hostConfigPaths, units } from '../../../deploy/layout.js';

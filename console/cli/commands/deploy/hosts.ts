@@ -1,11 +1,11 @@
 /** `quorate deploy add` and `quorate deploy remove`: change the hosts of a planned cluster. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { nodeIdSchema } from '../../../../messaging/identifiers.js';
-import type { WorkflowParameters } from '../../../../messaging/schemas/operations.js';
-import { refuseUnwritable } from '../../../../messaging/util/new-folder.js';
+import { refuseUnwritable } from '../../../../messaging/files/new-folder.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
+import type { WorkflowParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { accessTo, flagsOf } from '../../../admin/auth/access.js';
 import { serversOf } from '../../../admin/auth/deployment.js';
 import { isConfirmed, testedSentence } from '../../../admin/auth/effect.js';

@@ -1,5 +1,5 @@
-import { QuorateError } from '../../../../messaging/errors.js';
-import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
 import type { Change } from '../../../deploy/changes.js';
 import { findNatsProgram } from '../../../deploy/programs.js';
 import { flushDisks } from '../../../deploy/system.js';

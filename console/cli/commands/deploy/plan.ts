@@ -4,11 +4,14 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { natsServerVersionShipped, serverVersionFindings } from '../../../../messaging/nats/server-versions.js';
-import { refuseUnwritable } from '../../../../messaging/util/new-folder.js';
+import { refuseUnwritable } from '../../../../messaging/files/new-folder.js';
+import {
+  natsServerVersionShipped,
+  serverVersionFindings,
+} from '../../../../messaging/rules/operations/server-versions.js';
 import { shellOperands, shellWord } from '../../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../../../admin/auth/deployment.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';

@@ -1,10 +1,10 @@
 /** What `quorate deploy rollback` checks, asks and prints. */
 
-import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { worseFindings } from '../../../../messaging/operations/confirmed-plan.js';
-import { fail, warn } from '../../../../messaging/operations/finding.js';
-import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { worseFindings } from '../../../../messaging/rules/operations/confirmed-plan.js';
+import { fail, warn } from '../../../../messaging/rules/operations/finding.js';
 import { inOrder, plural } from '../../../../messaging/util/words.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
 import { inOperatorMode } from '../../../admin/auth/deployment.js';
 import { type HostsPlan, type PlannedHost, readHostsPlan } from '../../../admin/auth/plan-file.js';
 import { plannedHost } from '../../../deploy/plan.js';

@@ -1,8 +1,8 @@
-import { toQuorateError } from '../../../../messaging/errors.js';
-import { worseFindings } from '../../../../messaging/operations/confirmed-plan.js';
-import type { Finding } from '../../../../messaging/schemas/operations.js';
-import { refuseUnwritable } from '../../../../messaging/util/new-folder.js';
+import { refuseUnwritable } from '../../../../messaging/files/new-folder.js';
+import { worseFindings } from '../../../../messaging/rules/operations/confirmed-plan.js';
 import { inOrder, plural } from '../../../../messaging/util/words.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
 import { accessTo } from '../../../admin/auth/access.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import type { PackageFile } from '../../../deploy/package-file.js';

@@ -1,7 +1,7 @@
 /** `quorate deploy router`: makes this machine a router of the cluster, or updates its service. */
 import { existsSync } from 'node:fs';
-import { fail } from '../../../../messaging/operations/finding.js';
-import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { fail } from '../../../../messaging/rules/operations/finding.js';
+import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
 import { configuredRouter } from '../../../admin/auth/router-config.js';
 import { agentFindings } from '../../../deploy/agent-unit.js';
 import * as at from '../../../deploy/layout.js';

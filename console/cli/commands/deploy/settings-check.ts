@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { toQuorateError } from '../../../../messaging/errors.js';
-import { fail } from '../../../../messaging/operations/finding.js';
-import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { fail } from '../../../../messaging/rules/operations/finding.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
 import type { Bundle } from '../../../deploy/bundle.js';
 import { hostConfigPaths } from '../../../deploy/layout.js';
 import { controllerConfig } from '../../../deploy/services.js';

@@ -1,9 +1,9 @@
 /** `quorate deploy uninstall`: removes the controller and the NATS server from this host. */
 
-import { QuorateError } from '../../../../messaging/errors.js';
-import { worseFindings } from '../../../../messaging/operations/confirmed-plan.js';
-import { ok, warn } from '../../../../messaging/operations/finding.js';
+import { worseFindings } from '../../../../messaging/rules/operations/confirmed-plan.js';
+import { ok, warn } from '../../../../messaging/rules/operations/finding.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import * as at from '../../../deploy/layout.js';
 import { dryRunSetting, switchSetting, understoodSetting, yesSetting } from '../../config/common.js';
 import { confirm, isOutdated, namedInScript, refuseUnnamed } from '../../output/confirm.js';

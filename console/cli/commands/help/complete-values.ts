@@ -3,9 +3,9 @@
  * in time, there are no suggestions.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { type MemberRow, membersOf } from '../../../../messaging/health/members.js';
-import type { OperationView } from '../../../../messaging/schemas/operations.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { type MemberRow, membersOf } from '../../../../messaging/rules/health/members.js';
+import type { OperationView } from '../../../../messaging/wire/schemas/operations.js';
 import { factsOf } from '../../../admin/cluster-view.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { contextsPath, readContexts } from '../../config/contexts.js';

@@ -1,6 +1,7 @@
 /** `quorate version`: shows the versions of the program, the protocol and Node. */
-import { supportedVersions } from '../../../../messaging/protocol.js';
+
 import { softwareVersion } from '../../../../messaging/version.js';
+import { supportedVersions } from '../../../../messaging/wire/protocol.js';
 import { defineCommand } from '../command.js';
 
 export const versionCommand = defineCommand({

@@ -1,7 +1,7 @@
 /** Shows the plan of `quorate apply` and `quorate diff`, as lines and as JSON. */
 
-import { ModelGraph } from '../../../../messaging/model/graph.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
+import { ModelGraph } from '../../../../messaging/wire/model/graph.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import type { ApplyPlan, Step } from '../../../model-files/apply/apply-plan.js';
 import { cutToDifference, type FieldChange, inDetail } from '../../../presentation/field-changes.js';
 import { formatCount, plural } from '../../../presentation/format.js';

@@ -1,13 +1,13 @@
 /** `quorate apply` and `quorate diff`: make the model match a set of files, or show where it differs from them. */
 
-import { isUncertain, remedyOfCause } from '../../../../messaging/api/may-be-done.js';
-import type { ApiClient, RequestOptions } from '../../../../messaging/api-client.js';
-import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { usesConfigs, withoutNext } from '../../../../messaging/kinds/config.js';
-import { entityKey, nameKey } from '../../../../messaging/model/entity-key.js';
-import { patchBetween } from '../../../../messaging/model/patch.js';
-import { formatPosition, type Position } from '../../../../messaging/position.js';
+import type { ApiClient, RequestOptions } from '../../../../messaging/clients/api/client.js';
+import { isUncertain, remedyOfCause } from '../../../../messaging/clients/api/may-be-done.js';
+import { patchBetween } from '../../../../messaging/rules/model/patch.js';
+import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
+import { usesConfigs, withoutNext } from '../../../../messaging/wire/kinds/config.js';
+import { entityKey, nameKey } from '../../../../messaging/wire/model/entity-key.js';
+import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { commandOfApply, prefixOf } from '../../../model-files/apply/apply-command.js';
 import { phasesOf, planApply, type Step } from '../../../model-files/apply/apply-plan.js';

@@ -1,11 +1,11 @@
 /** `quorate export`: writes the whole model as text. */
 
-import { QuorateError } from '../../../../messaging/errors.js';
-import { withoutNext } from '../../../../messaging/kinds/config.js';
-import { formatPosition } from '../../../../messaging/position.js';
-import { replaceFileSync } from '../../../../messaging/util/atomic-file.js';
-import { reasonOf } from '../../../../messaging/util/text-file.js';
+import { replaceFileSync } from '../../../../messaging/files/atomic-file.js';
+import { reasonOf } from '../../../../messaging/files/text-file.js';
 import { softwareVersion } from '../../../../messaging/version.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { withoutNext } from '../../../../messaging/wire/kinds/config.js';
+import { formatPosition } from '../../../../messaging/wire/position.js';
 import { readModel } from '../../../model-files/cluster/read-model.js';
 import {
   type ExportFile,

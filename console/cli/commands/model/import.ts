@@ -1,11 +1,11 @@
 /** `quorate import FILE`: imports an export of Quorate or OpenZiti into the model. */
 
 import { statSync } from 'node:fs';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { formatPosition, type Position } from '../../../../messaging/position.js';
-import type { NodeStatus } from '../../../../messaging/schemas/status.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { tryOr } from '../../../../messaging/util/try-or.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
+import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { closedGate, entityRules } from '../../../model-files/cluster/entity-rules.js';
 import { later, pagesOf, readModel } from '../../../model-files/cluster/read-model.js';

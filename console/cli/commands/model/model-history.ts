@@ -1,12 +1,12 @@
 /** `quorate model history|diff`: who changed what, and when. */
 
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { formatPosition, type Position, parsePosition } from '../../../../messaging/position.js';
-import type { ApiResult } from '../../../../messaging/schemas/api.js';
-import { changeNameSchema, type PastChange } from '../../../../messaging/schemas/changes.js';
-import { entityNameSchema } from '../../../../messaging/schemas/model.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { formatPosition, type Position, parsePosition } from '../../../../messaging/wire/position.js';
+import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
+import { changeNameSchema, type PastChange } from '../../../../messaging/wire/schemas/changes.js';
+import { entityNameSchema } from '../../../../messaging/wire/schemas/model.js';
 import { changeColumns } from '../../../presentation/columns/changes.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { formatTime } from '../../../presentation/format.js';

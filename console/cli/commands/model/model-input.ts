@@ -1,9 +1,9 @@
 /** Reads entities from flags, or from the files that the command line names. */
 import { Lexer } from 'yaml';
 import * as z from 'zod';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { isJsonMap } from '../../../../messaging/kinds/document.js';
-import { documentFields } from '../../../../messaging/schemas/model.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { isJsonMap } from '../../../../messaging/wire/kinds/document.js';
+import { documentFields } from '../../../../messaging/wire/schemas/model.js';
 import { type EntityFile, filesAt, readEntityFile } from '../../../model-files/apply/entity-files.js';
 import { specValue, typeOfField } from '../../../model-files/formats/spec-values.js';
 import { lookalikesIn, type UnquotedText } from '../../../model-files/formats/unquoted.js';

@@ -1,10 +1,10 @@
 /** `quorate model undo`: reverts a change of the model. */
 
-import { QuorateError } from '../../../../messaging/errors.js';
-import { newRequestId } from '../../../../messaging/identifiers.js';
-import { formatPosition } from '../../../../messaging/position.js';
-import type { ApiResult } from '../../../../messaging/schemas/api.js';
-import { changeNameSchema, type UndoObstacle, type UndoPlan } from '../../../../messaging/schemas/changes.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { newRequestId } from '../../../../messaging/wire/identifiers.js';
+import { formatPosition } from '../../../../messaging/wire/position.js';
+import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
+import { changeNameSchema, type UndoObstacle, type UndoPlan } from '../../../../messaging/wire/schemas/changes.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { undoDifferences } from '../../../admin/recheck.js';
 import { formatTime, plural } from '../../../presentation/format.js';

@@ -1,11 +1,11 @@
 /** `quorate model create|update|edit|delete`: changes the entities of the model. */
 
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { toQuorateError } from '../../../../messaging/errors.js';
-import { nthRequestId } from '../../../../messaging/identifiers.js';
-import { merge } from '../../../../messaging/model/patch.js';
-import { formatPosition } from '../../../../messaging/position.js';
-import { type EntityPatch, entityIdSchema, entityNameSchema } from '../../../../messaging/schemas/model.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { merge } from '../../../../messaging/rules/model/patch.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import { nthRequestId } from '../../../../messaging/wire/identifiers.js';
+import { formatPosition } from '../../../../messaging/wire/position.js';
+import { type EntityPatch, entityIdSchema, entityNameSchema } from '../../../../messaging/wire/schemas/model.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { editText } from '../../../local/editor.js';
 import type { PlacedDocument } from '../../../model-files/apply/entity-files.js';

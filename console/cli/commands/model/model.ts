@@ -1,17 +1,17 @@
 /** `quorate model`: reads and changes the entities of the model. */
 
 import * as z from 'zod';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { entityCountsOf } from '../../../../messaging/health/members.js';
-import { parseSelector, type Selector } from '../../../../messaging/model/selector.js';
-import type { ApiResult } from '../../../../messaging/schemas/api.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { entityCountsOf } from '../../../../messaging/rules/health/members.js';
+import { parseSelector, type Selector } from '../../../../messaging/rules/model/selector.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import {
   type Entity,
   entityIdSchema,
   entityKindSchema,
   entityNameSchema,
-} from '../../../../messaging/schemas/model.js';
+} from '../../../../messaging/wire/schemas/model.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import { entityYaml } from '../../../model-files/formats/entity-document.js';
 import { entityFieldColumns, labelColumn } from '../../../presentation/columns/entities.js';

@@ -3,15 +3,15 @@
  * Another operator may still change the model between the check and the writes.
  */
 
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { ignoring, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { usesConfigs } from '../../../../messaging/kinds/config.js';
-import { defaultId } from '../../../../messaging/kinds/labels.js';
-import { entityKey } from '../../../../messaging/model/entity-key.js';
-import { merge } from '../../../../messaging/model/patch.js';
-import { referencesOf } from '../../../../messaging/model/rules.js';
-import type { EntityPatch } from '../../../../messaging/schemas/model.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { defaultId } from '../../../../messaging/rules/model/labels.js';
+import { merge } from '../../../../messaging/rules/model/patch.js';
+import { referencesOf } from '../../../../messaging/rules/model/rules.js';
 import { softwareVersion } from '../../../../messaging/version.js';
+import { ignoring, QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import { usesConfigs } from '../../../../messaging/wire/kinds/config.js';
+import { entityKey } from '../../../../messaging/wire/model/entity-key.js';
+import type { EntityPatch } from '../../../../messaging/wire/schemas/model.js';
 import {
   atPlace,
   closedGate,

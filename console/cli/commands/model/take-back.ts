@@ -1,4 +1,4 @@
-import { formatPosition, type Position } from '../../../../messaging/position.js';
+import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
 import { type CommandContext, followUp } from '../command.js';
 
 /**

@@ -2,7 +2,7 @@
  * Flags with which scripts confirm irreversible workflows. The target's name must be repeated:
  * `--yes --i-understand NAME`.
  */
-import { isDangerous, type WorkflowParameters } from '../../../../messaging/schemas/operations.js';
+import { isDangerous, type WorkflowParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { understoodSetting } from '../../config/common.js';
 import type { SettingTable } from '../../config/setting.js';
 import { namedInScript, refuseUnnamed } from '../../output/confirm.js';

@@ -1,8 +1,8 @@
 /** `quorate members`: lists the controllers, and runs the workflows that change the membership. */
 
-import { nodeIdSchema } from '../../../../messaging/identifiers.js';
-import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
+import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
+import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type ClusterView, followCluster, readCluster } from '../../../admin/cluster-view.js';
 import { memberStanding } from '../../../presentation/columns/members.js';
 import { listed } from '../../../presentation/format.js';

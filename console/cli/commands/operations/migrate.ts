@@ -1,5 +1,5 @@
 /** `quorate migrate`: turns a standalone controller into the first member of a cluster, and back. */
-import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { clientSettings, nodeSetting, setting, switchSetting } from '../../config/common.js';
 import { list, text } from '../../config/setting.js';
 import { always, defineCommand } from '../command.js';

@@ -1,5 +1,5 @@
 /** `quorate operations cancel` and `resume`: control an operation that was started. */
-import type { ConfirmedPlan, OperationView } from '../../../../messaging/schemas/operations.js';
+import type { ConfirmedPlan, OperationView } from '../../../../messaging/wire/schemas/operations.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { recheckForOlderLeader } from '../../../admin/recheck.js';
 import { isFinished, resumptionSentences, titleOf } from '../../../presentation/operation.js';

@@ -4,16 +4,16 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ignoring, isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/operations/confirmed-plan.js';
+import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/rules/operations/confirmed-plan.js';
+import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
+import { ignoring, isRetryable, QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import type {
   ConfirmedPlan,
   Finding,
   OperationView,
   WorkflowParameters,
-} from '../../../../messaging/schemas/operations.js';
-import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
+} from '../../../../messaging/wire/schemas/operations.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { recheckForOlderLeader } from '../../../admin/recheck.js';
 import { plural } from '../../../presentation/format.js';

@@ -1,7 +1,7 @@
 /** `quorate operations`: lists the workflows that were started, with their progress. */
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
-import type { OperationView } from '../../../../messaging/schemas/operations.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { OperationView } from '../../../../messaging/wire/schemas/operations.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { operationColumns } from '../../../presentation/columns/operations.js';
 import { titleOf } from '../../../presentation/operation.js';

@@ -1,8 +1,8 @@
 /** `quorate restore`: replaces the model with that of a snapshot file, which is sent to the leader first. */
 
 import { resolve } from 'node:path';
-import { QuorateError } from '../../../../messaging/errors.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { readLocal } from '../../../admin/snapshot-upload.js';
 import { clientSettings, defaultCluster, nodeSetting, switchSetting, understoodSetting } from '../../config/common.js';
 import { anyText } from '../../config/setting.js';

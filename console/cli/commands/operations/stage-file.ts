@@ -1,7 +1,7 @@
 /** Brings the file of a restore to the controller that checks it. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { askAgainMs, type RestoreParameters, upload } from '../../../admin/snapshot-upload.js';
 import { stagingOf, takeParams } from '../../../presentation/snapshots.js';
 import { harmless } from '../../../presentation/text.js';

@@ -1,9 +1,9 @@
 /** `quorate upgrade`: guides the operator through upgrading the members one after the other, and verifies each. */
 
-import { QuorateError } from '../../../../messaging/errors.js';
-import { nodeIdSchema } from '../../../../messaging/identifiers.js';
-import { supportedVersions } from '../../../../messaging/protocol.js';
 import { softwareVersion } from '../../../../messaging/version.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
+import { supportedVersions } from '../../../../messaging/wire/protocol.js';
 import { type ClusterView, readCluster } from '../../../admin/cluster-view.js';
 import { inOrder } from '../../../presentation/format.js';
 import { isNewer } from '../../../presentation/versions.js';

@@ -1,6 +1,6 @@
 /** The refusal of files that an unfinished rollout is about to depart from. */
-import { QuorateError } from '../../../../messaging/errors.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { plural } from '../../../presentation/format.js';
 import type { UnfinishedRollout } from '../../../rollout/start.js';
 import type { CommandContext } from '../command.js';

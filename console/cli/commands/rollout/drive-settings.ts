@@ -1,4 +1,4 @@
-import { stagesMax } from '../../../../messaging/schemas/stages.js';
+import { stagesMax } from '../../../../messaging/wire/schemas/stages.js';
 import { setting, switchSetting } from '../../config/common.js';
 import { integer, type SettingTable } from '../../config/setting.js';
 

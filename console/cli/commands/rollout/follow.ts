@@ -1,11 +1,11 @@
 /** Drives a staged rollout from the command line, and prints its progress and its outcome. */
 
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { judgeReports } from '../../../../messaging/rollout/report-verdict.js';
-import { namesText, outcomeText } from '../../../../messaging/rollout/reports.js';
-import type { ReportSummary } from '../../../../messaging/schemas/rollout.js';
-import { earlyRouters, isPaused, type StagedRollout } from '../../../../messaging/schemas/stages.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { judgeReports } from '../../../../messaging/rules/rollout/report-verdict.js';
+import { namesText, outcomeText } from '../../../../messaging/rules/rollout/reports.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import type { ReportSummary } from '../../../../messaging/wire/schemas/rollout.js';
+import { earlyRouters, isPaused, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import { plural } from '../../../presentation/format.js';
 import {
   causeText,

@@ -3,12 +3,12 @@
  * a later stage or the undo would overwrite the change.
  */
 
-import { newRequestId } from '../../../../messaging/identifiers.js';
-import { configIdsOf } from '../../../../messaging/kinds/config.js';
-import { entityKey } from '../../../../messaging/model/entity-key.js';
-import { referencesOf } from '../../../../messaging/model/rules.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
-import type { StagedRollout } from '../../../../messaging/schemas/stages.js';
+import { referencesOf } from '../../../../messaging/rules/model/rules.js';
+import { newRequestId } from '../../../../messaging/wire/identifiers.js';
+import { configIdsOf } from '../../../../messaging/wire/kinds/config.js';
+import { entityKey } from '../../../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import type { StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import type { Step } from '../../../model-files/apply/apply-plan.js';
 import { readModel } from '../../../model-files/cluster/read-model.js';
 import { undoneText } from '../../../presentation/stages.js';

@@ -1,6 +1,6 @@
 /** Shows the plan of a write on the command line, and runs its stages. */
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import type { PendingWrite } from '../../../../messaging/rollout-policy/pending-writes.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import type { PendingWrite } from '../../../../messaging/rules/rollout-policy/pending-writes.js';
 import type { Draft } from '../../../model-files/cluster/entity-rules.js';
 import { clean } from '../../../presentation/text.js';
 import { type Change, changeOfWrites, creationOf, mayHarm } from '../../../rollout/edit-plan.js';

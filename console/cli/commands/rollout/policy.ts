@@ -1,10 +1,10 @@
 /** `quorate rollout policy`: shows, sets or clears the policy that the cluster enforces for every writer. */
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { namesText } from '../../../../messaging/rollout/reports.js';
-import { defaultBakeMs, withoutFinalAll } from '../../../../messaging/rollout/stage-sizes.js';
-import { checkPolicy, policyText, requirePolicyGates } from '../../../../messaging/rollout-policy/settings.js';
-import { type PolicyView, type RolloutPolicy, retryModes } from '../../../../messaging/schemas/rollout-policy.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { namesText } from '../../../../messaging/rules/rollout/reports.js';
+import { defaultBakeMs, withoutFinalAll } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import { checkPolicy, policyText, requirePolicyGates } from '../../../../messaging/rules/rollout-policy/settings.js';
 import { formatDuration, plural } from '../../../../messaging/util/words.js';
+import { type PolicyView, type RolloutPolicy, retryModes } from '../../../../messaging/wire/schemas/rollout-policy.js';
 import { allOfKind } from '../../../model-files/cluster/read-routers.js';
 import { formatTime } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';

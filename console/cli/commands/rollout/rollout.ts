@@ -1,15 +1,20 @@
 /** `quorate rollout`: shows a staged rollout, and continues, completes or undoes it from any machine. */
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import {
   excusedText,
   failureText,
   promotionRefusal,
   refuseHalted,
-} from '../../../../messaging/rollout/report-verdict.js';
-import { namesText } from '../../../../messaging/rollout/reports.js';
-import { isPaused, isUnfinished, type RolloutView, type StagedRollout } from '../../../../messaging/schemas/stages.js';
+} from '../../../../messaging/rules/rollout/report-verdict.js';
+import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import {
+  isPaused,
+  isUnfinished,
+  type RolloutView,
+  type StagedRollout,
+} from '../../../../messaging/wire/schemas/stages.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { plural } from '../../../presentation/format.js';
 import {

@@ -1,9 +1,9 @@
 /** Rolls out the edits of `quorate model update` and `quorate model edit` in stages. */
 
-import { toQuorateError } from '../../../../messaging/errors.js';
-import { routerEffects } from '../../../../messaging/rollout/router-effects.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
-import type { CurrentPolicy } from '../../../../messaging/schemas/rollout-policy.js';
+import { routerEffects } from '../../../../messaging/rules/rollout/router-effects.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import type { CurrentPolicy } from '../../../../messaging/wire/schemas/rollout-policy.js';
 import { type Edit, inputOfEdits, stepsOfEdits } from '../../../rollout/edit-plan.js';
 import type { RolloutState, WritePlan } from '../../../rollout/plan-write.js';
 import type { StageInput } from '../../../rollout/stage-plan.js';

@@ -1,14 +1,14 @@
 /** `--stages` and `--bake`, for the commands that can roll a change out in stages. */
 import * as z from 'zod';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { toQuorateError } from '../../../../messaging/errors.js';
-import { defaultBakeMs, parseStages } from '../../../../messaging/rollout/stage-sizes.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { defaultBakeMs, parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import {
   bakeMsMax,
   type CurrentPolicy,
   rolloutPolicySchema,
   toleranceSchema,
-} from '../../../../messaging/schemas/rollout-policy.js';
+} from '../../../../messaging/wire/schemas/rollout-policy.js';
 import { stageText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import type { DriveSettings } from '../../../rollout/drive.js';

@@ -1,7 +1,7 @@
 /** The setting `router.apply`, which makes `quorate router` an agent. It has no flag and no variable. */
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { entityIdSchema } from '../../../../messaging/schemas/model.js';
+import { entityIdSchema } from '../../../../messaging/wire/schemas/model.js';
 import type { ApplyRules } from '../../../agent/rule.js';
 import { didYouMean } from '../../../presentation/suggest.js';
 import { setting } from '../../config/common.js';

@@ -3,17 +3,17 @@
  * presence.
  */
 
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { referencesOf } from '../../../../messaging/model/rules.js';
-import { worseFindings } from '../../../../messaging/operations/confirmed-plan.js';
-import { fail, ok, warn } from '../../../../messaging/operations/finding.js';
-import { isValidKey, listKeys } from '../../../../messaging/registers/key-register.js';
-import { keysOfRouter, retiredTag } from '../../../../messaging/registers/revocation.js';
-import type { Finding } from '../../../../messaging/schemas/operations.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { referencesOf } from '../../../../messaging/rules/model/rules.js';
+import { worseFindings } from '../../../../messaging/rules/operations/confirmed-plan.js';
+import { fail, ok, warn } from '../../../../messaging/rules/operations/finding.js';
+import { isValidKey, listKeys } from '../../../../messaging/rules/registers/key-register.js';
+import { keysOfRouter, retiredTag } from '../../../../messaging/rules/registers/revocation.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { listed } from '../../../../messaging/util/words.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
+import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
 import { type Access, accessTo, flagsOf, isDetour } from '../../../admin/auth/access.js';
 import { hasToken, identityOf } from '../../../admin/auth/deployment.js';
 import { type Applied, appliedJson, isConfirmed } from '../../../admin/auth/effect.js';

@@ -1,17 +1,17 @@
 /** `quorate routers retry`: asks routers for another attempt at rejected changes and drifted files, and reports the outcome. */
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { judgeReports } from '../../../../messaging/rollout/report-verdict.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { judgeReports } from '../../../../messaging/rules/rollout/report-verdict.js';
 import {
   healthReasonOf,
   isUnhealthyAgent,
   namesText,
   needsRetry,
   reasonsText,
-} from '../../../../messaging/rollout/reports.js';
-import { retriedAtOnceMax } from '../../../../messaging/schemas/rollout.js';
-import type { RouterView } from '../../../../messaging/schemas/router.js';
+} from '../../../../messaging/rules/rollout/reports.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
+import { retriedAtOnceMax } from '../../../../messaging/wire/schemas/rollout.js';
+import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { allRouters } from '../../../model-files/cluster/read-routers.js';
 import { hasDrifted } from '../../../presentation/columns/routers.js';
 import { plural } from '../../../presentation/format.js';

@@ -1,11 +1,11 @@
 /** `quorate router rotate`: an enrolled router replaces its own key. */
 import { dirname } from 'node:path';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { toIdentifier } from '../../../../messaging/identifiers.js';
 import { openConnection } from '../../../../messaging/nats/connection.js';
 import { readCreds } from '../../../../messaging/nats/credential-files.js';
 import { parseCreds, userClaimsOf } from '../../../../messaging/nats/creds.js';
-import { subjectsOf } from '../../../../messaging/subjects.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { toIdentifier } from '../../../../messaging/wire/identifiers.js';
+import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { obtainCreds, overRouterLink } from '../../../admin/auth/key-request.js';
 import { currentServers } from '../../../admin/auth/router-config.js';
 import { connectionSettings, dataDirectoryFlag, setting, yesSetting } from '../../config/common.js';

@@ -1,14 +1,14 @@
 /** `quorate router`: runs the reference router, which is an agent if its config file has `router.apply`. */
 
-import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../../messaging/health/expiry-watch.js';
-import { identifierSchema } from '../../../../messaging/identifiers.js';
+import type { RouterOptions } from '../../../../messaging/clients/router/index.js';
+import { makeDirectory } from '../../../../messaging/files/make-directory.js';
 import { isOwnScopeKey } from '../../../../messaging/nats/creds.js';
-import { spokenVersions } from '../../../../messaging/protocol.js';
-import type { RouterOptions } from '../../../../messaging/router/index.js';
-import { keepaliveMaxMs } from '../../../../messaging/schemas/router.js';
+import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../../messaging/rules/health/expiry-watch.js';
 import { type LogFields, type LogLevel, logLevels, logLine } from '../../../../messaging/util/log-line.js';
-import { makeDirectory } from '../../../../messaging/util/make-directory.js';
 import { softwareVersion } from '../../../../messaging/version.js';
+import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
+import { spokenVersions } from '../../../../messaging/wire/protocol.js';
+import { keepaliveMaxMs } from '../../../../messaging/wire/schemas/router.js';
 import {
   connectionSettings,
   dryRunSetting,
@@ -119,7 +119,7 @@ export const routerCommand = defineCommand({
         },
       });
       setInterval(() => void expiry.look(), expiryLookEveryMs).unref();
-      const { runRouterAgent } = await import('../../../../messaging/router/index.js');
+      const { runRouterAgent } = await import('../../../../messaging/clients/router/index.js');
       const { Agent } = await import('../../../agent/index.js');
       const { id: routerId, dataDirectory } = given;
       const agent = new Agent(given.apply ?? {}, { routerId, dataDirectory, env: context.env, log });

@@ -1,7 +1,7 @@
 /** `quorate routers`: shows the routers as the controllers see them. */
 
-import { parseSelector } from '../../../../messaging/model/selector.js';
-import { namesText } from '../../../../messaging/rollout/reports.js';
+import { parseSelector } from '../../../../messaging/rules/model/selector.js';
+import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { allOfKind, allRouters, pageLimit } from '../../../model-files/cluster/read-routers.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { labelColumn } from '../../../presentation/columns/entities.js';

@@ -1,14 +1,14 @@
 /** `--wait` and `--undo-on-reject`: after a write, follows the change through the routers. */
 
 import { createHash } from 'node:crypto';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { ignoring, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { newRequestId, revertIdPrefix } from '../../../../messaging/identifiers.js';
-import { formatPosition, type Position } from '../../../../messaging/position.js';
-import { isMerelyUnverified, judgeReports } from '../../../../messaging/rollout/report-verdict.js';
-import { outcomeText, reasonsText } from '../../../../messaging/rollout/reports.js';
-import type { ReportSummary } from '../../../../messaging/schemas/rollout.js';
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { isMerelyUnverified, judgeReports } from '../../../../messaging/rules/rollout/report-verdict.js';
+import { outcomeText, reasonsText } from '../../../../messaging/rules/rollout/reports.js';
 import { plural } from '../../../../messaging/util/words.js';
+import { ignoring, QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import { newRequestId, revertIdPrefix } from '../../../../messaging/wire/identifiers.js';
+import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
+import type { ReportSummary } from '../../../../messaging/wire/schemas/rollout.js';
 import { clean } from '../../../presentation/text.js';
 import { type FollowOptions, followWrite, type WriteOutcome } from '../../../rollout/follow-write.js';
 import { Baseline, keepsWrittenValues } from '../../../rollout/older-leader.js';

@@ -4,10 +4,10 @@
  * return to the edited text, so it is never lost.
  */
 
-import { isUncertainAfter } from '../../../../messaging/api/may-be-done.js';
-import { toQuorateError, type WireError } from '../../../../messaging/errors.js';
-import { patched } from '../../../../messaging/model/patch.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
+import { isUncertainAfter } from '../../../../messaging/clients/api/may-be-done.js';
+import { patched } from '../../../../messaging/rules/model/patch.js';
+import { toQuorateError, type WireError } from '../../../../messaging/wire/errors.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { mergeEdit } from '../../../model-files/apply/merge-edit.js';
 import { entityYaml, parseDocuments, patchOf } from '../../../model-files/formats/entity-document.js';
 import {

@@ -4,10 +4,10 @@
  * may run.
  */
 
-import { isFresh, leaderOf, type MemberRow, mayJoin, membersOf } from '../../../../messaging/health/members.js';
 import type { WorkflowParameters } from '../../../../messaging/index.js';
-import { viewOfRecovery } from '../../../../messaging/operations/recovery.js';
-import type { OperationParameters } from '../../../../messaging/schemas/operations.js';
+import { isFresh, leaderOf, type MemberRow, mayJoin, membersOf } from '../../../../messaging/rules/health/members.js';
+import { viewOfRecovery } from '../../../../messaging/rules/operations/recovery.js';
+import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { successorAmong } from '../../../presentation/recovery.js';
 import { paletteHint, type State } from '../state.js';
 

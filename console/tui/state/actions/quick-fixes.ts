@@ -1,8 +1,8 @@
 /** Maps each reason that needs attention to the command that repairs it, or shows more about it. */
 
-import { worstFirst } from '../../../../messaging/health/judge.js';
-import { mayJoin, membersOf } from '../../../../messaging/health/members.js';
-import type { Reason } from '../../../../messaging/health/reasons.js';
+import { worstFirst } from '../../../../messaging/rules/health/judge.js';
+import { mayJoin, membersOf } from '../../../../messaging/rules/health/members.js';
+import type { Reason } from '../../../../messaging/rules/health/reasons.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { aimed } from '../../../presentation/aimed-commands.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';

@@ -1,7 +1,8 @@
 /** The fields in which the operator changes the stages and the bake time of a rollout. */
-import { toQuorateError } from '../../../../messaging/errors.js';
-import { parseStages } from '../../../../messaging/rollout/stage-sizes.js';
-import { bakeMsMax } from '../../../../messaging/schemas/rollout-policy.js';
+
+import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import { bakeMsMax } from '../../../../messaging/wire/schemas/rollout-policy.js';
 import { parseDuration, typedDuration } from '../../../presentation/duration.js';
 import { inputOf } from '../input/text-input.js';
 import type { StageForm, StageSettings } from '../overlays.js';

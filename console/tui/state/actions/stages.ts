@@ -1,9 +1,9 @@
 /** The dialog that starts the rollout of an edited config, or continues, completes or aborts the unfinished one. */
 
-import type { QuorateError } from '../../../../messaging/errors.js';
-import { promotionRefusal } from '../../../../messaging/rollout/report-verdict.js';
-import { defaultBakeMs, offeredStages, parseStages } from '../../../../messaging/rollout/stage-sizes.js';
-import { isUnfinished, type StagedRollout } from '../../../../messaging/schemas/stages.js';
+import { promotionRefusal } from '../../../../messaging/rules/rollout/report-verdict.js';
+import { defaultBakeMs, offeredStages, parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import type { QuorateError } from '../../../../messaging/wire/errors.js';
+import { isUnfinished, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import { patchOf } from '../../../model-files/formats/entity-document.js';
 import {
   type Confirmation,

@@ -1,6 +1,6 @@
-import { isUncertainAfter } from '../../../../messaging/api/may-be-done.js';
-import { formatPosition, type Position } from '../../../../messaging/position.js';
-import type { ApiResult } from '../../../../messaging/schemas/api.js';
+import { isUncertainAfter } from '../../../../messaging/clients/api/may-be-done.js';
+import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
+import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import {
   type Confirmation,
   confirmationFor,

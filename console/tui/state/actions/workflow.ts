@@ -4,10 +4,10 @@
  * if no check failed. The leader decides whether an operation may run.
  */
 
-import { isUncertainAfter } from '../../../../messaging/api/may-be-done.js';
+import { isUncertainAfter } from '../../../../messaging/clients/api/may-be-done.js';
 import type { OperationView, ParametersView } from '../../../../messaging/index.js';
-import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/operations/confirmed-plan.js';
-import type { OperationParameters } from '../../../../messaging/schemas/operations.js';
+import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/rules/operations/confirmed-plan.js';
+import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
 import {
   type Confirmation,
   confirmationFor,

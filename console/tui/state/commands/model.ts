@@ -1,9 +1,9 @@
 /** Commands that change and export the model, and show its past changes. */
 
-import { formatPosition, type Position } from '../../../../messaging/position.js';
-import type { PastChange } from '../../../../messaging/schemas/changes.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
+import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
+import type { PastChange } from '../../../../messaging/wire/schemas/changes.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { isWrite } from '../../../presentation/event-row.js';
 import { clockStamp } from '../../../presentation/format.js';
 import { changeText } from '../../../presentation/past-changes.js';

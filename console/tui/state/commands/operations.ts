@@ -1,5 +1,5 @@
 /** Commands that cancel and resume operations. The leader decides whether that is still possible. */
-import { isResumable, type OperationView } from '../../../../messaging/schemas/operations.js';
+import { isResumable, type OperationView } from '../../../../messaging/wire/schemas/operations.js';
 import { isCancellable } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
 import { barredBy } from '../actions/offers.js';

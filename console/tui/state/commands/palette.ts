@@ -1,7 +1,7 @@
 /** Finds the commands for the text in the palette. */
 
-import { membersOf } from '../../../../messaging/health/members.js';
-import { formatPosition, parsePosition } from '../../../../messaging/position.js';
+import { membersOf } from '../../../../messaging/rules/health/members.js';
+import { formatPosition, parsePosition } from '../../../../messaging/wire/position.js';
 import { barredBy, restoreBarredBy } from '../actions/offers.js';
 import { quickFixCommands } from '../actions/quick-fixes.js';
 import { beginUndo } from '../actions/undo.js';

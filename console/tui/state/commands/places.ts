@@ -1,6 +1,6 @@
 /** Commands that open a screen. */
 
-import { entityTypeOfKind } from '../../../../messaging/schemas/model.js';
+import { entityTypeOfKind } from '../../../../messaging/wire/schemas/model.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
 import { keyFor } from '../../key-bindings.js';
 import { watchOperation } from '../actions/workflow.js';

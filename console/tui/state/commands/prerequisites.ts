@@ -2,8 +2,8 @@
  * What a command needs before it can run. A command that has no target now, such as a join without a blank controller,
  * is replaced by an entry that says what is missing, and opens the screen where the operator can provide it.
  */
-import { configurationOf, leaderOf } from '../../../../messaging/health/members.js';
-import type { OperationParameters } from '../../../../messaging/schemas/operations.js';
+import { configurationOf, leaderOf } from '../../../../messaging/rules/health/members.js';
+import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { ofName } from '../../../presentation/of-name.js';
 import { keyFor } from '../../key-bindings.js';
 import { flash, goTo, type MainScreen, open } from '../input/navigation.js';

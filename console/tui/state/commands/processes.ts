@@ -1,5 +1,5 @@
 /** Commands that kill, start and reset the processes that were handed to the console. */
-import { leaderOf } from '../../../../messaging/health/members.js';
+import { leaderOf } from '../../../../messaging/rules/health/members.js';
 import { confirmationFor, isConfirmed, quotedConfirmation } from '../../../presentation/confirmation.js';
 import type { Action } from '../../key-bindings.js';
 import { withheldBy } from '../actions/offers.js';

@@ -1,7 +1,7 @@
 /** Commands that take, verify and restore snapshots. */
 
-import { type MemberRow, membersOf } from '../../../../messaging/health/members.js';
-import { formatPosition } from '../../../../messaging/position.js';
+import { type MemberRow, membersOf } from '../../../../messaging/rules/health/members.js';
+import { formatPosition } from '../../../../messaging/wire/position.js';
 import { formatBytes } from '../../../presentation/format.js';
 import { restoreBarredBy, withheldBy } from '../actions/offers.js';
 import { prepareRestore, snapshotRows, verifySnapshot } from '../data/snapshots.js';

@@ -1,6 +1,6 @@
 /** Commands that show a tag of the listed entities or routers as a column, or hide it again. */
 
-import type { Entity } from '../../../../messaging/schemas/model.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { byText } from '../../../presentation/format.js';
 import { lastResultOf } from '../last-result.js';
 import { tagColumnsOfferedMax } from '../limits.js';

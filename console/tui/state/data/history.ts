@@ -3,12 +3,12 @@
  * between, the events that the console receives are added to it.
  */
 
-import { type Incident, incidentsOf, inSeconds, isOutage } from '../../../../messaging/history/incidents.js';
-import { historyKindOf } from '../../../../messaging/history/kinds.js';
-import { incidentKinds, isWithoutHistory, withoutHistory } from '../../../../messaging/history/read.js';
+import { type Incident, incidentsOf, inSeconds, isOutage } from '../../../../messaging/rules/history/incidents.js';
+import { incidentKinds, isWithoutHistory, withoutHistory } from '../../../../messaging/rules/history/read.js';
 import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { type Phrase, volatile } from '../../../../messaging/util/phrase.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
+import { historyKindOf } from '../../../../messaging/wire/history-kinds.js';
 import { type EventRow, eventRowOf, isWrite } from '../../../presentation/event-row.js';
 import { formatAge } from '../../../presentation/format.js';
 import { lastResultOf } from '../last-result.js';

@@ -1,5 +1,5 @@
 /** The register of keys and tokens, read from the leader in pages while its screen is open. The console never changes it. */
-import { entryIdOf, keyStateOf } from '../../../../messaging/registers/key-register.js';
+import { entryIdOf, keyStateOf } from '../../../../messaging/rules/registers/key-register.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { type Cell, type Column, none, stateCell } from '../../../presentation/columns/column.js';
 import { formatTime } from '../../../presentation/format.js';

@@ -1,5 +1,5 @@
-import type { WireError } from '../../../../messaging/errors.js';
-import { type ApiResult, sinceOf } from '../../../../messaging/schemas/api.js';
+import type { WireError } from '../../../../messaging/wire/errors.js';
+import { type ApiResult, sinceOf } from '../../../../messaging/wire/schemas/api.js';
 import { type Cell, type Column, none, stateCell } from '../../../presentation/columns/column.js';
 import { formatTime, plural } from '../../../presentation/format.js';
 import { logBytesMax, logPollMs } from '../limits.js';

@@ -3,10 +3,10 @@
  * update the list between polls.
  */
 
-import { entityCountsOf, membersOf } from '../../../../messaging/health/members.js';
-import type { EntityChangeEvent } from '../../../../messaging/schemas/events.js';
-import { type Entity, entityTypeOfKind } from '../../../../messaging/schemas/model.js';
+import { entityCountsOf, membersOf } from '../../../../messaging/rules/health/members.js';
 import { firstWithin } from '../../../../messaging/util/json-size.js';
+import type { EntityChangeEvent } from '../../../../messaging/wire/schemas/events.js';
+import { type Entity, entityTypeOfKind } from '../../../../messaging/wire/schemas/model.js';
 import { byText, formatCount } from '../../../presentation/format.js';
 import { servingStatus } from '../../../presentation/rejections.js';
 import { entitiesMax, entitiesPageLimit, entityBytesMax, modelPollMs, modelPollMsPerEntity } from '../limits.js';

@@ -1,9 +1,9 @@
 /** Backfills the events and the charts with the controllers' records of the minutes before the console started. */
 
-import { isRetryable, QuorateError } from '../../../../messaging/errors.js';
-import { isFresh, leaderOf } from '../../../../messaging/health/members.js';
-import { sinceOf } from '../../../../messaging/schemas/api.js';
+import { isFresh, leaderOf } from '../../../../messaging/rules/health/members.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
+import { isRetryable, QuorateError } from '../../../../messaging/wire/errors.js';
+import { sinceOf } from '../../../../messaging/wire/schemas/api.js';
 import { eventsMax, historyRetryMs, seriesMax } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';

@@ -3,9 +3,9 @@
  * reject.
  */
 
-import { formatPosition, type Position } from '../../../../messaging/position.js';
-import { endOfRollout } from '../../../../messaging/rollout/events.js';
-import { type EndedRollout, isUnfinished } from '../../../../messaging/schemas/stages.js';
+import { endOfRollout } from '../../../../messaging/rules/rollout/events.js';
+import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
+import { type EndedRollout, isUnfinished } from '../../../../messaging/wire/schemas/stages.js';
 import { rejectingRouters, servingStatus } from '../../../presentation/rejections.js';
 import { rejectionsPollMs, rolloutPollMs, rolloutSettledPollMs } from '../limits.js';
 import type { Answer, Step } from '../messages.js';

@@ -1,8 +1,8 @@
 /** Reads the routers' entities, which hold their names and their tags. */
 
-import type { Entity } from '../../../../messaging/schemas/model.js';
-import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { boundedCache, cached, memoized } from '../../../../messaging/util/caches.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { byText } from '../../../presentation/format.js';
 import { type LabelledRouter, labelledRouters, nameOf } from '../../../presentation/labelled-routers.js';
 import { nameCutter } from '../../../presentation/text.js';

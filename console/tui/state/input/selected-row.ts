@@ -1,5 +1,5 @@
 /** Opens the details or the menu of the row under the cursor. */
-import type { OperationView } from '../../../../messaging/schemas/operations.js';
+import type { OperationView } from '../../../../messaging/wire/schemas/operations.js';
 import { openControllerActions } from '../commands/controllers.js';
 import { openOperationActions } from '../commands/operations.js';
 import { openSnapshotActions } from '../commands/snapshots.js';

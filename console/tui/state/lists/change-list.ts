@@ -3,10 +3,10 @@
  * end where they reach the rows that are already listed.
  */
 
-import { formatPosition } from '../../../../messaging/position.js';
-import type { PastChange } from '../../../../messaging/schemas/changes.js';
 import { memoized } from '../../../../messaging/util/caches.js';
 import { firstWithin } from '../../../../messaging/util/json-size.js';
+import { formatPosition } from '../../../../messaging/wire/position.js';
+import type { PastChange } from '../../../../messaging/wire/schemas/changes.js';
 import { newestChange } from '../../../presentation/columns/routers.js';
 import { formatCount } from '../../../presentation/format.js';
 import { changeText } from '../../../presentation/past-changes.js';

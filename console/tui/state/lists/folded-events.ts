@@ -1,7 +1,7 @@
 /** Folds the events of an election, of enabled features, and of a burst of writes into one row that can be expanded. */
 
-import { inSeconds } from '../../../../messaging/history/incidents.js';
-import type { ClusterEvent } from '../../../../messaging/schemas/events.js';
+import { inSeconds } from '../../../../messaging/rules/history/incidents.js';
+import type { ClusterEvent } from '../../../../messaging/wire/schemas/events.js';
 import { authorOf, type EventRow, isWrite, type WriteRow } from '../../../presentation/event-row.js';
 import { listed, plural } from '../../../presentation/format.js';
 import { countsText } from '../../../presentation/past-changes.js';

@@ -1,6 +1,6 @@
-import { hasReached } from '../../../../messaging/rollout/reports.js';
-import type { ReportSummary, RouterHealth } from '../../../../messaging/schemas/rollout.js';
-import type { RouterView } from '../../../../messaging/schemas/router.js';
+import { hasReached } from '../../../../messaging/rules/rollout/reports.js';
+import type { ReportSummary, RouterHealth } from '../../../../messaging/wire/schemas/rollout.js';
+import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { type Column, stateCell } from '../../../presentation/columns/column.js';
 import { applyLevels } from '../../../presentation/columns/routers.js';
 import type { Level } from '../../../presentation/tones.js';

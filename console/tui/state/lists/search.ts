@@ -1,6 +1,6 @@
 /** Two searches: the filter `/` keeps rows that contain each word, the palette `:` ranks fuzzy matches. */
 
-import { type Labels, type Selector, selectorIn } from '../../../../messaging/model/selector.js';
+import { type Labels, type Selector, selectorIn } from '../../../../messaging/rules/model/selector.js';
 
 /** Splits a filter into selectors, such as `site=berlin`, `#edge` or `site in (a,b)`, and plain words. */
 export function splitFilter(filter: string): {

@@ -3,12 +3,12 @@
  * screen shows.
  */
 
-import { type HostRow, hostsOf } from '../../../../messaging/health/hosts.js';
-import { keepersOf, type MemberRow, membersOf } from '../../../../messaging/health/members.js';
-import type { Incident } from '../../../../messaging/history/incidents.js';
 import type { Entity, OperationView, PastChange, RouterView } from '../../../../messaging/index.js';
-import { formatPosition } from '../../../../messaging/position.js';
+import { type HostRow, hostsOf } from '../../../../messaging/rules/health/hosts.js';
+import { keepersOf, type MemberRow, membersOf } from '../../../../messaging/rules/health/members.js';
+import type { Incident } from '../../../../messaging/rules/history/incidents.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
+import { formatPosition } from '../../../../messaging/wire/position.js';
 import { backupColumns, backupState } from '../../../presentation/columns/backups.js';
 import { changeColumns } from '../../../presentation/columns/changes.js';
 import { type Column, pickColumns } from '../../../presentation/columns/column.js';

@@ -3,7 +3,7 @@
  * all, so it would hide a lost message with a later change of one router's part. Each router that has not confirmed
  * such a change is therefore excepted, whether or not it is known to be online, and gets its own copy. Pure.
  */
-import { comparable } from '../../../../messaging/position.js';
+import { comparable } from '../../../../messaging/wire/position.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { Recipient } from '../presence/router-views.js';
 import type { Addressed, Tracked } from './tracker.js';

@@ -1,11 +1,11 @@
 /** Applies a change to the graph, and works out its effect on the part of each router that it concerns. */
 
-import { entityKey } from '../../../../messaging/model/entity-key.js';
-import { haveSameLinks, isEntity, isRouterRole, type ModelGraph } from '../../../../messaging/model/graph.js';
-import { below, fewEdges, type Vertex } from '../../../../messaging/model/vertices.js';
-import type { PartDelta } from '../../../../messaging/schemas/directed.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
-import type { EntityDifference } from '../../../../messaging/schemas/router.js';
+import { entityKey } from '../../../../messaging/wire/model/entity-key.js';
+import { haveSameLinks, isEntity, isRouterRole, type ModelGraph } from '../../../../messaging/wire/model/graph.js';
+import { below, fewEdges, type Vertex } from '../../../../messaging/wire/model/vertices.js';
+import type { PartDelta } from '../../../../messaging/wire/schemas/directed.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import type { EntityDifference } from '../../../../messaging/wire/schemas/router.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { Work } from '../sync/slices.js';
 

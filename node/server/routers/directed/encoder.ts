@@ -1,6 +1,7 @@
 /** Encodes steps as the JSON of `PartChange`. A step is serialised once for all the routers that receive it. */
-import type { PartChange } from '../../../../messaging/schemas/directed.js';
+
 import { sizedCache } from '../../../../messaging/util/caches.js';
+import type { PartChange } from '../../../../messaging/wire/schemas/directed.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { LinkedStep, Step } from './part-log.js';
 

@@ -6,11 +6,11 @@
  * `tracker.ts` follows the journal, `effects.ts` works out what each change does to the parts in the `ModelGraph`,
  * `part-log.ts` remembers that, and `sender.ts` sends it.
  */
-import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { comparable, isSamePosition, type Position } from '../../../../messaging/position.js';
-import { protocolVersion } from '../../../../messaging/protocol.js';
-import type { Broadcast, PartReply } from '../../../../messaging/schemas/directed.js';
-import type { Heartbeat } from '../../../../messaging/schemas/router.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import { comparable, isSamePosition, type Position } from '../../../../messaging/wire/position.js';
+import { protocolVersion } from '../../../../messaging/wire/protocol.js';
+import type { Broadcast, PartReply } from '../../../../messaging/wire/schemas/directed.js';
+import type { Heartbeat } from '../../../../messaging/wire/schemas/router.js';
 import type { TransitionRecord } from '../../../model/store.js';
 import type { Paced } from '../../limits/answers.js';
 import type { RouterServiceOptions } from '../contract.js';

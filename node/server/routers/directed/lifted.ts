@@ -2,7 +2,7 @@
  * A directed router stays at the position of the last change that concerned it. Before its report is compared with the
  * model, its positions are lifted over the later changes that did not concern it.
  */
-import type { Position } from '../../../../messaging/position.js';
+import type { Position } from '../../../../messaging/wire/position.js';
 import type { Report } from '../presence/sessions.js';
 
 /** @param reach returns the furthest position at which the router's part is the same as at the given one */

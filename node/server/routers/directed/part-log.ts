@@ -1,9 +1,9 @@
 /** The recent changes of each router's part, on one timeline. Routers with the same effect share one step. Pure. */
 
-import type { HistoryLink } from '../../../../messaging/history/mark.js';
-import { comparable, type Position } from '../../../../messaging/position.js';
-import type { PartDelta } from '../../../../messaging/schemas/directed.js';
 import { firstMatching } from '../../../../messaging/util/binary-search.js';
+import type { HistoryLink } from '../../../../messaging/wire/history-mark.js';
+import { comparable, type Position } from '../../../../messaging/wire/position.js';
+import type { PartDelta } from '../../../../messaging/wire/schemas/directed.js';
 import { serviceLimits as limits } from '../limits.js';
 
 /** One change of the model, as it affects some routers. */

@@ -2,7 +2,7 @@
  * Limits what the leader pushes to routers on slow or metered links, because NATS drops a client that cannot take a
  * burst. Further changes are only announced. The router then fetches them, compressed and at the speed of its link.
  */
-import type { Position } from '../../../../messaging/position.js';
+import type { Position } from '../../../../messaging/wire/position.js';
 import { TokenBucket } from '../../limits/token-bucket.js';
 import { serviceLimits as limits } from '../limits.js';
 

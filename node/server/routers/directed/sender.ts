@@ -1,8 +1,8 @@
 /** Sends the changes of their parts to the directed routers. Only the leader sends. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { comparable } from '../../../../messaging/position.js';
-import { protocolVersion } from '../../../../messaging/protocol.js';
-import { digestOfRouter, type PartChange } from '../../../../messaging/schemas/directed.js';
+import { comparable } from '../../../../messaging/wire/position.js';
+import { protocolVersion } from '../../../../messaging/wire/protocol.js';
+import { digestOfRouter, type PartChange } from '../../../../messaging/wire/schemas/directed.js';
 import type { RouterServiceOptions } from '../contract.js';
 import { refusalByModel } from '../greeting/hello.js';
 import { serviceLimits as limits } from '../limits.js';

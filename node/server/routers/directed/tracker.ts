@@ -3,13 +3,13 @@
  * the time that it first hears of a directed router, so any member can answer a sync, and a new leader continues at once.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { HistoryLink } from '../../../../messaging/history/mark.js';
-import type { ModelGraph } from '../../../../messaging/model/graph.js';
-import { comparable, isSamePosition, type Position } from '../../../../messaging/position.js';
-import { isDisabledRouter } from '../../../../messaging/rollout/router-effects.js';
-import type { PartDelta } from '../../../../messaging/schemas/directed.js';
-import type { Entity, ModelChange } from '../../../../messaging/schemas/model.js';
+import { isDisabledRouter } from '../../../../messaging/rules/rollout/router-effects.js';
 import { SerialQueue } from '../../../../messaging/util/serial-queue.js';
+import type { HistoryLink } from '../../../../messaging/wire/history-mark.js';
+import type { ModelGraph } from '../../../../messaging/wire/model/graph.js';
+import { comparable, isSamePosition, type Position } from '../../../../messaging/wire/position.js';
+import type { PartDelta } from '../../../../messaging/wire/schemas/directed.js';
+import type { Entity, ModelChange } from '../../../../messaging/wire/schemas/model.js';
 import type { TransitionRecord } from '../../../model/store.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { RouterModelReader } from '../model-reader.js';

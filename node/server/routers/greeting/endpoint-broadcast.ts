@@ -3,8 +3,8 @@
  * leader may have failed to, unless a large fleet has confirmed it. Waking every router delays the NATS server, which
  * could cause the next election.
  */
-import { isSamePosition } from '../../../../messaging/position.js';
-import type { EndpointList } from '../../../../messaging/schemas/router.js';
+import { isSamePosition } from '../../../../messaging/wire/position.js';
+import type { EndpointList } from '../../../../messaging/wire/schemas/router.js';
 import type { RouterServiceOptions } from '../contract.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { Holding } from '../verification/objections.js';

@@ -1,15 +1,15 @@
 /** Makes the list of controllers for routers. The type of the result rules out an empty list. */
 
 import { advertisedOf } from '../../../../messaging/nats/advertised.js';
-import type { Position } from '../../../../messaging/position.js';
-import { protocolVersion } from '../../../../messaging/protocol.js';
+import type { Position } from '../../../../messaging/wire/position.js';
+import { protocolVersion } from '../../../../messaging/wire/protocol.js';
 import {
   controllersMax,
   type Endpoint,
   type EndpointList,
   endpointNameMax,
-} from '../../../../messaging/schemas/router.js';
-import type { Member } from '../../../../messaging/schemas/status.js';
+} from '../../../../messaging/wire/schemas/router.js';
+import type { Member } from '../../../../messaging/wire/schemas/status.js';
 import type { ModelStore } from '../../../model/store.js';
 import type { Configuration } from '../../../raft/types.js';
 

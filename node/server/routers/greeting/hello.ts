@@ -1,20 +1,25 @@
 /** Decides how a controller answers a router's hello. Pure. */
 
-import { QuorateError, type WireError } from '../../../../messaging/errors.js';
-import { comparable, type Position } from '../../../../messaging/position.js';
-import { agreeVersion, protocolVersion, supportedVersions, type VersionRange } from '../../../../messaging/protocol.js';
-import { revokedTag } from '../../../../messaging/registers/revocation.js';
-import { isDisabledRouter } from '../../../../messaging/rollout/router-effects.js';
-import { supportsDirected } from '../../../../messaging/schemas/directed.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
+import { revokedTag } from '../../../../messaging/rules/registers/revocation.js';
+import { isDisabledRouter } from '../../../../messaging/rules/rollout/router-effects.js';
+import { shellOperands } from '../../../../messaging/util/shell-word.js';
+import { QuorateError, type WireError } from '../../../../messaging/wire/errors.js';
+import { comparable, type Position } from '../../../../messaging/wire/position.js';
+import {
+  agreeVersion,
+  protocolVersion,
+  supportedVersions,
+  type VersionRange,
+} from '../../../../messaging/wire/protocol.js';
+import { supportsDirected } from '../../../../messaging/wire/schemas/directed.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import {
   type EndpointList,
   type HelloReply,
   type HelloRequest,
   keepaliveMaxMs,
   understandKeepalives,
-} from '../../../../messaging/schemas/router.js';
-import { shellOperands } from '../../../../messaging/util/shell-word.js';
+} from '../../../../messaging/wire/schemas/router.js';
 import type { RouterModelReader } from '../model-reader.js';
 
 export interface HelloFacts {

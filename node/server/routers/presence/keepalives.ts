@@ -1,6 +1,7 @@
 /** Remembers the last heartbeat of each router, for which its keepalives stand. Pure. */
-import type { Heartbeat, Keepalive } from '../../../../messaging/schemas/router.js';
+
 import { boundedCache } from '../../../../messaging/util/caches.js';
+import type { Heartbeat, Keepalive } from '../../../../messaging/wire/schemas/router.js';
 import { serviceLimits as limits } from '../limits.js';
 import { withShortReasons } from './router-record.js';
 

@@ -6,7 +6,7 @@
 
 import { readFileSync } from 'node:fs';
 import * as z from 'zod';
-import { replaceFileSync } from '../../../../messaging/util/atomic-file.js';
+import { replaceFileSync } from '../../../../messaging/files/atomic-file.js';
 import { tryOr } from '../../../../messaging/util/try-or.js';
 
 export const knownRouterSchema = z.object({

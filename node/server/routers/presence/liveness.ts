@@ -1,4 +1,4 @@
-import type { Position } from '../../../../messaging/position.js';
+import type { Position } from '../../../../messaging/wire/position.js';
 import { Census } from './census.js';
 import { isBehind, type Seen } from './router-record.js';
 

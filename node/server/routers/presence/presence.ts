@@ -8,13 +8,13 @@
  * for its readers. This module is pure: the caller passes in the time.
  */
 
-import type { WireError } from '../../../../messaging/errors.js';
-import type { Position } from '../../../../messaging/position.js';
-import { type ApplyState, applyStateOf, needsRetry } from '../../../../messaging/rollout/reports.js';
-import { isInService } from '../../../../messaging/rollout-policy/allowance.js';
-import type { Applied } from '../../../../messaging/schemas/rollout.js';
-import type { Heartbeat, HelloRequest, RouterView } from '../../../../messaging/schemas/router.js';
+import { type ApplyState, applyStateOf, needsRetry } from '../../../../messaging/rules/rollout/reports.js';
+import { isInService } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import { firstMatching } from '../../../../messaging/util/binary-search.js';
+import type { WireError } from '../../../../messaging/wire/errors.js';
+import type { Position } from '../../../../messaging/wire/position.js';
+import type { Applied } from '../../../../messaging/wire/schemas/rollout.js';
+import type { Heartbeat, HelloRequest, RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { lifted } from '../directed/lifted.js';
 import type { ContentsReport } from '../verification/expected-contents.js';
 import type { Holding } from '../verification/objections.js';

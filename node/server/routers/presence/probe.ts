@@ -2,8 +2,9 @@
  * Times the requests for a heartbeat to a router with a long keepalive interval. Its silence means nothing while it is
  * idle, but it answers a request or a change as promptly as any router. Times are on the listening clock. Pure.
  */
-import type { Position } from '../../../../messaging/position.js';
-import { hasReached } from '../../../../messaging/rollout/reports.js';
+
+import { hasReached } from '../../../../messaging/rules/rollout/reports.js';
+import type { Position } from '../../../../messaging/wire/position.js';
 
 export class Probe {
   #open: { readonly sinceMs: number; readonly mayBeQueued: boolean; sentAtMs: number } | undefined;

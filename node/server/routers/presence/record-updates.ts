@@ -1,7 +1,7 @@
 /** How a hello or a heartbeat changes the record of a router, and whether the router should send a new hello. Pure. */
-import type { WireError } from '../../../../messaging/errors.js';
-import { comparable, type Position } from '../../../../messaging/position.js';
-import type { Heartbeat, HelloRequest } from '../../../../messaging/schemas/router.js';
+import type { WireError } from '../../../../messaging/wire/errors.js';
+import { comparable, type Position } from '../../../../messaging/wire/position.js';
+import type { Heartbeat, HelloRequest } from '../../../../messaging/wire/schemas/router.js';
 import { grantedIntervalMs } from '../greeting/hello.js';
 import { isBehind, keptUp, type Seen, type Standing, withShortReasons } from './router-record.js';
 

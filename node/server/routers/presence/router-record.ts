@@ -1,10 +1,11 @@
 /** What a controller has recorded about one router, and the states that follow from that record. Pure. */
-import type { WireError } from '../../../../messaging/errors.js';
-import type { HistoryMark, KeptModel } from '../../../../messaging/history/mark.js';
-import { comparable, type IndexType, isSamePosition, type Position } from '../../../../messaging/position.js';
-import { hasReached } from '../../../../messaging/rollout/reports.js';
-import { type Applied, reasonCharactersMax, stuckAfterMs } from '../../../../messaging/schemas/rollout.js';
-import type { Heartbeat, RouterView } from '../../../../messaging/schemas/router.js';
+
+import { hasReached } from '../../../../messaging/rules/rollout/reports.js';
+import type { WireError } from '../../../../messaging/wire/errors.js';
+import type { HistoryMark, KeptModel } from '../../../../messaging/wire/history-mark.js';
+import { comparable, type IndexType, isSamePosition, type Position } from '../../../../messaging/wire/position.js';
+import { type Applied, reasonCharactersMax, stuckAfterMs } from '../../../../messaging/wire/schemas/rollout.js';
+import type { Heartbeat, RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { ContentsReport } from '../verification/expected-contents.js';
 import { Probe } from './probe.js';
 import { Sessions } from './sessions.js';

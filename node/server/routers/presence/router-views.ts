@@ -1,5 +1,5 @@
-import type { Position } from '../../../../messaging/position.js';
-import type { RouterView } from '../../../../messaging/schemas/router.js';
+import type { Position } from '../../../../messaging/wire/position.js';
+import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { Liveness, PresenceState } from './liveness.js';
 import { newRecord, reportedModelOf, type Seen, type Standing } from './router-record.js';
 import type { EndedSession, Report } from './sessions.js';

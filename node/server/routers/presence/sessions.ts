@@ -2,9 +2,10 @@
  * The recent history of one router: when it went offline or restarted, and since when it has been pending. Every member
  * records this, so a new leader can tell which routers were lost during a change. Pure.
  */
-import { comparable, type Position } from '../../../../messaging/position.js';
-import { hasReached } from '../../../../messaging/rollout/reports.js';
-import type { Applied, LostRouter } from '../../../../messaging/schemas/rollout.js';
+
+import { hasReached } from '../../../../messaging/rules/rollout/reports.js';
+import { comparable, type Position } from '../../../../messaging/wire/position.js';
+import type { Applied, LostRouter } from '../../../../messaging/wire/schemas/rollout.js';
 
 /** What a router has received and applied. */
 export interface Report {

@@ -1,7 +1,7 @@
 /** Notices that a router lacks changes and gets no nearer to them, and names the likely cause. Pure. */
-import { isSamePosition, type Position } from '../../../../messaging/position.js';
-import { stuckAfterMs } from '../../../../messaging/schemas/rollout.js';
-import type { Heartbeat } from '../../../../messaging/schemas/router.js';
+import { isSamePosition, type Position } from '../../../../messaging/wire/position.js';
+import { stuckAfterMs } from '../../../../messaging/wire/schemas/rollout.js';
+import type { Heartbeat } from '../../../../messaging/wire/schemas/router.js';
 
 /** A hello has only the first two fields. */
 export type Sign = Pick<Heartbeat, 'position' | 'incarnation'> &

@@ -3,10 +3,11 @@
  * made from these layers while the graph moves on. A part has three: the large selections of its policies, the rest of
  * the policies for many routers, and everything else. Routers share the first two, even if each has a policy of its own.
  */
-import { isList, type ModelGraph } from '../../../../messaging/model/graph.js';
-import { below, type Vertex } from '../../../../messaging/model/vertices.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
+
 import { type Cache, sizedCache } from '../../../../messaging/util/caches.js';
+import { isList, type ModelGraph } from '../../../../messaging/wire/model/graph.js';
+import { below, type Vertex } from '../../../../messaging/wire/model/vertices.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { serviceLimits as limits } from '../limits.js';
 import { runInSlices, type Work } from './slices.js';
 

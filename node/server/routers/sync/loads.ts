@@ -2,11 +2,12 @@
  * Keeps the contents that routers are loading, so that a slow load can finish however much the model changes. A load
  * that makes progress is never dropped. If such loads use up the memory, new ones have to wait.
  */
-import type { HistoryMark } from '../../../../messaging/history/mark.js';
-import type { Position } from '../../../../messaging/position.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
+
 import { jsonBytes } from '../../../../messaging/util/json-size.js';
 import { SerialQueue } from '../../../../messaging/util/serial-queue.js';
+import type { HistoryMark } from '../../../../messaging/wire/history-mark.js';
+import type { Position } from '../../../../messaging/wire/position.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import type { ServiceLimits } from '../limits.js';
 import type { Layer } from './layers.js';
 import { inSlices } from './slices.js';

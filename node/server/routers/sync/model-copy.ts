@@ -5,9 +5,9 @@
  * of the last change. (Databases call this a "fuzzy" checkpoint: Gray and Reuter, Transaction Processing, 11.3.) A copy
  * is advanced to a later position by the same replay.
  */
-import { QuorateError } from '../../../../messaging/errors.js';
-import { ModelGraph } from '../../../../messaging/model/graph.js';
-import { comparable, type Position } from '../../../../messaging/position.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { ModelGraph } from '../../../../messaging/wire/model/graph.js';
+import { comparable, type Position } from '../../../../messaging/wire/position.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { RouterModelReader } from '../model-reader.js';
 import { weightOf } from './slices.js';

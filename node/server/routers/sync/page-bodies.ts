@@ -1,6 +1,7 @@
 /** Encodes pages on demand. They consist of cached pieces, because many routers ask for the same runs of entities. */
-import type { Entity } from '../../../../messaging/schemas/model.js';
+
 import { sizedCache } from '../../../../messaging/util/caches.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { Layer } from './layers.js';
 import { weightOf } from './slices.js';

@@ -2,11 +2,12 @@
  * Gives the entities of a load the same order on every controller, and checks whether a router already has the first of
  * them. A load can then continue although the controller that began it is gone.
  */
-import { byKindAndId } from '../../../../messaging/model/entity-hash.js';
-import { formatSum, sumOf } from '../../../../messaging/model/entity-sum.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
-import type { ReceivedPages } from '../../../../messaging/schemas/router.js';
+
 import { memoized } from '../../../../messaging/util/caches.js';
+import { byKindAndId } from '../../../../messaging/wire/model/entity-hash.js';
+import { formatSum, sumOf } from '../../../../messaging/wire/model/entity-sum.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import type { ReceivedPages } from '../../../../messaging/wire/schemas/router.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { Layer } from './layers.js';
 import { inSlices, runInSlices, type Work } from './slices.js';

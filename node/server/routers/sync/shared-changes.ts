@@ -1,9 +1,9 @@
 /** Caches encoded answers with changes, because after a reconnect many routers miss exactly the same changes. */
 
-import { QuorateError } from '../../../../messaging/errors.js';
-import { type Position, relateTimelines } from '../../../../messaging/position.js';
-import { protocolVersion } from '../../../../messaging/protocol.js';
 import { type Cache, cached, sizedCache } from '../../../../messaging/util/caches.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { type Position, relateTimelines } from '../../../../messaging/wire/position.js';
+import { protocolVersion } from '../../../../messaging/wire/protocol.js';
 import { serviceLimits as limits, type ServiceLimits } from '../limits.js';
 import type { RouterModelReader } from '../model-reader.js';
 

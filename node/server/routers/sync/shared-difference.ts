@@ -2,9 +2,9 @@
  * Caches the encoded difference between the previous timeline and the current one, because all routers ask for it at
  * once.
  */
-import { isSamePosition, type Position } from '../../../../messaging/position.js';
-import { protocolVersion } from '../../../../messaging/protocol.js';
-import type { SyncReply } from '../../../../messaging/schemas/router.js';
+import { isSamePosition, type Position } from '../../../../messaging/wire/position.js';
+import { protocolVersion } from '../../../../messaging/wire/protocol.js';
+import type { SyncReply } from '../../../../messaging/wire/schemas/router.js';
 import type { RouterModelReader } from '../model-reader.js';
 
 interface Encoded {

@@ -4,11 +4,11 @@
  * graph keeps one here for as long as routers are loading.
  */
 import { randomUUID } from 'node:crypto';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { comparable, type Position } from '../../../../messaging/position.js';
-import { protocolVersion } from '../../../../messaging/protocol.js';
-import type { ReceivedPages } from '../../../../messaging/schemas/router.js';
 import { SerialQueue } from '../../../../messaging/util/serial-queue.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { comparable, type Position } from '../../../../messaging/wire/position.js';
+import { protocolVersion } from '../../../../messaging/wire/protocol.js';
+import type { ReceivedPages } from '../../../../messaging/wire/schemas/router.js';
 import { type Paced, unpaced } from '../../limits/answers.js';
 import { serviceLimits as limits, type ServiceLimits } from '../limits.js';
 import type { RouterModelReader } from '../model-reader.js';

@@ -2,7 +2,7 @@
  * Splits work on a whole model into slices, so that the controller can send heartbeats and answer requests in between.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Entity } from '../../../../messaging/schemas/model.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { serviceLimits as limits } from '../limits.js';
 
 /** How much an entity of this kind counts toward the size of a slice. Configs and their types can be up to 64 KiB. */

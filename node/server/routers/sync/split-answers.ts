@@ -4,9 +4,9 @@
  */
 
 import { createHash } from 'node:crypto';
-import { compress, encodePiece } from '../../../../messaging/api/answer-piece.js';
-import type { SyncRequest } from '../../../../messaging/schemas/router.js';
 import { sizedCache } from '../../../../messaging/util/caches.js';
+import { compress, encodePiece } from '../../../../messaging/wire/answer-piece.js';
+import type { SyncRequest } from '../../../../messaging/wire/schemas/router.js';
 import { serviceLimits as limits } from '../limits.js';
 
 type Request = Pick<SyncRequest, 'router' | 'bytesMax' | 'piece'>;

@@ -2,8 +2,9 @@
  * Paces the answers to syncs. An answer is encoded only when the connection has room for it, so thousands of routers
  * that ask at once cost no more memory than a few, and a slow link to NATS builds no backlog.
  */
-import { QuorateError } from '../../../../messaging/errors.js';
+
 import type { NatsConnection } from '../../../../messaging/nats/connection.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { Backlog } from '../../../member/transport/backlog.js';
 import type { Paced } from '../../limits/answers.js';
 import { TokenBucket } from '../../limits/token-bucket.js';

@@ -4,7 +4,7 @@
  * paused. A router that follows only its own part of the model is compared with that part.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { comparable, isSamePosition } from '../../../../messaging/position.js';
+import { comparable, isSamePosition } from '../../../../messaging/wire/position.js';
 import { byCodeUnit } from '../../../model/store.js';
 import type { RoutersArrived } from '../../../workflows/actions.js';
 import { serviceLimits as limits } from '../limits.js';

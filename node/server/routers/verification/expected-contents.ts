@@ -1,10 +1,11 @@
 /** Checks whether a router's report matches the model. The layers that routers share are summed only once. */
-import { byKindAndId, EntityHash, hashedText } from '../../../../messaging/model/entity-hash.js';
-import { formatSum, termOf } from '../../../../messaging/model/entity-sum.js';
-import type { ModelGraph } from '../../../../messaging/model/graph.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
-import type { ModelReport, ModelSum, RouterView } from '../../../../messaging/schemas/router.js';
+
 import { cached, memoized, sizedCache } from '../../../../messaging/util/caches.js';
+import { byKindAndId, EntityHash, hashedText } from '../../../../messaging/wire/model/entity-hash.js';
+import { formatSum, termOf } from '../../../../messaging/wire/model/entity-sum.js';
+import type { ModelGraph } from '../../../../messaging/wire/model/graph.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import type { ModelReport, ModelSum, RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { serviceLimits as limits } from '../limits.js';
 import { type Layer, layersOf } from '../sync/layers.js';
 import { inSlices } from '../sync/slices.js';

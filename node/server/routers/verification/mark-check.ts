@@ -1,8 +1,8 @@
 /** Keeps a router from overwriting changes that the cluster does not have, and from keeping a list that it does not have. */
-import { QuorateError } from '../../../../messaging/errors.js';
-import { type HistoryMark, keptReportedMax, type MarkRefusal } from '../../../../messaging/history/mark.js';
-import { comparable, type Position } from '../../../../messaging/position.js';
-import type { Heartbeat } from '../../../../messaging/schemas/router.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { type HistoryMark, keptReportedMax, type MarkRefusal } from '../../../../messaging/wire/history-mark.js';
+import { comparable, type Position } from '../../../../messaging/wire/position.js';
+import type { Heartbeat } from '../../../../messaging/wire/schemas/router.js';
 import type { RouterServiceOptions } from '../contract.js';
 import type { ReportedModel } from '../presence/router-record.js';
 

@@ -1,8 +1,8 @@
 /** Reasons why a router keeps its own model and does not follow this cluster. Pure. */
 
-import type { HistoryMark } from '../../../../messaging/history/mark.js';
-import type { Position, Timeline } from '../../../../messaging/position.js';
-import type { EndpointList } from '../../../../messaging/schemas/router.js';
+import type { HistoryMark } from '../../../../messaging/wire/history-mark.js';
+import type { Position, Timeline } from '../../../../messaging/wire/position.js';
+import type { EndpointList } from '../../../../messaging/wire/schemas/router.js';
 
 /** What a router last reported about its model. */
 export interface Holding {

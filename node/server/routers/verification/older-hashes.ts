@@ -1,9 +1,9 @@
 /** Routers that predate configs store and hash them differently. They must not be reported as differing for that. */
 import { createHash } from 'node:crypto';
-import { featureGates } from '../../../../messaging/feature-gates.js';
-import { byKindAndId } from '../../../../messaging/model/entity-hash.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
-import type { RouterView } from '../../../../messaging/schemas/router.js';
+import { featureGates } from '../../../../messaging/wire/feature-gates.js';
+import { byKindAndId } from '../../../../messaging/wire/model/entity-hash.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { inSlices } from '../sync/slices.js';
 
 /**

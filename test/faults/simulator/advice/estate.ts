@@ -1,7 +1,7 @@
 /** The machines of one situation, the writes that they must keep, and what an operator can do to them by hand. */
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { QuorateError } from '../../../../messaging/errors.js';
+import type { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { ControllerConfig } from '../../../../node/server/config.js';
 import { Clients } from '../fleet/clients.js';
 import { Machine } from '../fleet/machine.js';

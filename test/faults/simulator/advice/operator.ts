@@ -11,11 +11,11 @@ import { offersOf, successorHost } from '../../../../console/tui/state/actions/o
 import { quickFixesOf } from '../../../../console/tui/state/actions/quick-fixes.js';
 import { takeStatus } from '../../../../console/tui/state/data/store.js';
 import type { State } from '../../../../console/tui/state/state.js';
-import { toQuorateError } from '../../../../messaging/errors.js';
-import { newRequestId } from '../../../../messaging/identifiers.js';
-import { keptByRecovery, viewOfRecovery } from '../../../../messaging/operations/recovery.js';
-import { uploadChunkBytesMax } from '../../../../messaging/schemas/api.js';
-import { isAsked } from '../../../../messaging/schemas/operations.js';
+import { keptByRecovery, viewOfRecovery } from '../../../../messaging/rules/operations/recovery.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import { newRequestId } from '../../../../messaging/wire/identifiers.js';
+import { uploadChunkBytesMax } from '../../../../messaging/wire/schemas/api.js';
+import { isAsked } from '../../../../messaging/wire/schemas/operations.js';
 import { freshState } from '../../../ui/console/fixtures.js';
 import type { Machine } from '../fleet/machine.js';
 import type { Estate } from './estate.js';

@@ -1,7 +1,7 @@
 /** Random episodes with wrong, stale and changing addresses, a second cluster of the same name, and a cloned router. */
 import { join } from 'node:path';
-import { connectRouterWith, type RouterClient } from '../../../../messaging/router/client.js';
-import { subjectsOf } from '../../../../messaging/subjects.js';
+import { connectRouterWith, type RouterClient } from '../../../../messaging/clients/router/client.js';
+import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { dialledFor, misleadingTypoOf, spellingOf, unreadableTypoOf } from '../../../support/typed-addresses.js';
 import { Bus } from './bus.js';
 import { clientOf, draftOf } from './clients.js';

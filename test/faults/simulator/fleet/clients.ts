@@ -1,9 +1,9 @@
 /** Clients of the API, and the record of what was acknowledged to them. */
 import { randomUUID } from 'node:crypto';
-import { type ApiClient, createApiClient } from '../../../../messaging/api-client.js';
-import { toQuorateError } from '../../../../messaging/errors.js';
-import type { ApiParams, ApiResult } from '../../../../messaging/schemas/api.js';
-import { subjectsOf } from '../../../../messaging/subjects.js';
+import { type ApiClient, createApiClient } from '../../../../messaging/clients/api/client.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import type { ApiParams, ApiResult } from '../../../../messaging/wire/schemas/api.js';
+import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { clusterName, type Site } from './site.js';
 
 export const patienceMs = 120_000;

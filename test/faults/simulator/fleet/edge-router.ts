@@ -1,6 +1,7 @@
 /** A real router client whose program runs a config, for the episodes with staged rollouts. It can be killed. */
-import { supportedVersions } from '../../../../messaging/protocol.js';
-import type { RouterClient } from '../../../../messaging/router/client.js';
+
+import type { RouterClient } from '../../../../messaging/clients/router/client.js';
+import { supportedVersions } from '../../../../messaging/wire/protocol.js';
 import { RouterProcess } from './router-process.js';
 import type { Site } from './site.js';
 

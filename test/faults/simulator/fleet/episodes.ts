@@ -4,7 +4,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { readdirSync } from 'node:fs';
-import { subjectsOf } from '../../../../messaging/subjects.js';
+import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { addressOfStranger, changingAddresses, clonedRouter } from './address-episodes.js';
 import { draftOf } from './clients.js';
 import {

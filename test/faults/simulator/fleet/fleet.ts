@@ -1,9 +1,9 @@
 /** Three controllers, their routers and their clients, with the checks that hold throughout a schedule. */
 
-import { toQuorateError } from '../../../../messaging/errors.js';
-import { entitiesSha256 } from '../../../../messaging/model/entity-hash.js';
-import type { ApiParams } from '../../../../messaging/schemas/api.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import { entitiesSha256 } from '../../../../messaging/wire/model/entity-hash.js';
+import type { ApiParams } from '../../../../messaging/wire/schemas/api.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { openDivergences } from '../../../../node/model/index.js';
 import { Clients, patienceMs } from './clients.js';
 import { LossChecks } from './loss-checks.js';

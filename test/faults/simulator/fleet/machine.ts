@@ -1,8 +1,8 @@
 /** A machine that runs a whole controller on real files: API, founding, router service, workflows and backups. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { subjectsOf } from '../../../../messaging/subjects.js';
+import { type QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
+import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { systemClock } from '../../../../node/member/clock.js';
 import type { ControllerConfig } from '../../../../node/server/config.js';
 import type { ControllerOptions } from '../../../../node/server/context/index.js';

@@ -1,6 +1,6 @@
 /** Episodes in which a member loses its data or its id, or has a wrong clock. */
 import { existsSync } from 'node:fs';
-import { keptByRecovery, viewOfRecovery } from '../../../../messaging/operations/recovery.js';
+import { keptByRecovery, viewOfRecovery } from '../../../../messaging/rules/operations/recovery.js';
 import type { Episode, Fleet } from './fleet.js';
 import { Machine } from './machine.js';
 

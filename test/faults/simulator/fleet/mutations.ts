@@ -39,14 +39,14 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'only the list of controllers names the cluster',
-    file: 'messaging/router/sync/router-state.js',
+    file: 'messaging/clients/router/sync/router-state.js',
     find: 'origin: input.origin',
     replace: 'origin: undefined',
     why: 'A router with a damaged list drops its model for that of an empty cluster.',
   },
   {
     name: 'a router does not notice silence',
-    file: 'messaging/router/client.js',
+    file: 'messaging/clients/router/client.js',
     find: 'this.#contact.heard();',
     replace: '',
     why: 'Behind a leaf node without its link, a router stays live.',
@@ -60,7 +60,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'routers follow any higher epoch',
-    file: 'messaging/router/sync/endpoints.js',
+    file: 'messaging/clients/router/sync/endpoints.js',
     find: 'succeeds?.includes(own.clusterId) ?? true',
     replace: 'true',
     why: 'Routers drop their model for that of another cluster.',
@@ -74,7 +74,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'programs share the entities of their clients',
-    file: 'messaging/router/apply/program-copies.js',
+    file: 'messaging/clients/router/apply/program-copies.js',
     find: 'function clone(value) {',
     replace: 'function clone(value) { return value;',
     why: "A router's program changes the client's model.",
@@ -172,14 +172,14 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'recovery counts a member that may not vote',
-    file: 'messaging/operations/recovery.js',
+    file: 'messaging/rules/operations/recovery.js',
     find: 'willAllVote(present) ? present :',
     replace: 'true ? present :',
     why: 'There is no leader, and `quorate recover` refuses because it sees a quorum.',
   },
   {
     name: 'recovery promises the writes of a copied directory',
-    file: 'messaging/operations/recovery.js',
+    file: 'messaging/rules/operations/recovery.js',
     find: 'view.missing.length + damaged.length < majority',
     replace: 'view.missing.length < majority',
     why: 'A recovery says that nothing is lost, and loses acknowledged writes.',
@@ -221,7 +221,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'every router takes the staged data of a rollout',
-    file: 'messaging/kinds/config.js',
+    file: 'messaging/wire/kinds/config.js',
     find: 'next?.routers.includes(router) ?',
     replace: 'next ?',
     why: 'The first stage gives the change to all routers that use `onConfig`.',

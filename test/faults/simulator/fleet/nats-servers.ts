@@ -1,6 +1,7 @@
 /** NATS servers with addresses, and the way in which the client library chooses among them. */
-import { QuorateError } from '../../../../messaging/errors.js';
+
 import { type ConnectionOptions, toNatsOptions } from '../../../../messaging/nats/connection.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { dialledFor } from '../../../support/typed-addresses.js';
 import type { Bus, BusConnection } from './bus.js';
 import type { SimulatedProcess } from './virtual-time.js';

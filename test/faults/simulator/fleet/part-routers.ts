@@ -2,8 +2,8 @@
  * Routers that hold only their own part, and go through every episode beside the routers with the whole model. Most are
  * directed. One speaks the protocol of release 0.3.0, and so evaluates the policies itself.
  */
-import { toQuorateError } from '../../../../messaging/errors.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { differenceOf, partsOf } from '../../../support/parts.js';
 import type { Clients } from './clients.js';
 import type { RouterKind, SimulatedRouter } from './router.js';

@@ -5,10 +5,10 @@
 import { inputOfEdits, stepsOfEdits } from '../../../../console/rollout/edit-plan.js';
 import { planStages } from '../../../../console/rollout/stage-plan.js';
 import { startRollout } from '../../../../console/rollout/start.js';
-import { type ApiClient, createApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { parseStages } from '../../../../messaging/rollout/stage-sizes.js';
-import { subjectsOf } from '../../../../messaging/subjects.js';
+import { type ApiClient, createApiClient } from '../../../../messaging/clients/api/client.js';
+import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { configType, EdgeRouter } from './edge-router.js';
 import type { Episode, Fleet } from './fleet.js';
 import { clusterName, type Site } from './site.js';

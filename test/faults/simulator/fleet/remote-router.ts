@@ -1,7 +1,7 @@
 /** A real router client that knows the NATS servers of several sites, and may be on a slow or metered link. */
 import { join } from 'node:path';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { connectRouterWith, type RouterClient } from '../../../../messaging/router/client.js';
+import { connectRouterWith, type RouterClient } from '../../../../messaging/clients/router/client.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { Bus, BusConnection } from './bus.js';
 import { poolOf } from './nats-servers.js';
 import { clusterName, type Site } from './site.js';

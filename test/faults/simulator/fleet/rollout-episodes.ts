@@ -1,5 +1,5 @@
 /** Episodes in which a staged rollout is disturbed. `rollout-trial.ts` has the checks. */
-import { toQuorateError } from '../../../../messaging/errors.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { EdgeData } from './edge-router.js';
 import type { Episode, Fleet } from './fleet.js';
 import { RolloutTrial } from './rollout-trial.js';

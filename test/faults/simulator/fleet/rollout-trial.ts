@@ -7,11 +7,11 @@ import { driveRollout, stageTimeoutDefaultMs } from '../../../../console/rollout
 import { inputOfEdits, stepsOfEdits } from '../../../../console/rollout/edit-plan.js';
 import { planStages } from '../../../../console/rollout/stage-plan.js';
 import { startRollout } from '../../../../console/rollout/start.js';
-import { type ApiClient, createApiClient } from '../../../../messaging/api-client.js';
-import { isRetryable, toQuorateError } from '../../../../messaging/errors.js';
-import { parseStages } from '../../../../messaging/rollout/stage-sizes.js';
-import { isUnfinished, type StagedRollout } from '../../../../messaging/schemas/stages.js';
-import { subjectsOf } from '../../../../messaging/subjects.js';
+import { type ApiClient, createApiClient } from '../../../../messaging/clients/api/client.js';
+import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import { isRetryable, toQuorateError } from '../../../../messaging/wire/errors.js';
+import { isUnfinished, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
+import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { rolloutKey } from '../../../../node/model/index.js';
 import { configType, type EdgeData, EdgeRouter, type Program } from './edge-router.js';
 import type { Fleet } from './fleet.js';

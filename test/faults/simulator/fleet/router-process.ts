@@ -1,8 +1,8 @@
 /** A real router client in a process that can be killed or cut off. A subclass attaches the router's program. */
 import { join } from 'node:path';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { connectRouterWith, type RouterClient } from '../../../../messaging/router/client.js';
-import type { RouterLog } from '../../../../messaging/router/index.js';
+import { connectRouterWith, type RouterClient } from '../../../../messaging/clients/router/client.js';
+import type { RouterLog } from '../../../../messaging/clients/router/index.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { BusConnection } from './bus.js';
 import { clusterName, type Site } from './site.js';
 import { SimulatedProcess } from './virtual-time.js';

@@ -1,9 +1,13 @@
 /** A real router client, with a program that checks the guarantees for routers at every change. */
 import { join } from 'node:path';
-import { entitiesSha256 } from '../../../../messaging/model/entity-hash.js';
-import { comparable, formatPosition, type Position } from '../../../../messaging/position.js';
-import { connectRouterWith, type RouterClient, type RouterOptions } from '../../../../messaging/router/client.js';
-import type { ModelView, RouterChange } from '../../../../messaging/router/model-view.js';
+import {
+  connectRouterWith,
+  type RouterClient,
+  type RouterOptions,
+} from '../../../../messaging/clients/router/client.js';
+import type { ModelView, RouterChange } from '../../../../messaging/clients/router/model-view.js';
+import { entitiesSha256 } from '../../../../messaging/wire/model/entity-hash.js';
+import { comparable, formatPosition, type Position } from '../../../../messaging/wire/position.js';
 import type { BusConnection } from './bus.js';
 import { clusterName, type Site } from './site.js';
 import { SimulatedProcess } from './virtual-time.js';

@@ -1,6 +1,6 @@
 /** Replaces the worker thread in which a leader validates configs, because a real thread would answer in real time. */
 import { EventEmitter } from 'node:events';
-import { SchemaChecker, type SchemaQuestion } from '../../../../messaging/kinds/json-schema.js';
+import { SchemaChecker, type SchemaQuestion } from '../../../../messaging/rules/model/json-schema.js';
 
 const checkMs = 2;
 const checker = new SchemaChecker();

@@ -89,7 +89,7 @@ export const scripts: readonly Script[] = [
     check: 'last copy discarded',
     bug: {
       name: 'a lost model is not kept',
-      file: 'messaging/router/client.js',
+      file: 'messaging/clients/router/client.js',
       find: 'this.#saver?.keep(dispute.doubt) !== true',
       replace: 'false',
       why: 'A reload discards the last copy of acknowledged writes.',
@@ -113,7 +113,7 @@ export const scripts: readonly Script[] = [
     check: 'status silent',
     bug: {
       name: 'a restarted router forgets its kept files',
-      file: 'messaging/router/disk/kept-models.js',
+      file: 'messaging/clients/router/disk/kept-models.js',
       find: '.flatMap(reportOf)',
       replace: '.slice(0, 0)',
       why: 'Nothing tells the operator about the only copy of lost writes.',
@@ -125,7 +125,7 @@ export const scripts: readonly Script[] = [
     check: 'liveness',
     bug: {
       name: 'any answer is contact',
-      file: 'messaging/router/connection/trials.js',
+      file: 'messaging/clients/router/connection/trials.js',
       find: "? 'foreign' : 'own'",
       replace: "? 'own' : 'own'",
       why: 'A router stays with a cluster that it refuses to follow.',
@@ -137,7 +137,7 @@ export const scripts: readonly Script[] = [
     check: 'load outlives its timeline',
     bug: {
       name: 'only the first page is checked',
-      file: 'messaging/router/sync/follow.js',
+      file: 'messaging/clients/router/sync/follow.js',
       find: '|| isAbandoned(follow, sync.pages.position)',
       replace: '',
       why: 'A program gets a config that a restore has removed.',
@@ -149,7 +149,7 @@ export const scripts: readonly Script[] = [
     check: 'router overlooked',
     bug: {
       name: 'a request for a heartbeat has no effect',
-      file: 'messaging/router/client.js',
+      file: 'messaging/clients/router/client.js',
       find: "case 'heartbeat-again':",
       replace: "case 'heartbeat-again': return;",
       why: 'A disabled router serves until its next keepalive.',

@@ -3,14 +3,14 @@
  * instead of Raft. The leader publishes changes as a controller does, unless a test turns that off.
  */
 import { randomUUID } from 'node:crypto';
-import { parseJson } from '../../../../messaging/api-client.js';
+import { parseJson } from '../../../../messaging/clients/api/client.js';
 import type { Endpoint, EndpointList } from '../../../../messaging/index.js';
 import type { NatsConnection } from '../../../../messaging/nats/connection.js';
 import { openConnection } from '../../../../messaging/nats/connection.js';
-import { protocolVersion, supportedVersions, type VersionRange } from '../../../../messaging/protocol.js';
-import { eventSchema, eventSubjectType, type QuorateEvent } from '../../../../messaging/schemas/events.js';
-import { type Entity, entityTypeOfKind, type ModelChange } from '../../../../messaging/schemas/model.js';
-import { subjectsOf } from '../../../../messaging/subjects.js';
+import { protocolVersion, supportedVersions, type VersionRange } from '../../../../messaging/wire/protocol.js';
+import { eventSchema, eventSubjectType, type QuorateEvent } from '../../../../messaging/wire/schemas/events.js';
+import { type Entity, entityTypeOfKind, type ModelChange } from '../../../../messaging/wire/schemas/model.js';
+import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { makeEndpointList, RouterService, type RouterServiceEvent } from '../../../../node/server/routers/index.js';
 import { type NatsServer, startNatsServer } from '../../../support/nats.js';
 import { keepPaceWith } from './running-time.js';

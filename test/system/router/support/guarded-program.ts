@@ -1,10 +1,10 @@
 /** A program under the guard of `onConfig`, on injected time and without a disk. Its data says how it behaves. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { JsonMap } from '../../../../messaging/kinds/document.js';
-import { ConfigGuard } from '../../../../messaging/router/config/config-guard.js';
-import { HandlerCalls, type RenderingHandler } from '../../../../messaging/router/config/config-handler.js';
-import { type ConfigRecord, contentOf } from '../../../../messaging/router/config/config-store.js';
-import type { Outcome } from '../../../../messaging/router/config/config-versions.js';
+import { ConfigGuard } from '../../../../messaging/clients/router/config/config-guard.js';
+import { HandlerCalls, type RenderingHandler } from '../../../../messaging/clients/router/config/config-handler.js';
+import { type ConfigRecord, contentOf } from '../../../../messaging/clients/router/config/config-store.js';
+import type { Outcome } from '../../../../messaging/clients/router/config/config-versions.js';
+import type { JsonMap } from '../../../../messaging/wire/kinds/document.js';
 import { ManualClock } from './manual-clock.js';
 
 const position = { timeline: { id: 't', epoch: 1 }, indexType: 'raft', index: 1 } as const;

@@ -1,7 +1,7 @@
 /** The source against which routers are tested: a model in memory with its history, and controllers that may lag. */
 import type { Entity, IndexType, ModelChange, Position, Timeline } from '../../../../messaging/index.js';
-import type { Content } from '../../../../messaging/schemas/changes.js';
-import type { EntityDifference } from '../../../../messaging/schemas/router.js';
+import type { Content } from '../../../../messaging/wire/schemas/changes.js';
+import type { EntityDifference } from '../../../../messaging/wire/schemas/router.js';
 import type { TransitionRecord } from '../../../../node/model/store.js';
 import type { RouterModelReader } from '../../../../node/server/routers/index.js';
 import type { ReversibleChange } from '../../../../node/server/routers/model-reader.js';

@@ -1,7 +1,7 @@
 /** Starts routers on a {@link FakeCluster}, and records the changes and alarms that they report. */
 import type { ExecutionContext } from 'ava';
+import { connectRouter, type RouterClient, type RouterOptions } from '../../../../messaging/clients/router/client.js';
 import type { Entity, RouterAlarm, RouterChange } from '../../../../messaging/index.js';
-import { connectRouter, type RouterClient, type RouterOptions } from '../../../../messaging/router/client.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 import { eventually } from '../../../support/wait.js';
 import { clusterName, FakeCluster, type FakeClusterOptions } from './fake-cluster.js';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Agent } from '../../../../../console/agent/index.js';
 import type { ApplyRule } from '../../../../../console/agent/rule.js';
-import type { RouterClient } from '../../../../../messaging/router/client.js';
+import type { RouterClient } from '../../../../../messaging/clients/router/client.js';
 import { RouterProcess } from '../router-process.js';
 import type { Site } from '../site.js';
 import { Program, type ProgramFile, types } from './program.js';

@@ -8,7 +8,7 @@ import { type Part, types } from './program.js';
 import '../../../../../console/cli/commands/index.js';
 import '../../../../../console/cli/commands/patience.js';
 import '../../../../../console/cli/commands/request-ids.js';
-import '../../../../../messaging/kinds/json-schema.js';
+import '../../../../../messaging/rules/model/json-schema.js';
 import '../../../../../messaging/nats/past-leaf-nodes.js';
 
 export interface FleetFiles {

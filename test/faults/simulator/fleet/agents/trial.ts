@@ -1,6 +1,6 @@
 /** Plays a plan: each round has troubles and a change, and ends with a good change on a fleet without troubles. */
 
-import { dataReader } from '../../../../../messaging/rollout/router-effects.js';
+import { dataReader } from '../../../../../messaging/rules/rollout/router-effects.js';
 import type { Fleet } from '../fleet.js';
 import { clusterName } from '../site.js';
 import { AgentRouter } from './agent-router.js';

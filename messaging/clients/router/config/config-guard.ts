@@ -1,0 +1,181 @@
+/** Makes the calls that the reducer of a config handler asks for, and saves its record before each of them. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Position } from '../../../wire/position.js';
+import type { RouterHealth } from '../../../wire/schemas/rollout.js';
+import type { RouterClock } from '../clock.js';
+import { routerLimits as limits } from '../limits.js';
+import type { ApplyReason, HandlerCalls } from './config-handler.js';
+import type { ConfigRecord, ConfigStore, Content } from './config-store.js';
+import type { Outcome } from './config-versions.js';
+import { nextTask, plan, retry, type Task, takeResult, want } from './guard-reducer.js';
+import type { CallResult, Demand, GuardContext, GuardState } from './guard-state.js';
+import { initialState, passedContents, reportedHealth, withRecord } from './guard-state.js';
+import { dataKeyOf, revisionOf } from './variants.js';
+import { relapseOf } from './withdrawn.js';
+
+export interface ConfigGuardOptions {
+  readonly record: ConfigRecord;
+  readonly store: Pick<ConfigStore, 'disabled' | 'save'>;
+  readonly calls: HandlerCalls;
+  readonly clock: RouterClock;
+  /** If true, the saved data is too old to run until a model is known. */
+  readonly needsModel: boolean;
+  /** Whether a new connection has contact. `isRepeat` is set before a further attempt at rejected data. */
+  readonly probe: (isRepeat?: boolean) => Promise<boolean>;
+  /** Whether an automatic undo brought the data that the model had at this position. Undefined if nobody says. */
+  readonly isUndoAutomatic: (position: Position) => Promise<boolean | undefined>;
+  readonly settle: (key: string, outcome: Outcome) => void;
+  /** Called when the health has changed, or there is new work. */
+  readonly onChange: () => void;
+}
+
+export class ConfigGuard {
+  readonly #options: ConfigGuardOptions;
+  readonly #random: number;
+  #state: GuardState;
+  #drift: readonly string[] = [];
+
+  constructor(options: ConfigGuardOptions) {
+    this.#options = options;
+    this.#random = options.clock.random();
+    this.#state = initialState(options.record, this.#context());
+  }
+
+  get health(): RouterHealth | undefined {
+    return reportedHealth(this.#state);
+  }
+
+  get drift(): readonly string[] {
+    return this.#drift;
+  }
+
+  /** Whether the program has had a config, and now runs without one although the router is enabled. */
+  get hasLostConfig(): boolean {
+    const { record, running } = this.#state;
+    return record.hasRun === true && running?.data === null && !this.#options.store.disabled;
+  }
+
+  /** Sets the data that the model asks for. */
+  want(content: Content, position: Position, router: Demand['router'], isStaged = false): void {
+    this.#enter(want(this.#state, { content, position, router, isStaged }, this.#context()));
+  }
+
+  /** Tries rejected data again, at an operator's request. */
+  retry(): void {
+    this.#options.calls.rendering?.retry?.();
+    this.#enter(retry(this.#state));
+  }
+
+  stop(): void {
+    this.#options.calls.stop();
+    // A router that is stopped during a probation has not died.
+    if (this.#state.record.suspect?.isApplying === false) this.#enter(withRecord(this.#state, { suspect: null }));
+  }
+
+  /** Reports the verdict on the wanted data if there is one, and returns the most urgent work. */
+  next(): { readonly atMs: number; readonly run: () => Promise<unknown> } | undefined {
+    const { store, needsModel, settle } = this.#options;
+    if (needsModel && this.#state.wanted === null && !store.disabled) return undefined;
+    const [state, ...verdicts] = plan(this.#state, this.#context());
+    this.#enter(state);
+    for (const { key, outcome } of verdicts) settle(dataKeyOf(key), outcome);
+    const task = nextTask(this.#state, this.#context());
+    return task && { atMs: task.atMs, run: () => this.#run(task) };
+  }
+
+  #context(): GuardContext {
+    const { clock, calls, store } = this.#options;
+    return { ...calls.traits, nowMs: clock.now(), random: this.#random, isDisabled: store.disabled };
+  }
+
+  #enter(state: GuardState): void {
+    this.#state = state;
+    const latest = state.resumed ?? state.probation.at(-1)?.content ?? null;
+    Object.assign(this.#options.record, state.record, { latest });
+  }
+
+  async #run(task: Task): Promise<void> {
+    const { settle, onChange } = this.#options;
+    this.#enter(task.begin(this.#state, this.#context()));
+    while (this.#state.phase.name !== 'idle') {
+      const before = this.health;
+      const result = await this.#call(this.#state);
+      const isUndoAutomatic =
+        result.isUndoAutomatic ?? (relapseOf(this.#state, result) && (await this.#askAboutUndo()));
+      const [state, ...verdicts] = takeResult(this.#state, { ...result, isUndoAutomatic }, this.#context());
+      this.#enter(state);
+      await this.#save();
+      for (const { key, outcome } of verdicts) settle(dataKeyOf(key), outcome);
+      if (!isDeepStrictEqual(before, this.health)) onChange();
+    }
+    const [known, found] = [this.#drift, await this.#options.calls.drift()];
+    this.#drift = found;
+    if (!isDeepStrictEqual(known, found)) onChange();
+  }
+
+  async #call({ phase, running, wanted, health, rejected }: GuardState): Promise<CallResult> {
+    const { calls, probe } = this.#options;
+    switch (phase.name) {
+      case 'idle':
+        return {};
+      case 'checking': {
+        const hasConfig = running?.data != null;
+        const [hasContact, found] = await Promise.all([
+          // Resumed data has passed the test of contact before, and the program should not wait for the network.
+          phase.candidate !== null && !phase.isResumed && probe(rejected.has(phase.candidate.key)),
+          hasConfig || wanted?.data != null
+            ? calls.health(hasConfig && health?.healthy !== false, hasConfig ? revisionOf(running.key) : undefined)
+            : undefined,
+        ]);
+        return { hasContact, health: found };
+      }
+      case 'refreshing':
+        return { fingerprint: await calls.fingerprint(phase.running.data ?? {}) };
+      case 'applying':
+        return this.#apply(phase.trial.content, phase.reason, phase.trial.mayHaveHarmed);
+      case 'restoring':
+        return this.#apply(phase.base, phase.reason);
+      case 'testing-contact':
+      case 'confirming-cut-off':
+        return { hasContact: await this.#regainsContact() };
+    }
+  }
+
+  async #apply({ key, data }: Content, reason: ApplyReason, mayHaveHarmed = false): Promise<CallResult> {
+    await this.#save();
+    const fallbacks = this.#state.record.fallbacks?.map(({ ran }) => ran) ?? [];
+    const passed = [...fallbacks, ...passedContents(this.#state)].map((each) => each.key);
+    const previousData = this.#options.calls.rendering ? passedContents(this.#state).at(-1)?.data : undefined;
+    const call = { reason, revision: revisionOf(key), key, passed, previousData, mayHaveHarmed };
+    const returnsOriginals = data === null && this.#state.record.withdrawn && this.#context().hasOriginals;
+    const failure = await this.#options.calls.apply(data, call, () => {
+      this.#enter({ ...this.#state, isOverwritten: true });
+      this.#options.onChange();
+    });
+    // No config is not tested, unless an automatic undo has brought hand-written files back.
+    const isUndoAutomatic = returnsOriginals ? await this.#askAboutUndo() : undefined;
+    if (failure !== null || (data === null && !isUndoAutomatic)) return { failure };
+    return { health: await this.#options.calls.health(true, call.revision), isUndoAutomatic };
+  }
+
+  async #askAboutUndo(): Promise<boolean | undefined> {
+    const { wanted } = this.#state.record;
+    const answer = wanted === null ? undefined : await this.#options.isUndoAutomatic(wanted.position);
+    return wanted === this.#state.record.wanted ? answer : undefined;
+  }
+
+  async #regainsContact(): Promise<boolean> {
+    const { calls, clock, probe } = this.#options;
+    const untilMs = clock.now() + calls.times.contactTimeoutMs;
+    while (!(await probe())) {
+      if (clock.now() >= untilMs) return false;
+      await calls.within(Math.min(limits.probePauseMs, calls.times.contactTimeoutMs));
+    }
+    return true;
+  }
+
+  /** A disk that hangs delays the router only for a moment. */
+  async #save(): Promise<void> {
+    await this.#options.calls.within(limits.configSaveWaitMs, this.#options.store.save());
+  }
+}

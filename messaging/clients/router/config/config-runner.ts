@@ -1,0 +1,216 @@
+/**
+ * Runs the handlers of `onConfig`: connects each with the model, the file and the report. All types share one loop, so
+ * only one change is tried at a time, and a loss of health, of contact or of the process has one suspect.
+ */
+import { QuorateError, validate } from '../../../wire/errors.js';
+import type { Position } from '../../../wire/position.js';
+import { entityIdSchema } from '../../../wire/schemas/model.js';
+import { type Applied, configTypesReportedMax, driftReportedMax } from '../../../wire/schemas/rollout.js';
+import type { UndoQuestion } from '../../../wire/schemas/router.js';
+import { isBefore, mergeReports, reasonOf, type Subject } from '../apply/verdicts.js';
+import type { RouterLog } from '../client-api.js';
+import type { RouterClock } from '../clock.js';
+import type { RouterLogCodeName } from '../log-codes.js';
+import type { ModelView, RouterChange } from '../model-view.js';
+import type { RouterPhase } from '../sync/turn.js';
+import { ConfigGuard } from './config-guard.js';
+import { type ConfigHandler, HandlerCalls } from './config-handler.js';
+import { ConfigStore, type ConfigStoreOptions } from './config-store.js';
+import { ConfigVersions } from './config-versions.js';
+import type { ConfigTypes } from './effective-config.js';
+
+export interface ConfigRunnerOptions extends ConfigStoreOptions {
+  readonly model: ModelView;
+  readonly clock: RouterClock;
+  readonly log: RouterLog;
+  /** Whether the saved model was ignored for its age, in which case the saved configs are too old as well. */
+  readonly isTooOld: boolean;
+  readonly phase: () => RouterPhase;
+  /** Whether the controllers refuse the router as disabled; undefined unless it is refused for that reason, or live. */
+  readonly isRefused: () => boolean | undefined;
+  readonly probe: (isRepeat?: boolean) => Promise<boolean>;
+  readonly isUndoAutomatic: (question: UndoQuestion) => Promise<boolean | undefined>;
+  readonly onProgress: () => void;
+  readonly onRejected: (subject: Subject, reason: string) => void;
+}
+
+interface Handled {
+  readonly calls: HandlerCalls;
+  readonly versions: ConfigVersions;
+  /** Absent until the file has been read. */
+  guard?: ConfigGuard;
+}
+
+export class ConfigRunner {
+  readonly #options: ConfigRunnerOptions;
+  readonly #store: ConfigStore;
+  readonly #handled = new Map<ConfigTypes, Handled>();
+  #loading: Promise<void> | null = null;
+  #cancelWait = (): void => {};
+  #isRunning = false;
+  readonly #retries = { asked: 0, done: 0 };
+
+  constructor(options: ConfigRunnerOptions) {
+    this.#options = options;
+    this.#store = new ConfigStore(options);
+  }
+
+  /** Returns a function that removes the handler. */
+  add(given: ConfigTypes, handler: ConfigHandler): () => void {
+    const type = Array.isArray(given)
+      ? validate(entityIdSchema.array().min(1), given, 'invalid-config', 'the config types')
+      : validate(entityIdSchema, given, 'invalid-config', 'the config type');
+    const all = [...this.#handled.keys(), type].flat();
+    if (new Set(all).size < all.length || all.length > configTypesReportedMax)
+      throw new QuorateError('invalid-config', `the router cannot add a handler for the config type ${type}`, {
+        remedy: `Call onConfig once for each type, and for at most ${configTypesReportedMax} types.`,
+      });
+    const calls = new HandlerCalls(handler, this.#options.clock);
+    const handled: Handled = { calls, versions: new ConfigVersions({ ...this.#options, types: type }) };
+    this.#handled.set(type, handled);
+    this.#loading ??= this.#store.load();
+    void this.#loading.then(() => this.#begin(type, handled));
+    this.#options.onProgress();
+    return () => {
+      if (this.#handled.get(type) !== handled) return;
+      this.#remove(type, handled);
+      void this.#loading?.then(() => this.#store.save());
+      this.#options.onProgress();
+      this.#wake();
+    };
+  }
+
+  push({ entity: { kind, id }, position, source }: RouterChange): void {
+    if (kind === 'config' || (kind === 'router' && id === this.#options.router)) this.#follow(position, source);
+  }
+
+  /** Call this after the model's position or the router's phase has changed. */
+  refresh(): void {
+    this.#follow(this.#options.model.position);
+  }
+
+  retry(): void {
+    for (const { guard } of this.#handled.values()) guard?.retry();
+    this.#retries.asked += 1;
+    this.#wake();
+  }
+
+  /** Undefined if there is no handler. */
+  report(): Applied | undefined {
+    const merged = mergeReports(
+      [...this.#handled.values()].map(({ versions, guard }) => ({
+        ...versions.report(),
+        ...(guard?.health && { health: guard.health }),
+      })),
+    );
+    if (merged === undefined) return undefined;
+    const all = [...this.#handled];
+    const shortened = (paths: readonly string[]) => paths.slice(0, driftReportedMax).map(reasonOf);
+    const drifted = [...this.#handled.values()].filter(({ guard }) => guard?.drift.length);
+    const drift = shortened(drifted.flatMap(({ guard }) => guard?.drift ?? []));
+    const editsKeptIn = shortened(drifted.flatMap(({ calls }) => calls.rendering?.editsFolder ?? []));
+    const unchanged = all.flatMap(([, { calls }]) => calls.rendering?.unchanged ?? []);
+    const notServing = all.flatMap(([types, { guard }]) => (guard?.hasLostConfig === true ? types : []));
+    const isAgent = all.some(([, { calls }]) => calls.rendering);
+    return {
+      ...merged,
+      configTypes: [...this.#handled.keys()].flat(),
+      // Any other program may read further configs with `config()`.
+      ...(isAgent && { ignoresOtherTypes: true }),
+      ...(isAgent && merged.health?.healthy === false && { retries: this.#retries.done }),
+      ...(unchanged.length > 0 && { unchanged }),
+      ...(drift.length > 0 && { drift }),
+      ...(editsKeptIn.length > 0 && { editsKeptIn }),
+      ...(notServing.length > 0 && { notServing }),
+    };
+  }
+
+  async close(): Promise<void> {
+    this.#cancelWait();
+    for (const [type, handled] of this.#handled) this.#remove(type, handled);
+    await this.#loading?.then(() => this.#store.save());
+  }
+
+  #remove(type: ConfigTypes, { calls, guard }: Handled): void {
+    this.#handled.delete(type);
+    calls.stop();
+    guard?.stop();
+  }
+
+  #begin(type: ConfigTypes, handled: Handled): void {
+    const { calls, versions } = handled;
+    if (calls.isStopped) return;
+    const { clock, probe, isTooOld, onProgress } = this.#options;
+    handled.guard = new ConfigGuard({
+      record: this.#store.recordOf(type),
+      store: this.#store,
+      calls,
+      clock,
+      needsModel: isTooOld,
+      probe,
+      isUndoAutomatic: (position) => this.#options.isUndoAutomatic({ types: [type].flat(), position }),
+      settle: (key, outcome) => versions.settle(key, outcome),
+      onChange: () => {
+        onProgress();
+        this.#wake();
+      },
+    });
+    this.refresh();
+  }
+
+  #follow(position: Position | null, source?: RouterChange['source']): void {
+    const { model, router, isRefused } = this.#options;
+    const phase = this.#options.phase();
+    const disabled = model.get('router', router)?.spec['disabled'];
+    const state = disabled === undefined ? 'absent' : disabled === true ? 'disabled' : 'enabled';
+    for (const [type, { guard, versions }] of this.#handled) {
+      if (guard === undefined) continue;
+      // A router that was away when it was disabled learns that only from the refusal of its hello.
+      this.#store.disabled = isRefused() ?? this.#store.disabled;
+      if (position === null) continue;
+      const record = this.#store.recordOf(type);
+      const content = versions.follow(position, record, source);
+      // A router that catches up passes through outdated data. And the model is saved with a delay, so after a crash it
+      // may be older than the data that was being tried.
+      const seen = record.wanted?.position;
+      if (phase === 'syncing' || (phase !== 'live' && seen !== undefined && isBefore(position, seen))) continue;
+      guard.want(content, position, state, versions.isStaged);
+      if (state === 'disabled') this.#store.disabled = true;
+    }
+    this.#wake();
+  }
+
+  #wake(): void {
+    if (this.#isRunning || this.#loading === null) return;
+    this.#isRunning = true;
+    // A handler must not run while the client is in the middle of updating the model.
+    queueMicrotask(() => void this.#run());
+  }
+
+  /** Gives each type one step in turn, until no work is due. */
+  async #run(): Promise<void> {
+    const { clock, log } = this.#options;
+    this.#cancelWait();
+    let nextAtMs: number;
+    do {
+      nextAtMs = Infinity;
+      for (const { guard, calls } of this.#handled.values()) {
+        const work = guard?.next();
+        nextAtMs = Math.min(nextAtMs, work?.atMs ?? Infinity);
+        if (work === undefined || work.atMs > clock.now()) continue;
+        await work.run().catch((error: unknown) => {
+          if (calls.isStopped) return;
+          const code = 'router.message.failed' satisfies RouterLogCodeName;
+          log('error', 'a config could not be handled', { code, error: reasonOf(error) });
+          return calls.within(calls.times.healthIntervalMs).catch(() => {});
+        });
+      }
+    } while (nextAtMs <= clock.now());
+    this.#isRunning = false;
+    if (this.#retries.done < this.#retries.asked) {
+      this.#retries.done = this.#retries.asked;
+      this.#options.onProgress();
+    }
+    if (nextAtMs < Infinity) this.#cancelWait = clock.after(nextAtMs - clock.now(), () => this.#wake());
+  }
+}

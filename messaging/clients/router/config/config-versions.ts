@@ -1,0 +1,152 @@
+/**
+ * Follows the router's configs of one handler through the model, and turns verdicts on data into verdicts on versions of
+ * entities. A verdict belongs to the configs that have changed, or to the router's own entity if it has only lost one.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { nextOfConfig } from '../../../wire/kinds/config.js';
+import type { JsonMap } from '../../../wire/kinds/document.js';
+import type { Position } from '../../../wire/position.js';
+import type { Entity } from '../../../wire/schemas/model.js';
+import type { Applied, Rejection } from '../../../wire/schemas/rollout.js';
+import { type Subject, Verdicts } from '../apply/verdicts.js';
+import type { RouterClock } from '../clock.js';
+import { routerLimits as limits } from '../limits.js';
+import type { ModelView, RouterChange } from '../model-view.js';
+import { type ConfigRecord, type Content, contentOf } from './config-store.js';
+import { dataOfType } from './data-by-type.js';
+import { type ConfigTypes, effectiveConfig, effectiveData } from './effective-config.js';
+import { hasSameData } from './variants.js';
+
+/** Null if the data is applied. Each failed attempt has its own object. */
+export type Outcome = Pick<Rejection, 'reason' | 'reverted' | 'final' | 'unverified'> | null;
+
+/** The config of one type; without one, `entity` is the router. */
+interface Part {
+  readonly entity: Entity | undefined;
+  readonly data: JsonMap | null;
+  readonly subject: Subject;
+}
+
+interface Version {
+  /** One for each type. */
+  readonly parts: readonly Part[];
+  /** For each part, whether its data differs from that of the last other content that was applied. */
+  readonly changed: readonly boolean[];
+  readonly content: Content;
+  /** The last position at which this was the router's config. */
+  until: Position;
+}
+
+export interface ConfigVersionsOptions {
+  readonly types: ConfigTypes;
+  readonly router: string;
+  readonly model: ModelView;
+  readonly clock: RouterClock;
+  readonly onProgress: () => void;
+  readonly onRejected: (subject: Subject, reason: string) => void;
+}
+
+export class ConfigVersions {
+  readonly #options: ConfigVersionsOptions;
+  readonly #verdicts: Verdicts;
+  /** Versions without a verdict, oldest first. */
+  readonly #open: Version[] = [];
+  #settled: { readonly version: Version; readonly outcome: Outcome } | null = null;
+
+  constructor(options: ConfigVersionsOptions) {
+    this.#options = options;
+    this.#verdicts = new Verdicts(options.clock);
+  }
+
+  /** Whether the model asks for data that a rollout has staged, and may still withdraw. */
+  get isStaged(): boolean {
+    const { parts = [] } = this.#open.at(-1) ?? this.#settled?.version ?? {};
+    return parts.some(
+      ({ entity }) => entity?.kind === 'config' && nextOfConfig(entity)?.routers.includes(this.#options.router),
+    );
+  }
+
+  /** Looks at the model, which stands at `position`, and returns the data that it asks for. */
+  follow(position: Position, saved: Pick<ConfigRecord, 'good' | 'latest'>, source?: RouterChange['source']): Content {
+    const { model, router, types } = this.#options;
+    if (source === 'model') this.#verdicts.skippedUpTo(position);
+    const newest = this.#open.at(-1) ?? this.#settled?.version;
+    const parts = [types].flat().map((type, at): Part => {
+      const effective = effectiveConfig(model, router, type);
+      const [entity, data, before] = [
+        effective?.config ?? model.get('router', router),
+        effective?.data ?? null,
+        newest?.parts[at],
+      ];
+      if (before !== undefined && before.entity === entity && before.data === data) return before;
+      const { kind, id, version } = entity ?? { kind: 'router', id: router, version: 1 };
+      return { entity, data, subject: { kind, id, version, position: newest && position } };
+    });
+    if (newest !== undefined && parts.every((part, at) => part === newest.parts[at])) {
+      newest.until = position;
+      if (this.#open.length === 0) this.#reach(position);
+      return newest.content;
+    }
+    const content = contentOf(effectiveData(model, router, types));
+    const isAfterApplied =
+      this.#open.length === 0 && this.#settled?.outcome === null && newest?.content.key !== content.key;
+    // The first version after a start is compared with what the previous process ran.
+    const ran = hasSameData(saved.latest, content) ? saved.good : (saved.latest ?? saved.good);
+    const earlier =
+      newest?.parts.map(({ data }) => data) ??
+      [types].flat().map((type) => (ran === null ? undefined : dataOfType(types, ran.data, type)));
+    const changed = parts.map(
+      ({ data }, at) => !isDeepStrictEqual(data, earlier[at]) || (!isAfterApplied && newest?.changed[at] === true),
+    );
+    this.#open.push({ parts, changed, content, until: position });
+    this.#skip(this.#open.length - limits.openVersionsMax);
+    if (this.#open.length === 1 && this.#settled?.version.content.key === content.key)
+      this.settle(content.key, this.#settled.outcome);
+    return content;
+  }
+
+  /** Records the verdict on the newest version with this data. Repeating a verdict has no effect. */
+  settle(key: string, outcome: Outcome): void {
+    const index = this.#open.findLastIndex(({ content }) => content.key === key);
+    this.#skip(index);
+    const before = this.#settled;
+    const version = index >= 0 ? this.#open.shift() : before?.version;
+    if (version?.content.key !== key || (version === before?.version && outcome === before.outcome)) return;
+    const subjects = subjectsOf(version);
+    for (const each of subjectsOf(before?.version)) if (!subjects.includes(each)) this.#verdicts.withdrawn(each);
+    this.#settled = { version, outcome };
+    for (const subject of subjects) {
+      if (outcome === null) this.#verdicts.accepted(subject);
+      else if (this.#verdicts.rejected(subject, outcome)) this.#options.onRejected(subject, outcome.reason);
+    }
+    this.#reach(version.until);
+  }
+
+  report(): Applied {
+    return this.#verdicts.report();
+  }
+
+  #skip(count: number): void {
+    const skipped = new Set(
+      this.#open
+        .splice(0, count)
+        .filter(({ changed }) => changed.includes(true))
+        .flatMap(subjectsOf),
+    );
+    // A config is not skipped if it was tried before, or will be tried together with a later change of another one.
+    for (const each of [this.#settled?.version, this.#open[0]].flatMap(subjectsOf)) skipped.delete(each);
+    for (const subject of skipped) this.#verdicts.skipped(subject);
+  }
+
+  #reach(position: Position): void {
+    this.#verdicts.reached(position);
+    this.#options.onProgress();
+  }
+}
+
+function subjectsOf(version: Version | undefined): readonly Subject[] {
+  // If data fails that has run before the start, no config is a likelier cause than another.
+  const changed = version?.parts.filter((_part, at) => version.changed[at] || !version.changed.includes(true)) ?? [];
+  const configs = changed.filter(({ data }) => data !== null);
+  return (configs.length > 0 ? configs : changed.slice(0, 1)).map(({ subject }) => subject);
+}

@@ -1,0 +1,34 @@
+/** Finds the config that a router should run, which is the staged data once a rollout has reached the router. Pure. */
+import { configOf, dataOfConfig } from '../../../wire/kinds/config.js';
+import { isJsonMap, type JsonMap } from '../../../wire/kinds/document.js';
+import type { Entity } from '../../../wire/schemas/model.js';
+import type { ModelView } from '../model-view.js';
+
+/** The config type of a handler, or a list of types whose configs are applied together. */
+export type ConfigTypes = string | readonly string[];
+
+export interface EffectiveConfig {
+  readonly config: Entity;
+  readonly data: JsonMap;
+}
+
+/** Undefined if the router has no config of this type, is disabled, or is not in the model. */
+export function effectiveConfig(
+  model: Pick<ModelView, 'get'>,
+  routerId: string,
+  type: string,
+): EffectiveConfig | undefined {
+  const router = model.get('router', routerId);
+  if (router?.spec['disabled'] === true) return undefined;
+  const config = configOf(model, router, type);
+  if (config === undefined) return undefined;
+  const data = dataOfConfig(config, routerId);
+  return isJsonMap(data) ? { config, data } : undefined;
+}
+
+/** The data for a handler; null without a config. For a list, it maps each type that the router has to its data. */
+export function effectiveData(model: Pick<ModelView, 'get'>, routerId: string, types: ConfigTypes): JsonMap | null {
+  if (typeof types === 'string') return effectiveConfig(model, routerId, types)?.data ?? null;
+  const present = types.map((type) => [type, effectiveData(model, routerId, type)]).filter(([, data]) => data !== null);
+  return present.length === 0 ? null : Object.fromEntries(present);
+}

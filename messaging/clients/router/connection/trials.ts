@@ -1,0 +1,96 @@
+/** Finds out over trial connections whether, and through which NATS server, the router reaches its own cluster. */
+
+import type { NatsConnection } from '../../../nats/connection.js';
+import { parseOrUndefined } from '../../../util/try-or.js';
+import type { WireError } from '../../../wire/errors.js';
+import { protocolVersion } from '../../../wire/protocol.js';
+import { type SyncRequest, syncReplySchema } from '../../../wire/schemas/router.js';
+import { senderOf, strangerRule } from '../sync/endpoints.js';
+import type { Origin } from '../sync/origin.js';
+import type { Route } from './servers.js';
+
+/**
+ * Who has answered a trial request.
+ * - `own`: the router's cluster or its successor. Only this is contact.
+ * - `refused`: such a cluster, in which the router is disabled. Controllers before 0.7.0 do not show their timeline.
+ * - `foreign`: another cluster of the same name, or an older or rival timeline.
+ * - `none`: no controller; `unreachable`: not even a NATS server.
+ */
+export type Contact = 'own' | 'refused' | 'foreign' | 'none' | 'unreachable';
+
+/**
+ * Unlike a hello, this request leaves the router's session alone. Its index type is wrong on purpose: controllers of
+ * every release then judge only the cluster and the timeline, and send no changes.
+ */
+export function trialRequest(router: string, origin: Origin | undefined): SyncRequest {
+  const { timeline = { id: 'none', epoch: 1 }, indexType } = origin?.position ?? {};
+  const after = { timeline, indexType: indexType === 'raft' ? 'legacy' : 'raft', index: 0 } as const;
+  return { v: protocolVersion, router, clusterId: origin?.clusterId, want: { what: 'changes', after }, bytesMax: 1 };
+}
+
+/** A router without an origin has never followed a cluster, so none is foreign to it. */
+export function contactIn(answer: Uint8Array | null, origin: Origin | undefined): Contact {
+  if (answer === null) return 'none';
+  const { data } = syncReplySchema.safeParse(parseOrUndefined(Buffer.from(answer).toString()));
+  const error = data?.what === 'refused' ? data.error : undefined;
+  const code = error?.code;
+  if (error && code === 'hello-refused') return authorOf(error, origin) === 'stranger' ? 'foreign' : 'refused';
+  return origin !== undefined && (code === 'behind' || code === 'timeline-conflict') ? 'foreign' : 'own';
+}
+
+/** Who has refused the router. It is unknown if the refusal does not say, as before 0.7.0. */
+export function authorOf(refusal: WireError, origin: Origin | undefined): 'own' | 'stranger' | 'unknown' {
+  if (origin === undefined) return 'own';
+  const sender = senderOf(refusal.details?.['by']);
+  if (sender === undefined) return 'unknown';
+  return strangerRule(origin, sender) === null ? 'own' : 'stranger';
+}
+
+/**
+ * Whether the router obeys a refused hello. A refusal as disabled stops its program, so one of an unknown author must be
+ * confirmed by a trial request, which controllers of every release refuse in the same way only for their own routers.
+ */
+export async function obeys(
+  refusal: WireError,
+  origin: Origin | undefined,
+  trial: () => Promise<Contact>,
+): Promise<boolean> {
+  const author = authorOf(refusal, origin);
+  if (author !== 'unknown') return author === 'own';
+  return refusal.details?.['disabled'] !== true || (await trial()) === 'refused';
+}
+
+/** A router also moves to a cluster that has disabled it, because it must then stop serving. */
+export function isWorthMoving(here: Contact, there: Contact): boolean {
+  return here !== 'own' && here !== there && (there === 'own' || there === 'refused');
+}
+
+export interface TrialOptions {
+  readonly router: string;
+  readonly origin: () => Origin | undefined;
+  readonly subjectOf: (verb: 'hello' | 'sync') => string;
+  readonly open: (route: Route, timeoutMs: number) => Promise<NatsConnection | null>;
+}
+
+export async function tryRoute(options: TrialOptions, route: Route, timeoutMs: number): Promise<Contact> {
+  const connection = await options.open(route, timeoutMs).catch(() => null);
+  if (connection === null) return 'unreachable';
+  const contact = await askOver(connection, options, timeoutMs);
+  await connection.close().catch(() => {});
+  return contact;
+}
+
+/** @param hello is sent to a foreign cluster, because an operator can adopt only routers that it has heard */
+export async function askOver(
+  connection: NatsConnection,
+  options: TrialOptions,
+  timeout: number,
+  hello?: object,
+): Promise<Contact> {
+  const ask = (verb: 'hello' | 'sync', body: object) =>
+    connection.request(options.subjectOf(verb), JSON.stringify(body), { timeout }).catch(() => null);
+  const origin = options.origin();
+  const contact = contactIn((await ask('sync', trialRequest(options.router, origin)))?.data ?? null, origin);
+  if (contact === 'foreign' && hello !== undefined) await ask('hello', hello);
+  return contact;
+}

@@ -1,0 +1,36 @@
+/** What a key with the scope `own` means for the router client. NATS refuses it everything but directed delivery. */
+
+import { isOwnScopeKey } from '../../../nats/creds.js';
+import { QuorateError } from '../../../wire/errors.js';
+import type { HelloReply } from '../../../wire/schemas/router.js';
+import type { NewAlarm } from '../alerts.js';
+import type { RouterOptions } from '../client-api.js';
+
+/** Such a key implies the scope `own`. @throws QuorateError `invalid-config` if the program asks for the whole model */
+export function withScopeOfKey(options: RouterOptions): RouterOptions {
+  if (!isOwnScopeKey(options.credentials)) return options;
+  if (options.scope !== 'whole') return { ...options, scope: 'own' };
+  throw new QuorateError('invalid-config', `the key of router ${options.id} can read only its own part of the model`, {
+    remedy: "Set the scope to 'own', or revoke the key and enrol the router with --scope whole.",
+  });
+}
+
+/** The key is read at each connect, but the scope of the model is fixed at the start. Returns an alarm if they conflict. */
+export function scopeAlarmOf({ scope, credentials }: RouterOptions): NewAlarm | null {
+  if (scope === 'own' || !isOwnScopeKey(credentials)) return null;
+  return {
+    code: 'router.scope.changed',
+    kind: '',
+    severity: 'error',
+    message: 'the new key has the scope own; the router receives no changes until it is restarted',
+    details: [],
+  };
+}
+
+/** Turns a welcome without directed delivery into a refusal, so that the router keeps its model and says why. */
+export function requiringDirected(reply: HelloReply | null): HelloReply | null {
+  if (reply === null || !reply.ok || reply.directed === true) return reply;
+  const message = 'its key can read only its own part of the model, and a controller is too old to send that';
+  const error = new QuorateError('hello-refused', message, { remedy: 'Upgrade all controllers.' });
+  return { v: reply.v, ok: false, error: error.toWire() };
+}

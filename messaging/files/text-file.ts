@@ -1,0 +1,131 @@
+/**
+ * Reads every file that a person provides: settings, keys, credentials, certificates, models. Editors, spreadsheets and shells
+ * use several encodings. UTF-8 and files with a byte order mark are decoded; any other encoding is refused, because a wrong guess
+ * would silently change names.
+ */
+import { isUtf8 } from 'node:buffer';
+import { readFileSync, statSync } from 'node:fs';
+import { type ErrorCode, QuorateError } from '../wire/errors.js';
+
+export interface TextFileOptions {
+  /** A description of the file, which error messages put before its path. */
+  readonly what?: string;
+  /** Remedy for a file that cannot be opened. */
+  readonly remedy?: string;
+  readonly code?: ErrorCode;
+  readonly bytesMax?: number;
+}
+
+/** The largest file that a process can hold as one string. This is a model of about 1,500,000 entities as JSON. */
+const bytesMaxDefault = 500 * 1024 * 1024;
+
+/** @throws QuorateError (`invalid-config` unless `code` is given) with the file, the problem and the remedy. */
+export function readTextFile(path: string, options: TextFileOptions = {}): string {
+  const where = options.what === undefined ? path : `${options.what} ${path}`;
+  const { code = 'invalid-config', bytesMax = bytesMaxDefault } = options;
+  let bytes: Buffer;
+  try {
+    refuseLarge(statSync(path).size, where, { code, bytesMax });
+    bytes = readFileSync(path);
+  } catch (error) {
+    if (error instanceof QuorateError) throw error;
+    throw new QuorateError(code, `${where} cannot be read: ${reasonOf(error)}`, {
+      remedy: options.remedy,
+      cause: error,
+    });
+  }
+  return decodeText(bytes, where, { code, bytesMax });
+}
+
+/**
+ * Decodes the text of a file or of standard input, and normalises line endings to line feeds.
+ * @throws QuorateError where the text is neither UTF-8 nor UTF-16 with a byte order mark
+ */
+export function decodeText(bytes: Buffer, where: string, options: TextFileOptions = {}): string {
+  const { code = 'invalid-config', bytesMax = bytesMaxDefault } = options;
+  refuseLarge(bytes.length, where, { code, bytesMax });
+  const text = textOf(bytes);
+  if (typeof text !== 'string') throw new QuorateError(code, `${where} ${text.problem}`, { remedy: saveAgain });
+  return text.includes('\r') ? text.replaceAll(/\r\n?/g, '\n') : text;
+}
+
+const saveAgain =
+  'Save it again as UTF-8: editors offer that as "Encoding" under "Save as", spreadsheets as "CSV UTF-8".';
+
+/** Collects a stream, such as standard input, and refuses it as soon as it is too large. */
+export async function readTextStream(
+  stream: AsyncIterable<Buffer>,
+  where: string,
+  options: TextFileOptions = {},
+): Promise<string> {
+  const { code = 'invalid-config', bytesMax = bytesMaxDefault } = options;
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of stream) {
+    size += chunk.length;
+    refuseLarge(size, where, { code, bytesMax });
+    chunks.push(chunk);
+  }
+  return decodeText(Buffer.concat(chunks, size), where, options);
+}
+
+function refuseLarge(
+  size: number,
+  where: string,
+  { code, bytesMax }: Required<Pick<TextFileOptions, 'code' | 'bytesMax'>>,
+) {
+  if (size <= bytesMax) return;
+  throw new QuorateError(code, `${where} is larger than the limit of ${Math.ceil(bytesMax / 1024 / 1024)} MiB`, {
+    remedy: 'Check that it is the right file. You can split a model into several files.',
+  });
+}
+
+function textOf(bytes: Buffer): string | { readonly problem: string } {
+  const begins = (...mark: readonly number[]): boolean => mark.every((byte, at) => bytes[at] === byte);
+  if (begins(0xff, 0xfe, 0, 0) || begins(0, 0, 0xfe, 0xff))
+    return { problem: 'is saved as UTF-32, which is not supported' };
+  if (begins(0xff, 0xfe)) return decoded(bytes, 'utf-16le');
+  if (begins(0xfe, 0xff)) return decoded(bytes, 'utf-16be');
+  if (begins(0x50, 0x4b, 3, 4)) return { problem: 'is a workbook or an archive, not a text file' };
+  if (bytes.includes(0))
+    return {
+      problem: 'is not a text file, or is UTF-16 without a byte order mark: it contains characters with the code 0',
+    };
+  if (isUtf8(bytes)) return bytes.toString('utf8', begins(0xef, 0xbb, 0xbf) ? 3 : 0);
+  const { line, byte } = firstForeign(bytes);
+  const shown = byte.toString(16).toUpperCase().padStart(2, '0');
+  return {
+    problem: `is not saved as UTF-8: line ${line} contains the byte ${shown}, which older encodings such as Windows-1252 use`,
+  };
+}
+
+function decoded(bytes: Buffer, encoding: string): string | { readonly problem: string } {
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch {
+    return { problem: `is marked as ${encoding.slice(0, 6).toUpperCase()}, but is damaged or incomplete` };
+  }
+}
+
+/** Finds the first byte that is not valid UTF-8. */
+function firstForeign(bytes: Buffer): { readonly line: number; readonly byte: number } {
+  for (let from = 0, line = 1; ; line += 1) {
+    const end = bytes.indexOf(0x0a, from);
+    const whole = bytes.subarray(from, end < 0 ? bytes.length : end);
+    if (end < 0 || !isUtf8(whole)) {
+      const [understood = ''] = new TextDecoder().decode(whole).split('\ufffd');
+      return { line, byte: whole[Buffer.byteLength(understood)] ?? 0 };
+    }
+    from = end + 1;
+  }
+}
+
+/** The reason why a file could not be opened, for operators. */
+export function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
+  if (code === 'ENOENT') return 'it does not exist';
+  if (code === 'EACCES') return 'permission denied';
+  if (code === 'EISDIR') return 'it is a directory';
+  return error.message;
+}

@@ -1,0 +1,90 @@
+/** Combines what the controllers report about the NATS servers: which are missing, and how many more may fail. */
+import { isLoopback } from '../../nats/security.js';
+import { byText } from '../../util/words.js';
+import type { NatsServerStatus, Place } from '../../wire/schemas/hosts.js';
+import { type ClusterFacts, configurationOf, withoutSilent } from './members.js';
+import { placeOfServer, statusesOf } from './places.js';
+import type { Reason } from './reason.js';
+import { howTo, renewalRemedy } from './remedies.js';
+import { spareVoters } from './voters.js';
+
+const isUp = ({ state }: NatsServerStatus): boolean => state === 'up';
+
+/** The reports of the controllers that serve. The settings of a blank or removed controller do not concern the cluster. */
+export function serverReportsOf(facts: ClusterFacts): readonly (NatsServerStatus & { readonly key: string })[] {
+  return statusesOf(withoutSilent(facts))
+    .filter(({ state }) => state === 'member' || state === 'standalone')
+    .flatMap(({ natsServers = [], host }) =>
+      // A loopback address leads to a different server on each machine.
+      natsServers.map((each) => ({
+        ...each,
+        key: isLoopback(each.address) ? `${each.address} ${host?.name}` : each.address,
+      })),
+    );
+}
+
+/** Lists each server once, even if it has several addresses. A server is up if any controller can use it. */
+export function natsServersOf(facts: ClusterFacts): readonly NatsServerStatus[] {
+  const reports = serverReportsOf(facts).toSorted(
+    (a, b) => Number(isUp(b)) - Number(isUp(a)) || Number(a.discovered ?? false) - Number(b.discovered ?? false),
+  );
+  const isFirst = ({ key, name }: (typeof reports)[number], index: number): boolean =>
+    reports.findIndex((other) => other.key === key || (name !== undefined && other.name === name)) === index;
+  return reports.filter(isFirst).sort((a, b) => byText(a.address, b.address));
+}
+
+/**
+ * How many more NATS servers may fail. Null if no controller reports them. They are `uncounted` if only one is visible,
+ * and it either runs on the machine of a development cluster, or hides its peers, as behind a load balancer.
+ */
+export function spareNatsServers(facts: ClusterFacts): number | 'uncounted' | null {
+  const servers = natsServersOf(facts);
+  const [first] = servers;
+  if (first === undefined) return null;
+  if (servers.length === 1 && isUp(first) && (isLoopback(first.address) || first.cluster !== undefined))
+    return 'uncounted';
+  return Math.max(0, servers.filter(isUp).length - 1);
+}
+
+export function missingServerReasons(facts: ClusterFacts): readonly Reason[] {
+  const servers = natsServersOf(facts);
+  const up = servers.filter(isUp).length;
+  const configuration = configurationOf(facts)?.configuration;
+  const areEnough = up > (configuration === undefined ? 0 : spareVoters(configuration, () => true));
+  return servers
+    .filter((server) => !isUp(server))
+    .map((server) => {
+      const { problem, remedy } = serverProblemOf(server, placeOfServer(facts, server.address));
+      return {
+        code: 'nats-server-missing',
+        // A server that no setting names may have been removed on purpose.
+        level: server.discovered === true && areEnough ? 'info' : 'warn',
+        sentence: `${problem}; ${up} of ${servers.length} ${up === 1 ? 'is' : 'are'} usable.`,
+        remedy,
+        node: null,
+      };
+    });
+}
+
+/** Describes a server that is not up. */
+export function serverProblemOf(
+  { address, state, discovered }: NatsServerStatus,
+  place: Place,
+): { readonly problem: string; readonly remedy: string } {
+  const server = `NATS server ${address}`;
+  if (state === 'untrusted')
+    return { problem: `${server} has no valid certificate`, remedy: renewalRemedy(place.platform, 'certificate') };
+  if (state === 'isolated')
+    return {
+      problem: `${server} has no route to the others`,
+      remedy: `Check the network between the servers, and read its log${howTo([place], 'log', 'nats')}.`,
+    };
+  const ifRemoved =
+    discovered === true
+      ? ' If it was removed on purpose, the controllers forget it after a day, or when they restart.'
+      : ' If it was removed on purpose, take it out of --nats on each controller.';
+  return {
+    problem: `${server} does not answer`,
+    remedy: `Start it${howTo([place], 'start', 'nats')}, or fix its network.${place.platform === undefined ? ifRemoved : ''}`,
+  };
+}

@@ -1,0 +1,467 @@
+/**
+ * Findings that lower the cluster's health, each with its remedy. They come from the statuses that members publish about
+ * themselves and each other.
+ */
+
+import { joinPhrases, type Phrase, volatile } from '../../util/phrase.js';
+import { shellOperands } from '../../util/shell-word.js';
+import { formatCount, formatDuration, inOrder, listed, plural } from '../../util/words.js';
+import type { Place } from '../../wire/schemas/hosts.js';
+import type { ConfigurationView, NodeStatus } from '../../wire/schemas/status.js';
+import type { RemedyCommands } from './commands.js';
+import type { Level } from './level.js';
+import { contactMsMax, lagEntriesMax, silentAfterMs, staleAfterMs } from './limits.js';
+import {
+  ageOf,
+  type ClusterFacts,
+  claimants,
+  isFresh,
+  type Leader,
+  lagOf,
+  type MemberRow,
+  mayJoin,
+} from './members.js';
+import { placeOf } from './places.js';
+import { type Reason, statementOf } from './reason.js';
+import { howTo, replaceCommand } from './remedies.js';
+import { isLeftBehind, leftBehindRemedy } from './removed.js';
+import { versionReasons } from './version-reasons.js';
+import { isStalled, isUnheard } from './voters.js';
+
+export type { Reason };
+
+/** The flag behind each setting that a status can report as ignored. */
+const flagOf: Readonly<Record<string, string>> = {
+  bootstrap: '--bootstrap',
+  standalone: '--standalone',
+  restore: '--restore-from',
+};
+
+/** Reports other controllers that also claim to be the leader. */
+export function rivalReasons(facts: ClusterFacts, leader: Leader | null): readonly Reason[] {
+  if (leader === null) return [];
+  const { record, raft } = leader;
+  const reasons: Reason[] = [];
+  for (const rival of claimants(facts)) {
+    const id = rival.record.status.node;
+    if (id === record.status.node || !isFresh(facts, rival.record)) continue;
+    // Terms of another cluster with the same name are not comparable. The members of that cluster raise their own
+    // alarm.
+    if (rival.record.status.clusterId !== record.status.clusterId) continue;
+    if (rival.raft.term === raft.term) {
+      reasons.push({
+        code: 'two-leaders-in-one-term',
+        level: 'bad',
+        sentence: `${record.status.node} and ${id} both claim to lead term ${formatCount(raft.term)}. This must never happen.`,
+        remedy: 'Stop both controllers, keep their data directories, and report this with their logs.',
+        node: id,
+      });
+    } else if (facts.startedAt === null || rival.record.heardAt > record.roleSince.at + staleAfterMs / 2) {
+      // A claim from before the election is merely outdated. Report the rival only for a status that was published after the
+      // election, or that it has just sent in answer to a request.
+      reasons.push({
+        code: 'stale-leader',
+        level: 'warn',
+        sentence: `${id} still believes that it leads term ${formatCount(rival.raft.term)}; ${record.status.node} leads term ${formatCount(raft.term)}.`,
+        remedy: `Nothing it accepts can be committed. Check the network between ${id} and the others.`,
+        node: id,
+      });
+    }
+  }
+  return reasons;
+}
+
+export function memberReasons(
+  facts: ClusterFacts,
+  rows: readonly MemberRow[],
+  leader: Leader | null,
+  commands: RemedyCommands,
+): readonly Reason[] {
+  // If a blank controller is waiting, advise a replacement instead of a removal, because that keeps the number of
+  // voters.
+  const blank = rows.find(mayJoin)?.id;
+  return rows.flatMap((row) =>
+    row.membership === 'none'
+      ? outsiderReasons(row, leader, commands)
+      : insiderReasons(facts, row, leader, retirementOf(row.id, placeOf(facts, row.id), blank, commands), commands),
+  );
+}
+
+/** The commands that start these controllers, in parentheses. Empty if none is known. */
+export function howToStart(facts: ClusterFacts, ids: readonly string[], commands: RemedyCommands): string {
+  const own = ids.flatMap((id) => commands.start?.(id) ?? []);
+  const places = ids.map((id) => placeOf(facts, id));
+  return own.length > 0 ? ` (${own.join(', ')})` : howTo(places, 'start');
+}
+
+const keepDamaged =
+  'Keep its data directory while there is no leader: it may have the newest data. Examine it with `quorate doctor --data-dir DIR`.';
+
+/** The advice for a member that is lost, or whose data is damaged, while there is a leader. */
+interface Retirement {
+  readonly place: Place | null;
+  readonly ifLost: string;
+  readonly ifDamaged: string;
+}
+
+function retirementOf(
+  id: string,
+  place: Place | null,
+  blank: string | undefined,
+  commands: RemedyCommands,
+): Retirement {
+  // Removing only the member would leave the key of a deployed host valid, and the host in the plan.
+  const deploy = replaceCommand(place, id);
+  if (deploy !== null)
+    return {
+      place,
+      ifLost: `If it will not return, replace it: \`${deploy}\``,
+      ifDamaged: `Replace it: \`${deploy}\``,
+    };
+  if (place?.platform === 'kubernetes') {
+    const renew = `delete its volume claim, and then its pod${howTo([place], 'restart')}.`;
+    return { place, ifLost: `If its volume is lost, ${renew}`, ifDamaged: `To replace its data, ${renew}` };
+  }
+  const command = blank === undefined ? commands.remove(id) : commands.replace(id, blank);
+  const ifDamaged =
+    blank === undefined ? `${command}, reset its data directory, and join it again.` : `Replace it: ${command}`;
+  return { place, ifLost: `If it will not return: ${command}`, ifDamaged };
+}
+
+function outsiderReasons(row: MemberRow, leader: Leader | null, commands: RemedyCommands): readonly Reason[] {
+  const status = row.record?.status;
+  if (status === undefined || row.silent) return [];
+  // The alarm of a replaced cluster already explains why its controllers are not members.
+  if (status.supersededBy !== undefined) return [];
+  // Only a leader of the controller's own cluster proves that its data exists elsewhere.
+  const isLed =
+    leader !== null && (status.clusterId ?? leader.record.status.clusterId) === leader.record.status.clusterId;
+  const resetCommand = commands.reset?.(row.id);
+  const reset = resetCommand === undefined ? '' : ` (${resetCommand})`;
+  switch (status.state) {
+    case 'blank':
+      if (leader?.raft.configuration.removed?.includes(row.id) === true)
+        return [
+          about(
+            row,
+            'id-used',
+            'info',
+            'is blank, and is not joined automatically: its id belonged to a member that was removed.',
+            leader.record.status.gates.includes('id-reuse')
+              ? `Join it as a new member: ${commands.join(row.id)}`
+              : 'Upgrade all members, make the upgrade final, and join it. Or start it with a new --id, and join that one.',
+          ),
+        ];
+      return [
+        about(row, 'waits-to-join', 'info', 'is blank and can join the cluster.', `Join it: ${commands.join(row.id)}`),
+      ];
+    case 'removed':
+      return [removedReason(row, status, isLed ? leader : null, reset)];
+    case 'damaged':
+      if (hasLostFiles(row)) return [];
+      return [
+        about(
+          row,
+          'damaged',
+          'bad',
+          'has a damaged data directory.',
+          isLed ? `Reset its data directory${reset} and join it again as blank.` : keepDamaged,
+        ),
+      ];
+    case 'member':
+      return [
+        about(
+          row,
+          'stranger',
+          'warn',
+          'reports that it is a member, but it is not in the configuration.',
+          'Check its cluster id, and whether it was removed while it was unreachable.',
+        ),
+      ];
+    case 'standalone':
+      return [
+        about(
+          row,
+          'standalone',
+          'warn',
+          'is standalone: it serves routers without a cluster.',
+          `Make it the first member of a cluster, then join others: ${commands.migrate(row.id)}`,
+        ),
+      ];
+    case 'starting':
+    case 'stopping':
+      return [];
+    default:
+      return [newerStateReason(row, status.state)];
+  }
+}
+
+/** @param leader the leader of the controller's own cluster */
+function removedReason(row: MemberRow, status: NodeStatus, leader: Leader | null, reset: string): Reason {
+  const removed = (remedy: string) =>
+    about(row, 'removed-runs', 'info', 'was removed from the cluster, but is still running.', remedy);
+  if (leader === null) {
+    const keep =
+      'Keep its data directory while there is no leader: it may have the newest data. Compare with `quorate recover --dry-run`.';
+    return { ...removed(keep), shellOnly: true };
+  }
+  if (isLeftBehind(status)) {
+    const remedy = leftBehindRemedy(status, leader.record.status);
+    return {
+      ...about(row, 'removed-runs', 'warn', 'was left behind by a recovery, and is still running.', remedy),
+      shellOnly: true,
+    };
+  }
+  return removed(
+    status.host?.platform === 'systemd'
+      ? `Stop it${howTo([status.host], 'stop')}. If it is still in the plan: \`quorate deploy remove ${shellOperands(row.id)}\``
+      : `Stop it, or reset its data directory${reset} and join it again.`,
+  );
+}
+
+/**
+ * Whether the controller has lost its data directory. Its own alarm then gives the remedy. The usual advice to reset or
+ * restart it must not be shown, because that would destroy the model that it still holds.
+ */
+const hasLostFiles = ({ record }: MemberRow): boolean =>
+  record?.status.alarms.some(({ code }) => code === 'data-dir-lost') === true;
+
+function newerStateReason(row: MemberRow, state: string): Reason {
+  const sentence = `reports the state "${state}", which this version does not know.`;
+  return about(row, 'newer-state', 'info', sentence, 'Use a console of the same version.');
+}
+
+function insiderReasons(
+  facts: ClusterFacts,
+  row: MemberRow,
+  leader: Leader | null,
+  retirement: Retirement,
+  commands: RemedyCommands,
+): readonly Reason[] {
+  if (hasLostFiles(row)) return [];
+  const found = [contactReason(row, leader, howToStart(facts, [row.id], commands), retirement), catchUpReason(row)];
+  const { record } = row;
+  if (record?.status.state === 'damaged') {
+    found.push(
+      about(
+        row,
+        'damaged',
+        'bad',
+        'has a damaged data directory.',
+        leader === null ? keepDamaged : retirement.ifDamaged,
+      ),
+    );
+  }
+  if (record !== null && isFresh(facts, record) && record.status.ignoredSettings.length > 0) {
+    found.push(
+      about(
+        row,
+        'ignored-settings',
+        'info',
+        `has settings that have no effect: ${listed(record.status.ignoredSettings.map((name) => flagOf[name] ?? name))}.`,
+        '',
+      ),
+    );
+  }
+  const reasons = found.filter((reason) => reason !== null);
+  return retirement.place?.platform === undefined ? reasons : reasons.map((reason) => ({ ...reason, shellOnly: true }));
+}
+
+/** Reports a member that this process or the leader cannot reach, or that answers too slowly. */
+function contactReason(
+  row: MemberRow,
+  leader: Leader | null,
+  start: string,
+  { place, ifLost }: Retirement,
+): Reason | null {
+  const { progress } = row;
+  const grave: Level = row.membership === 'voter' ? 'bad' : 'warn';
+  // If the leader cannot reach the member and its last status is old, that status does not prove that the member is running.
+  const answersLeader = progress?.active === true && !isUnheard(progress);
+  const unheard = row.silent || (progress !== null && !answersLeader && (row.ageMs ?? 0) > staleAfterMs);
+  if (unheard && !(row.leads && leader !== null)) {
+    const how = silenceOf(row);
+    const orElse = leader === null ? 'It cannot be removed while there is no leader.' : ifLost;
+    if (place?.isUninstalled)
+      return about(
+        row,
+        'member-silent',
+        grave,
+        `(${row.membership}) was uninstalled.`,
+        `Install it again${start}. ${orElse}`,
+      );
+    return answersLeader
+      ? about(
+          row,
+          'status-missing',
+          'warn',
+          joinPhrases([how, ', but the leader is in contact with it.']),
+          'Check its NATS connection: its status does not arrive.',
+        )
+      : about(
+          row,
+          'member-silent',
+          grave,
+          joinPhrases([`(${row.membership}) `, how, '.']),
+          `Start it${start}, or fix its network. ${orElse}`,
+        );
+  }
+  if (progress === null) return null;
+  if (!progress.active && row.record?.status.state === 'removed') {
+    return about(
+      row,
+      'out-of-contact',
+      grave,
+      'runs on an old data directory, which was removed before this id joined again.',
+      'Stop it. Start it on the directory that joined, or on an empty one.',
+    );
+  }
+  if (!progress.active) {
+    return about(
+      row,
+      'out-of-contact',
+      grave,
+      'is connected to NATS, but the leader receives nothing from it.',
+      'Check the network between them, and its permissions on raft subjects.',
+    );
+  }
+  if (isUnheard(progress)) {
+    return about(
+      row,
+      'unheard',
+      'warn',
+      'has not answered the new leader yet.',
+      'Wait a second: it will either answer or be reported as silent.',
+    );
+  }
+  if (isStalled(progress) && progress.state !== 'snapshot' && progress.full !== true) {
+    return about(
+      row,
+      'not-acknowledging',
+      grave,
+      volatile(
+        formatDuration(progress.stalledMs ?? 0),
+        (time) => `answers heartbeats, but has acknowledged no entries for ${time}.`,
+      ),
+      'Check its disk (sync latency), and its connections at its NATS server.',
+    );
+  }
+  if (progress.lastContactMs === null || progress.lastContactMs <= (progress.stalledMsMax ?? contactMsMax)) return null;
+  const sentence = volatile(
+    formatDuration(progress.lastContactMs),
+    (age) => `was last in contact with the leader ${age} ago.`,
+  );
+  return about(row, 'contact-slow', 'warn', sentence, 'Check its load, its disk and the network between them.');
+}
+
+/**
+ * Describes how long the member has been silent. If this process never received its status, the duration comes from the
+ * leader.
+ */
+function silenceOf({ ageMs, progress }: MemberRow): string | Phrase {
+  if (ageMs !== null) return volatile(formatDuration(ageMs), (time) => `has been silent for ${time}`);
+  return progress === null || progress.lastContactMs === null || progress.active
+    ? 'does not answer'
+    : volatile(formatDuration(progress.lastContactMs), (time) => `has not answered the leader for ${time}`);
+}
+
+function catchUpReason(row: MemberRow): Reason | null {
+  const { progress } = row;
+  if (progress === null || !progress.active) return null;
+  if (progress.state === 'snapshot') {
+    return about(
+      row,
+      'takes-snapshot',
+      // A new learner usually begins with a snapshot, so that is not worth a warning.
+      row.membership === 'learner' ? 'info' : 'warn',
+      "is behind the leader's log and is receiving a snapshot.",
+      'Wait until it has caught up. If it installs one snapshot after another, its link or disk is slower than the writes.',
+    );
+  }
+  const lag = lagOf(progress);
+  if (lag === null || lag <= lagEntriesMax) return null;
+  return about(
+    row,
+    'lags',
+    'warn',
+    volatile(formatCount(lag), (count) => `is ${count} entries behind the leader.`),
+    'If the lag does not decrease, check its disk (sync latency) and its network.',
+  );
+}
+
+/** A reason whose sentence begins with the controller's name. */
+function about(row: MemberRow, code: string, level: Level, sentence: string | Phrase, remedy: string): Reason {
+  return { code, level, ...statementOf(joinPhrases([row.id, sentence], ' ')), remedy, node: row.id };
+}
+
+export function alarmReasons(facts: ClusterFacts): readonly Reason[] {
+  return [...facts.nodes.values()].flatMap((record) =>
+    ageOf(facts, record) > silentAfterMs
+      ? []
+      : record.status.alarms.map(
+          (alarm): Reason => ({
+            code: alarm.code,
+            level: alarm.severity === 'error' ? 'bad' : 'warn',
+            sentence: `${record.status.node}: ${alarm.message}`,
+            remedy: alarm.remedy,
+            node: record.status.node,
+            since: alarm.since,
+          }),
+        ),
+  );
+}
+
+export function configurationReasons(configuration: ConfigurationView, rows: readonly MemberRow[]): readonly Reason[] {
+  const { voters, votersOutgoing } = configuration;
+  const reasons: Reason[] = [];
+  const isDeployed = rows.some(({ record }) => record?.status.host?.platform === 'systemd');
+  const hasLost = rows.some(({ record }) => record?.status.leftovers?.absentHosts.length);
+  const add = hasLost ? 'Remove the lost hosts first, and then add' : 'Add';
+  const addHosts = (hosts: string) =>
+    isDeployed && { remedy: `${add} ${hosts}: \`quorate deploy add ADDRESS --ssh USER\``, shellOnly: true };
+  if (votersOutgoing.length > 0) {
+    reasons.push({
+      code: 'joint',
+      level: 'info',
+      sentence: `Membership is changing from ${inOrder(votersOutgoing)} to ${inOrder(voters)}: both need a majority.`,
+      remedy: 'Wait until it is done.',
+      node: null,
+    });
+  } else if (voters.length === 1) {
+    reasons.push({
+      code: 'single-voter',
+      level: 'warn',
+      sentence: 'There is only one voter: if it fails, the cluster stops.',
+      remedy: 'Join two more controllers.',
+      ...addHosts('two hosts'),
+      node: null,
+    });
+  } else if (voters.length % 2 === 0) {
+    reasons.push({
+      code: 'even-voters',
+      level: voters.length === 2 ? 'warn' : 'info',
+      sentence: `${voters.length} voters survive no more failures than ${voters.length - 1}, and need a larger quorum.`,
+      remedy: voters.length === 2 ? 'Join a third controller.' : 'Join or remove one controller.',
+      ...addHosts('a host'),
+      node: null,
+    });
+  }
+  return [...reasons, ...versionReasons(rows)];
+}
+
+/** Reports offline routers. The level is only `info`, because they affect their users but do not harm the cluster. */
+export function routerReasons(leader: Leader | null, commands: RemedyCommands): readonly Reason[] {
+  const { online, known } = leader?.record.status.routers ?? { online: 0, known: 0 };
+  const away = known - online;
+  if (away <= 0) return [];
+  const start = commands.startRouter === undefined ? '' : ` (${commands.startRouter})`;
+  return [
+    {
+      code: 'routers-offline',
+      level: 'info',
+      sentence: `${formatCount(away)} of ${plural(known, 'router')} ${away === 1 ? 'is' : 'are'} not online.`,
+      remedy: `List them with ${commands.offlineRouters}. Check that they run${start} and reach NATS.`,
+      node: null,
+    },
+  ];
+}

@@ -1,0 +1,26 @@
+/** Advice for a removed controller. Its directory may be reset only once its cluster is known to have the same changes. */
+
+import { shellOption, shellWord } from '../../util/shell-word.js';
+import type { NodeStatus } from '../../wire/schemas/status.js';
+import { contentsInWords, contentsOf } from './two-clusters.js';
+
+/** Whether a recovery continued without this controller, and so without the entries that only it has. */
+export function isLeftBehind({ state, position, logTimeline }: NodeStatus): boolean {
+  return state === 'removed' && position !== null && position.timeline.epoch < (logTimeline?.epoch ?? 0);
+}
+
+/** What must precede a reset, for a caller that sees only the data directory. */
+export function beforeReset(node: string, wasLeftBehind: boolean): string {
+  return wasLeftBehind
+    ? `${node} may hold changes that a recovery has lost, so save its model while it runs: \`quorate snapshot save FILE ${shellOption('node', node)}\`. \`quorate restore FILE --dry-run\` compares it with the cluster's.`
+    : `${node} may have the newest data, so keep its directory unless \`quorate status\` shows a leader.`;
+}
+
+export function reuseRemedy(node: string, wasLeftBehind: boolean, directory: string): string {
+  return `${beforeReset(node, wasLeftBehind)} To use the machine again, stop ${node}, make it blank (\`quorate reset --data-dir ${shellWord(directory)}\`), start it, and join it.`;
+}
+
+export function leftBehindRemedy(status: NodeStatus, leader: NodeStatus): string {
+  const [old, recovered] = [status, leader].map((each) => contentsInWords(contentsOf([each])));
+  return `The old ${old}; the recovered ${recovered}. ${reuseRemedy(status.node, true, 'DIR')}`;
+}

@@ -1,0 +1,70 @@
+/**
+ * Selects entities as `kubectl -l` does, for lists and the console's filter. Terms are separated by commas, and all
+ * must match: `site=berlin`, `site!=berlin`, `site in (berlin,paris)`, `site notin (berlin)`, `site`, `!site`, and for
+ * role attributes `#edge` and `!#edge`. A key such as `spec.cost` or `spec.data.listen` refers to a field instead of a
+ * tag. Pure.
+ */
+
+import { tryOr } from '../../util/try-or.js';
+import { QuorateError } from '../../wire/errors.js';
+import { isJsonMap } from '../../wire/kinds/document.js';
+import type { Entity } from '../../wire/schemas/model.js';
+
+/** The parts of an entity that selectors read. */
+export type Labels = Pick<Entity, 'tags' | 'spec'>;
+export type Selector = (entity: Labels) => boolean;
+
+const key = '([A-Za-z0-9_.:/-]+)';
+const forms = {
+  attribute: new RegExp(`^(!?)\\s*#${key}$`),
+  exists: new RegExp(`^(!?)\\s*${key}$`),
+  equals: new RegExp(`^${key}\\s*(!=|==?)\\s*(.*)$`),
+  among: new RegExp(`^${key}\\s+(in|notin)\\s*\\((.*)\\)$`),
+};
+
+/** @throws QuorateError `usage` */
+export function parseSelector(text: string): Selector {
+  const terms = text.split(/,(?![^(]*\))/).map((term) => parseTerm(term.trim()));
+  return (entity) => terms.every((term) => term(entity));
+}
+
+/**
+ * Parses a term of a filter that also accepts plain words. Returns null unless the text is a valid selector that
+ * contains `=`, `#` or `in (…)`.
+ */
+export function selectorIn(text: string): Selector | null {
+  if (!/[=#]|in\s*\(/.test(text)) return null;
+  return tryOr(() => parseSelector(text), null);
+}
+
+/** The text of a tag, or of a field such as `spec.cost`, for a column; empty if the entity has none. */
+export function labelOf(entity: Labels | undefined, name: string): string {
+  return entity === undefined ? '' : valuesOf(entity, name).join(',');
+}
+
+function parseTerm(term: string): Selector {
+  const has = (name: string, wanted: readonly string[], isNegated: boolean): Selector => {
+    return (entity) => valuesOf(entity, name).some((value) => wanted.includes(value)) !== isNegated;
+  };
+  const [, notAttribute, attribute] = forms.attribute.exec(term) ?? [];
+  if (attribute !== undefined) return has('spec.roleAttributes', [attribute], notAttribute === '!');
+  const [, not, present] = forms.exists.exec(term) ?? [];
+  if (present !== undefined) return (entity) => (valuesOf(entity, present).length === 0) === (not === '!');
+  const [, name, operator, given = ''] = forms.equals.exec(term) ?? forms.among.exec(term) ?? [];
+  if (name === undefined)
+    throw new QuorateError('usage', `${JSON.stringify(term)} is not a term of a selector`, {
+      remedy:
+        "Write terms such as site=berlin, site!=berlin, 'site in (berlin,paris)', site, '!site' or '#edge', with commas between them.",
+    });
+  const wanted = operator?.endsWith('in') ? given.split(',').map((each) => each.trim()) : [given];
+  return has(name, wanted, operator === '!=' || operator === 'notin');
+}
+
+/** The values of a tag or field: several for a list, and none if it is missing. */
+function valuesOf({ tags, spec }: Labels, name: string): readonly string[] {
+  const inside = (value: unknown, at: string): unknown =>
+    isJsonMap(value) && Object.hasOwn(value, at) ? value[at] : undefined;
+  const value = inside(tags, name) ?? name.split('.').reduce(inside, name.startsWith('spec.') ? { spec } : null);
+  if (value === undefined) return [];
+  return [value].flat().map((each) => (typeof each === 'string' ? each : JSON.stringify(each)));
+}

@@ -1,0 +1,261 @@
+/**
+ * Decides whether a rollout is at least as careful as the policy. It judges what the writes of each stage do, so it
+ * does not depend on the client that made the plan. Pure.
+ */
+
+import { shellOption } from '../../util/shell-word.js';
+import { exactDuration, plural } from '../../util/words.js';
+import { QuorateError } from '../../wire/errors.js';
+import { configIdsOf } from '../../wire/kinds/config.js';
+import { entityKey } from '../../wire/model/entity-key.js';
+import type { Entity } from '../../wire/schemas/model.js';
+import type { Applied } from '../../wire/schemas/rollout.js';
+import type { Admission, CurrentPolicy } from '../../wire/schemas/rollout-policy.js';
+import type { RolloutPlan } from '../../wire/schemas/stages.js';
+import { ownValue } from '../model/patch.js';
+import { handlesType, ignoresSuccessor, namesText } from '../rollout/reports.js';
+import { newDataByRouter, routerEffects } from '../rollout/router-effects.js';
+import { countOf, parseStages, type StageSize } from '../rollout/stage-sizes.js';
+import { limitedRouters, routersById } from './allowance.js';
+import { afterWrites } from './pending-writes.js';
+import { toleratedAmong } from './settings.js';
+import { type Recipient, untriedIn } from './untried.js';
+
+export interface ProposedRollout {
+  readonly plan: RolloutPlan;
+  readonly bakeMs: number;
+  readonly tolerate?: string;
+  /** The routers that run staged data of a rollout that this one replaces. They may all be in the first stage. */
+  readonly holders?: readonly string[] | undefined;
+}
+
+export interface Fleet {
+  /** All routers, and at least the configs that the rollout changes, or gives to a router or takes from it. */
+  readonly model: readonly Entity[];
+  readonly isOnline: (router: string) => boolean;
+  readonly isInService: (router: string) => boolean;
+  /** The router's last report, which names the config types that it handles. */
+  readonly appliedOf?: (router: string) => Applied | undefined;
+}
+
+export const isWellIn =
+  (fleet: Omit<Fleet, 'model'>) =>
+  (router: string): boolean =>
+    fleet.isOnline(router) && fleet.appliedOf?.(router)?.health?.healthy !== false;
+
+/** A router that a stage changes. */
+export interface Reached extends Recipient {
+  readonly router: Entity;
+  readonly stops: boolean;
+}
+
+/**
+ * Returns the part of the allowance that the rollout needs. `allowanceRefusal` decides whether that part is free.
+ * @throws QuorateError `policy-violation`
+ */
+export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fleet: Fleet): Admission {
+  const { limit } = policy.allowance;
+  const models = [fleet.model, ...rollout.plan.stages.map((_, at) => modelInStage(fleet.model, rollout.plan, at + 1))];
+  const steps = models.slice(1).map((after, at) => [models[at] ?? [], after] as const);
+  const limited = new Set(steps.flatMap((step) => limitedRouters(...step)).filter(fleet.isInService));
+  const stages = steps.map((step) => reachedBy(...step, fleet));
+  const hidden = rewritten(rollout.plan) ?? selfStaged(rollout.plan) ?? transient(rollout.plan, stages, fleet);
+  if (limited.size === 0 && hidden === undefined) return { limit, canaries: [], stopped: [] };
+  const holders = new Set(rollout.holders);
+  const held = onlineOf(stages[0] ?? []).filter(({ id }) => holders.has(id)).length;
+  const fault =
+    hidden ??
+    laxSetting(policy, rollout) ??
+    unwatched(rollout.plan, stages) ??
+    oversized(policy, rollout.plan, stages.map(onlineOf), { ...fleet, model: models.flat() }, held) ??
+    untried(stages, Math.max(limit, held)) ??
+    together(stages, policy.spread, holders);
+  if (fault !== undefined) {
+    const flags = `${shellOption('stages', policy.stages)} ${shellOption('bake', exactDuration(policy.bakeMs))}`;
+    throw new QuorateError('policy-violation', `the rollout is laxer than the rollout policy: ${fault}`, {
+      remedy: `Nothing was changed. Use the policy's settings (\`${flags}\`), or roll the change out in parts. In an emergency, add \`--i-understand CLUSTER\` (quorate 0.5.0 or later).`,
+    });
+  }
+  const [reached, stopping] = [
+    new Set(idsOf(stages.flat())),
+    new Set(idsOf(stages.flat().filter(({ stops }) => stops))),
+  ];
+  const canaries = idsOf(stages.find((stage) => stage.length > 0) ?? []).filter(
+    (id) => limited.has(id) && !holders.has(id),
+  );
+  return { limit, canaries, stopped: [...limited].filter((id) => stopping.has(id) || !reached.has(id)) };
+}
+
+/** The online routers that a change reaches, and the offline ones that count against the allowance. */
+export function reachedBy(
+  before: readonly Entity[],
+  after: readonly Entity[],
+  { isOnline, isInService, appliedOf = () => undefined }: Omit<Fleet, 'model'>,
+): readonly Reached[] {
+  const routers = routersById([...before, ...after]);
+  const effects = routerEffects(before, after, ignoresSuccessor(appliedOf, true));
+  const limited = new Set(limitedRouters(before, after, effects).filter(isInService));
+  const newData = newDataByRouter(before, after, effects);
+  return [...effects].flatMap(([id, { stops }]) => {
+    const router = routers.get(id);
+    if (router === undefined || !(isOnline(id) || limited.has(id))) return [];
+    const configs = (newData.get(id) ?? []).map((each) => ({
+      ...each,
+      isHandled: handlesType(appliedOf(id), each.type),
+    }));
+    return { id, router, isOnline: isOnline(id), stops, configs };
+  });
+}
+
+export const idsOf = (routers: readonly { readonly id: string }[]): string[] => routers.map(({ id }) => id);
+
+function modelInStage(model: readonly Entity[], { stages, writes }: RolloutPlan, stage: number): readonly Entity[] {
+  const routers = stages.slice(0, stage).flat();
+  const staged = writes
+    .filter((write) => write.stage > stage && write.shared === true && write.patch.spec?.['data'] !== undefined)
+    .map((write) => ({ ...write, patch: { spec: { next: { data: write.patch.spec?.['data'], routers } } } }));
+  const due = writes.filter((write) => write.stage <= stage).sort((one, other) => one.stage - other.stage);
+  return afterWrites(model, [...due, ...staged]);
+}
+
+type Stages = readonly (readonly Reached[])[];
+
+/** Offline routers cannot fill a stage, so they would block the rules about its size and its spread. */
+const onlineOf = (stage: readonly Reached[]) => stage.filter(({ isOnline }) => isOnline);
+
+/**
+ * The other rules compare the ends of stages, and the leader keeps its evidence by config. Both need each config and
+ * router to have one new state. Further writes of names and tags are harmless, and an exchange of names needs them.
+ */
+function rewritten({ writes }: RolloutPlan): string | undefined {
+  const effective = writes.filter(
+    ({ kind, type, patch }) =>
+      (kind === 'config' || kind === 'router') && (type !== 'updated' || patch.spec !== undefined),
+  );
+  const [, again] = [...Map.groupBy(effective, entityKey).values()].find((own) => own.length > 1) ?? [];
+  return again && `it changes the ${again.kind} ${again.id} more than once`;
+}
+
+/** The model drops `spec.next` from a planned write, so the prediction of its effects would be wrong. */
+function selfStaged({ writes }: RolloutPlan): string | undefined {
+  const write = writes.find(({ kind, patch }) => kind === 'config' && patch.spec?.['next'] != null);
+  return write && `it sets spec.next of the config ${write.id}, which only the leader may do`;
+}
+
+/** Within one stage, a router may leave a config just after its data changes, or join it just before. */
+function transient({ writes }: RolloutPlan, stages: Stages, { model, isOnline }: Fleet): string | undefined {
+  const [routers, canaries] = [routersById(model), new Set(idsOf(stages[0] ?? []))];
+  const tried = new Set(
+    stages
+      .slice(0, -1)
+      .flat()
+      .flatMap(({ configs }) => configs.map(({ id }) => id)),
+  );
+  const updates = (kind: string, field: string) =>
+    writes.flatMap((write, at) =>
+      write.kind === kind && write.type === 'updated' && write.patch.spec?.[field] !== undefined
+        ? { ...write, at }
+        : [],
+    );
+  const edits = new Map(updates('config', 'data').map((edit) => [edit.id, edit]));
+  for (const { id, stage, patch, at } of updates('router', 'configs')) {
+    if (!isOnline(id) || canaries.has(id)) continue;
+    const [had, held] = [configIdsOf(routers.get(id) ?? { spec: {} }), configIdsOf({ spec: patch.spec ?? {} })];
+    const config = [...had, ...held].find((config) => {
+      const edit = edits.get(config);
+      if (edit?.stage !== stage) return false;
+      return edit.at > at ? !had.includes(config) : !held.includes(config) && !(edit.shared && tried.has(config));
+    });
+    if (config !== undefined)
+      return `during stage ${stage}, the router ${id} would briefly run untried data of the config ${config}`;
+  }
+  return undefined;
+}
+
+function laxSetting(policy: CurrentPolicy, { plan, bakeMs, tolerate }: ProposedRollout): string | undefined {
+  if (bakeMs < policy.bakeMs) return `its bake time is shorter than ${exactDuration(policy.bakeMs)}`;
+  const totals = plan.stages.map((_, at) => plan.stages.slice(0, at + 1).flat().length);
+  if (totals.every((total) => toleratedAmong(total, tolerate) <= toleratedAmong(total, policy.tolerate)))
+    return undefined;
+  return `it tolerates more failed routers than ${policy.tolerate ?? 0}`;
+}
+
+function unwatched(plan: RolloutPlan, stages: Stages): string | undefined {
+  for (const [at, reached] of stages.entries()) {
+    const watched = new Set(plan.stages.slice(0, at + 1).flat());
+    const others = idsOf(reached).filter((id) => !watched.has(id));
+    if (others.length > 0)
+      return `stage ${at + 1} changes routers that are not part of it (${namesText(others, others.length)})`;
+  }
+  return undefined;
+}
+
+/**
+ * A client may take a percentage of the routers that the change concerns, or of the fleet. The larger number is the
+ * limit, and a stage may be left out if it is empty by either.
+ */
+function oversized(
+  policy: CurrentPolicy,
+  plan: RolloutPlan,
+  stages: Stages,
+  fleet: Fleet,
+  held: number,
+): string | undefined {
+  const sizes = parseStages(policy.stages) ?? [];
+  const planned = new Set(plan.stages.flat());
+  const all = [...routersById(fleet.model).values()].filter(({ id }) => fleet.isOnline(id) || planned.has(id));
+  const concerned = stages.flat().map(({ router }) => router);
+  const [most, least] = [
+    totalsOf(sizes, [...routersById([...all, ...concerned]).values()]),
+    totalsOf(sizes, concerned),
+  ];
+  const later = most.filter((_, at) => at > 0 && [most, least].every((totals) => totals[at] !== totals[at - 1]));
+  const limits = [Math.max(policy.allowance.limit, held), ...later.filter((total) => total > held)];
+  const reached = new Set<string>();
+  for (const [at, stage] of stages.entries()) {
+    if (stage.length === 0) continue;
+    for (const id of idsOf(stage)) reached.add(id);
+    const limit = limits.shift() ?? Infinity;
+    if (reached.size > limit)
+      return `by stage ${at + 1} it reaches ${plural(reached.size, 'online router')} instead of at most ${limit}`;
+  }
+  return undefined;
+}
+
+/** The number of routers in each stage and those before it. */
+function totalsOf(sizes: readonly StageSize[], routers: readonly Entity[]): readonly number[] {
+  let total = 0;
+  return sizes.map((size) => {
+    total = size.type === 'selector' ? total + countOf(size, routers) : Math.max(total, countOf(size, routers));
+    return total;
+  });
+}
+
+/** The routers of each stage that break a rule together, with the value of their tag. */
+export type Groups = readonly (readonly (readonly [name: string, routers: readonly string[]])[])[];
+
+/** Finds the values of a tag whose routers are all in one stage. */
+export function unspreadGroups(stages: Stages, tag: string): Groups {
+  const byValue = (reached: readonly Reached[]) =>
+    Map.groupBy(onlineOf(reached), ({ router }) => ownValue(router.tags, tag));
+  const all = byValue(stages.flat());
+  return stages.map((stage) =>
+    [...byValue(stage)].flatMap(([value, group]) =>
+      value != null && group.length > 1 && group.length === all.get(value)?.length
+        ? [[value, idsOf(group)] as const]
+        : [],
+    ),
+  );
+}
+
+function untried(stages: Stages, limit: number): string | undefined {
+  const [found] = untriedIn(stages, limit);
+  const noun = found?.routers.every(({ isOnline }) => isOnline) ? 'online routers' : 'routers';
+  return found && `${found.subject} reaches ${found.routers.length} ${noun} before any stage has tried it`;
+}
+
+function together(stages: Stages, tag: string | undefined, holders: ReadonlySet<string>): string | undefined {
+  const groups = tag === undefined ? [] : unspreadGroups(stages, tag).flat();
+  const group = groups.find(([, routers]) => !routers.every((id) => holders.has(id)));
+  return group && `the routers with ${tag}=${group[0]} are all in one stage`;
+}

@@ -1,0 +1,90 @@
+/**
+ * What the rollout policy allows outside a rollout. The state machine enforces this rule, so a change to it needs a
+ * feature gate. Clients use it to refuse a command before its first write. Pure.
+ */
+
+import { formatDuration, plural } from '../../util/words.js';
+import { QuorateError } from '../../wire/errors.js';
+import { configIdsOf } from '../../wire/kinds/config.js';
+import type { Entity } from '../../wire/schemas/model.js';
+import type { Allowance } from '../../wire/schemas/rollout-policy.js';
+import type { RouterView } from '../../wire/schemas/router.js';
+import { retiredTag, revokedTag } from '../registers/revocation.js';
+import { namesText } from '../rollout/reports.js';
+import { isDisabledRouter, routerEffects } from '../rollout/router-effects.js';
+
+const inServiceForMs = 86_400_000;
+
+/** A silent router still serves, and gets every change when it returns. It counts for a day after its last message. */
+export function isInService({ online, lastContactMs }: Pick<RouterView, 'online' | 'lastContactMs'>): boolean {
+  return online || lastContactMs < inServiceForMs;
+}
+
+/**
+ * Returns the routers that count against the allowance if they are in service. A revocation, a retirement and a router's
+ * first config do not count. `before` and `after` are as for {@link routerEffects}.
+ */
+export function limitedRouters(
+  before: readonly Entity[],
+  after: readonly Entity[],
+  effects = routerEffects(before, after),
+): readonly string[] {
+  const [was, will] = [routersById(before), routersById(after)];
+  return [...new Set([...was.keys(), ...will.keys()])].filter((id) => {
+    const [old, next] = [was.get(id), will.get(id)];
+    if (next === undefined) return effects.has(id) && old?.tags[retiredTag] === undefined;
+    // A router may be online without an entity, and is then stopped by one that is created as disabled.
+    if (isDisabledRouter(next)) return !isDisabledRouter(old) && next.tags[revokedTag] === undefined;
+    return effects.has(id) && old !== undefined && !isDisabledRouter(old) && configIdsOf(old).length > 0;
+  });
+}
+
+export interface AffectedRouters {
+  /** The routers that keep serving, with other data. */
+  readonly changed: readonly string[];
+  readonly stopped: readonly string[];
+}
+
+/** Divides the {@link limitedRouters} by what happens to them. */
+export function affectedRouters(...[before, after, ignores]: Parameters<typeof routerEffects>): AffectedRouters {
+  const effects = routerEffects(before, after, ignores);
+  const { changed = [], stopped = [] } = Object.groupBy(limitedRouters(before, after, effects), (id) =>
+    effects.get(id)?.stops === false ? 'changed' : 'stopped',
+  );
+  return { changed, stopped };
+}
+
+export function routersById(model: readonly Entity[]): ReadonlyMap<string, Entity> {
+  return new Map(model.filter(({ kind }) => kind === 'router').map((router) => [router.id, router]));
+}
+
+/**
+ * Returns the error that refuses to change or stop these routers now, or null. `details.allowedInMs` is present
+ * if waiting is enough.
+ */
+export function allowanceRefusal(
+  { limit, used }: Allowance,
+  routers: readonly string[],
+  noun = 'router',
+): QuorateError | null {
+  const own = new Set(routers);
+  const others = used.filter(({ router }) => !own.has(router));
+  const excess = own.size + others.length - limit;
+  if (own.size === 0 || excess <= 0) return null;
+  const what = `this would change or stop ${plural(own.size, noun)} (${namesText([...own], own.size)})`;
+  const message = `${what}; the rollout policy allows ${limit} in one bake time`;
+  const details = { routers: own.size, limit };
+  if (own.size > limit) return new QuorateError('policy-violation', message, { details });
+  const allowedInMs = others.flatMap(({ forMs }) => forMs ?? []).sort((one, other) => one - other)[excess - 1];
+  const names = namesText(
+    others.map(({ router }) => router),
+    others.length,
+  );
+  const until =
+    allowedInMs === undefined
+      ? 'in the unfinished rollout'
+      : `for another ${formatDuration(Math.ceil(allowedInMs / 1_000) * 1_000)}`;
+  return new QuorateError('policy-violation', `${message}, and the change of ${names} still counts ${until}`, {
+    details: { ...details, allowedInMs },
+  });
+}

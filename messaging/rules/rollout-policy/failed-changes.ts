@@ -1,0 +1,148 @@
+/**
+ * Keeps a change that was undone from harming further routers when a pipeline repeats it. A change is recognised by its
+ * config data, so other commands and further edits in the same files do not disguise it. Pure.
+ */
+import { createHash } from 'node:crypto';
+import { QuorateError } from '../../wire/errors.js';
+import { configIdsOf } from '../../wire/kinds/config.js';
+import { shortened } from '../../wire/kinds/document.js';
+import type { Entity } from '../../wire/schemas/model.js';
+import type { RolloutPolicy } from '../../wire/schemas/rollout-policy.js';
+import type { FailedChange, RolloutPlan, StagedRollout } from '../../wire/schemas/stages.js';
+import { stopText } from '../rollout/events.js';
+import { namesText } from '../rollout/reports.js';
+import { dataReader, newDataByRouter } from '../rollout/router-effects.js';
+import { routersById } from './allowance.js';
+
+/** These limits let the record of a rollout share a log entry with its plan. */
+const [failuresMax, hashesMax, routersMax, messageCharactersMax] = [12, 16, 8, 240];
+
+export type ModelChange = Readonly<Record<'before' | 'after', readonly Entity[]>>;
+
+export interface RepeatedChange extends FailedChange {
+  /** False if some of the suspected data has been edited since, which may be the correction. */
+  readonly isWhole: boolean;
+}
+
+/** Hashes of each router's new data. Data that is in use already is suspect only on the router that got it. */
+function hashesByRouter({ before, after }: ModelChange): ReadonlyMap<string, readonly string[]> {
+  const used = new Set([...routersById(before).values()].flatMap((router) => configIdsOf(router)));
+  const configs = before.filter(({ kind, id }) => kind === 'config' && used.has(id));
+  const proven = new Map(configs.map((config) => [config.id, dataReader(config)('')[1]]));
+  const hashes = new Map<string, string>();
+  const hash = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 12);
+  return new Map(
+    [...newDataByRouter(before, after)].map(([router, news]) => [
+      router,
+      news.map(({ id, type, data }) => {
+        const ofData = hashes.get(id) ?? hash(type + data);
+        hashes.set(id, ofData);
+        return proven.get(id) === data ? hash(ofData + router) : ofData;
+      }),
+    ]),
+  );
+}
+
+/** The failures to remember once this rollout is undone. */
+export function failuresWith(rollout: StagedRollout, { stages }: RolloutPlan, change: ModelChange): FailedChange[] {
+  const { failedOn = [], failures = [], offline, unhealthy = [] } = rollout;
+  const byRouter = hashesByRouter(change);
+  const begun = stages.slice(0, Math.max(1, rollout.stage)).flat();
+  const suspected = [...new Set((failedOn.length > 0 ? failedOn : begun).flatMap((id) => byRouter.get(id) ?? []))];
+  const hasSameData = (id: string) =>
+    failedOn.length === 0 || suspected.every((hash) => byRouter.get(id)?.includes(hash));
+  const others = new Set([...failedOn, ...offline, ...unhealthy]);
+  const hashes = suspected.length > 0 ? suspected.slice(0, hashesMax) : [rollout.input];
+  const earlier = failures.find((each) => each.hashes.join() === hashes.join());
+  const merged = (ids: readonly string[], more: readonly string[] = []) =>
+    [...new Set([...ids, ...more])].slice(0, routersMax);
+  const failure = {
+    hashes,
+    message: shortened(stopText(rollout), messageCharactersMax),
+    failedOn: merged(failedOn, earlier?.failedOn),
+    reached: merged(
+      begun.filter((id) => !others.has(id) && hasSameData(id)),
+      earlier?.reached,
+    ),
+  };
+  return [failure, ...failures.filter((each) => each !== earlier)].slice(0, failuresMax);
+}
+
+/** The failures that remain once this rollout is complete, and has proved its data. */
+export function failuresAfter({ failures, repeats }: StagedRollout): FailedChange[] | undefined {
+  return failures
+    ?.map((each) => ({ ...each, hashes: each.hashes.filter((hash) => !repeats?.hashes.includes(hash)) }))
+    .filter(({ hashes }) => hashes.length > 0);
+}
+
+/** Finds the failure that a change repeats, with those of its routers that would get the suspected data again. */
+export function repeatedChange(
+  failures: readonly FailedChange[],
+  change: ModelChange,
+  input = '',
+): RepeatedChange | undefined {
+  if (failures.length === 0) return undefined;
+  const byRouter = hashesByRouter(change);
+  const own = new Set([...byRouter.values()].flat().concat(input || []));
+  const repeated = failures.flatMap((failure) => {
+    const hashes = failure.hashes.filter((hash) => own.has(hash));
+    const getsIt = (id: string) => hashes.some((hash) => hash === input || byRouter.get(id)?.includes(hash));
+    const [failedOn, reached] = [failure.failedOn.filter(getsIt), failure.reached.filter(getsIt)];
+    const isWhole = hashes.length === failure.hashes.length;
+    return hashes.length === 0 ? [] : { ...failure, hashes, failedOn, reached, isWhole };
+  });
+  return repeated.find(({ isWhole }) => isWhole) ?? repeated[0];
+}
+
+/** The routers that a repeated change cannot harm any more than it has, in the order in which they try it. */
+export function exposedTo(change: FailedChange | undefined): readonly string[] {
+  return change === undefined ? [] : [...new Set([...change.failedOn, ...change.reached])];
+}
+
+export function repetitionText({ isWhole, message }: RepeatedChange): string {
+  return `${isWhole ? 'this change' : 'a part of this change'} was tried before, and its rollout ${message}`;
+}
+
+interface Attempt {
+  readonly policy?: Pick<RolloutPolicy, 'retry'> | null;
+  readonly retry?: boolean | undefined;
+  /** Absent if the change is written at once. */
+  readonly stages?: RolloutPlan['stages'];
+  /** The routers that run staged data of a rollout that this attempt replaces. */
+  readonly holders?: readonly string[] | undefined;
+  /** Whether a router is online, and does not report that it is unhealthy. */
+  readonly isWell?: (router: string) => boolean;
+}
+
+/** The routers that have not recovered from a change, if its next attempt begins with one that has not had it. */
+export function skippedRouters(
+  repeated: RepeatedChange | undefined,
+  stages: RolloutPlan['stages'],
+  isWell: Attempt['isWell'],
+): readonly string[] {
+  if (repeated === undefined || stages[0]?.every((id) => exposedTo(repeated).includes(id))) return [];
+  return repeated.failedOn.filter((id) => !isWell?.(id) && stages.some((stage) => stage.includes(id)));
+}
+
+/** Under a policy, a repeated change must not skip the routers that it has harmed, and may need an operator. */
+export function repetitionRefusal(
+  repeated: RepeatedChange | undefined,
+  { policy, retry, stages = [], holders = [], isWell }: Attempt,
+): QuorateError | null {
+  if (repeated === undefined || !policy) return null;
+  const refusal = (rule: string, remedy: string) =>
+    new QuorateError('policy-violation', `${repetitionText(repeated)}; ${rule}`, {
+      remedy: `Nothing was changed. Correct the change. ${remedy}`,
+    });
+  if (policy.retry === 'manual' && repeated.isWhole && retry !== true)
+    return refusal(
+      'the rollout policy lets only an operator retry it',
+      'If the cause was elsewhere, run the command once with `--retry-failed`.',
+    );
+  const harmed = skippedRouters({ ...repeated, reached: [...repeated.reached, ...holders] }, stages, isWell);
+  if (harmed.length === 0) return null;
+  return refusal(
+    `it must first pass on ${namesText(harmed, harmed.length)}, now offline or unhealthy`,
+    'If the cause was elsewhere, repair or retire those routers. To risk another router, add `--stages LIST --i-understand CLUSTER`.',
+  );
+}

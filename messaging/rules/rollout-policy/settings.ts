@@ -1,0 +1,42 @@
+/** Interprets the settings of a rollout policy. Pure. */
+
+import { formatDuration } from '../../util/words.js';
+import { QuorateError } from '../../wire/errors.js';
+import type { FeatureGate } from '../../wire/feature-gates.js';
+import type { RolloutPolicy } from '../../wire/schemas/rollout-policy.js';
+import { parseStages } from '../rollout/stage-sizes.js';
+
+/** @throws QuorateError `usage` if the policy is invalid, or would limit nothing */
+export function checkPolicy({ stages, bakeMs }: RolloutPolicy): void {
+  const [first] = parseStages(stages) ?? [];
+  const hasAll = first === undefined || (first.type === 'percent' && first.amount === 100);
+  if (!hasAll && bakeMs > 0) return;
+  throw new QuorateError(
+    'usage',
+    `a policy ${hasAll ? 'with all routers in its first stage' : 'without a bake time'} limits nothing`,
+    'Give, for example, `--stages 1,25%,100% --bake 1m`. To remove the policy: `quorate rollout policy clear`.',
+  );
+}
+
+/** @throws QuorateError `gate-closed` if some member would not enforce the policy */
+export function requirePolicyGates(policy: RolloutPolicy | null, isRaised: (gate: FeatureGate) => boolean): void {
+  const [what, gate] =
+    policy?.retry === 'manual'
+      ? (['--retry manual', 'manual-retry'] as const)
+      : (['a policy', 'rollout-policy'] as const);
+  if (!isRaised(gate))
+    throw new QuorateError('gate-closed', `${what} needs the feature ${gate}, which is not enabled yet`);
+}
+
+/** The number of routers that may fail, among those that a rollout has reached. */
+export function toleratedAmong(reached: number, tolerate = '0'): number {
+  const amount = Number.parseFloat(tolerate);
+  return tolerate.endsWith('%') ? Math.floor((reached * amount) / 100) : amount;
+}
+
+/** `stages 1,25%,100%, bake 1m, tolerate 2%, spread site` */
+export function policyText({ stages, bakeMs, tolerate, spread, retry }: RolloutPolicy): string {
+  return Object.entries({ stages, bake: formatDuration(bakeMs), tolerate, spread, retry })
+    .flatMap(([name, value]) => (value === undefined ? [] : `${name} ${value}`))
+    .join(', ');
+}

@@ -1,0 +1,72 @@
+/** Derives the events and the outcome of a staged rollout from its record. Pure. */
+
+import { formatDuration, plural } from '../../util/words.js';
+import { shortened } from '../../wire/kinds/document.js';
+import type { clusterEventTypes } from '../../wire/schemas/events.js';
+import { type EndedRollout, isPaused, isUnfinished, type StagedRollout } from '../../wire/schemas/stages.js';
+import { excusedText } from './report-verdict.js';
+
+interface RolloutEvent {
+  readonly type: (typeof clusterEventTypes)[number];
+  readonly message: string;
+}
+
+/** The outcome is part of every status of the leader. The event has the whole cause. */
+const outcomeCharactersMax = 400;
+
+/** The event for a write of the record; null if the write neither began a stage nor changed the state. */
+export function rolloutEventOf(before: StagedRollout | undefined, now: StagedRollout): RolloutEvent | null {
+  const event = (type: RolloutEvent['type'], text: string) => ({ type, message: `rollout of ${now.title} ${text}` });
+  if (before?.id !== now.id) {
+    const plan = `${plural(now.stages.length, 'stage')}, bake time ${formatDuration(now.bakeMs)}`;
+    const replacing = now.replaced === undefined ? '' : `; it replaces the stalled rollout of ${now.replaced.title}`;
+    return event('rollout.started', `started by ${now.startedBy}: ${plan}${replacing}`);
+  }
+  if (isPaused(now) && !isPaused(before)) return event('rollout.paused', `is paused after ${stageOf(now)}`);
+  if (now.halted && !before.halted) return event('rollout.failed', `stands still in ${stageOf(now)}: ${now.halted}`);
+  if (before.state === now.state && before.stage === now.stage) return null;
+  switch (now.state) {
+    case 'running': {
+      const added = now.stages.slice(before.stage, now.stage).reduce((sum, count) => sum + count, 0);
+      return event('rollout.stage', `began ${stageOf(now)}: ${plural(added, 'router')}`);
+    }
+    case 'completed':
+      return event('rollout.completed', completionText(now));
+    case 'undoing':
+      return event(now.reason === undefined ? 'rollout.aborted' : 'rollout.failed', stopText(now));
+    case 'undone':
+      return event('rollout.undone', now.kept ? `was only partly undone: ${now.kept.join('; ')}` : 'was undone');
+  }
+}
+
+/** `failed in stage 2 of 3: edge-7: went offline`, or `was aborted by alice in stage 2 of 3` */
+export function stopText(rollout: StagedRollout): string {
+  const { reason, endedBy } = rollout;
+  return reason === undefined
+    ? `was aborted by ${endedBy} in ${stageOf(rollout)}`
+    : `failed in ${stageOf(rollout)}: ${reason}`;
+}
+
+function completionText({ excused }: StagedRollout): string {
+  return excused === undefined ? 'was completed' : `was completed with ${excusedText(excused)}`;
+}
+
+function stageOf({ stage, stages }: StagedRollout): string {
+  return `stage ${Math.max(1, stage)} of ${stages.length}`;
+}
+
+/** Undefined while the rollout is unfinished. */
+export function endOfRollout(rollout: StagedRollout): EndedRollout | undefined {
+  if (isUnfinished(rollout)) return undefined;
+  const { title, startedBy, startedAt, stages, stage, position, reason, kept } = rollout;
+  const facts = { title, startedBy, startedAt, stages, stage, position };
+  if (rollout.state === 'completed')
+    return {
+      ...facts,
+      outcome: 'completed',
+      message: shortened(`The rollout ${completionText(rollout)}.`, outcomeCharactersMax),
+    };
+  const message = `${kept ? 'Only partly undone' : 'Undone'}. The rollout ${stopText(rollout)}`;
+  const outcome = reason === undefined && kept === undefined ? 'aborted' : 'failed';
+  return { ...facts, outcome, message: shortened(message, outcomeCharactersMax) };
+}

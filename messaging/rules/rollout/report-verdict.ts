@@ -1,0 +1,165 @@
+/**
+ * Decides whether the routers took a change. `--wait`, `routers retry`, the stages of a rollout and its promotion all
+ * use this verdict, on the leader and in clients. Pure.
+ */
+
+import { formatDuration } from '../../util/words.js';
+import { isRetryable, QuorateError, toQuorateError } from '../../wire/errors.js';
+import type { ReportSummary } from '../../wire/schemas/rollout.js';
+import type { ExcusedRouter, RolloutView, StageProgress } from '../../wire/schemas/stages.js';
+import { hasStagePassed, type StagedRollout } from '../../wire/schemas/stages.js';
+import { asBeforeText, lossOf, namesText, reasonsText } from './reports.js';
+
+/** The first of these that applies. */
+export type Verdict =
+  /** A router has rejected the change, and no further attempt is worth waiting for. */
+  | 'rejected'
+  /** A router went offline or restarted. */
+  | 'lost'
+  /** A router has rejected the change, but its next attempt may succeed. */
+  | 'retrying'
+  | 'unhealthy'
+  /** An online router has not reported yet. */
+  | 'pending'
+  /** All routers are offline. */
+  | 'unconfirmed'
+  | 'confirmed';
+
+export interface JudgedReports extends Pick<ReportSummary, 'counts' | 'unhealthy'> {
+  readonly rejections: readonly Pick<
+    ReportSummary['rejections'][number],
+    'router' | 'final' | 'reverted' | 'unverified'
+  >[];
+}
+
+export interface Judgement {
+  readonly verdict: Verdict;
+  /** When each router that rejects the change was first seen to do so. */
+  readonly rejectingSinceMs: ReadonlyMap<string, number>;
+}
+
+/** How long a rejection must last if the router does not report its retries. Routers of 0.3.0 retry after a second. */
+const unreportedRetryMs = 3_000;
+
+/** A caller that polls passes the time, and its previous judgement of the same change. */
+export function judgeReports(reports: JudgedReports, nowMs = 0, previous?: Judgement): Judgement {
+  const { counts, rejections, unhealthy } = reports;
+  const sinceMs = (router: string): number => previous?.rejectingSinceMs.get(router) ?? nowMs;
+  const rejectingSinceMs = new Map(rejections.map(({ router }) => [router, sinceMs(router)]));
+  const judged = (verdict: Verdict): Judgement => ({ verdict, rejectingSinceMs });
+  if (rejections.some((each) => isSettled(each, nowMs - sinceMs(each.router)))) return judged('rejected');
+  if ((counts.lost ?? 0) > 0) return judged('lost');
+  if (counts.rejected > 0) return judged('retrying');
+  if (unhealthy !== undefined) return judged('unhealthy');
+  if (counts.pending > 0) return judged('pending');
+  const reached = counts.applied + counts.received + (counts.superseded ?? 0) + (counts.disabled ?? 0);
+  return judged(reached === 0 && counts.offline > 0 ? 'unconfirmed' : 'confirmed');
+}
+
+/** Whether the only objections come from routers that were unhealthy before the change, which may be their fix. */
+export function isMerelyUnverified({ counts, rejections }: JudgedReports): boolean {
+  return !counts.lost && rejections.length > 0 && rejections.every(({ unverified }) => unverified === true);
+}
+
+/** A router that went back has been harmed, and another attempt would harm it again. */
+export function isSettled(
+  { reverted, final }: Pick<JudgedReports['rejections'][number], 'reverted' | 'final'>,
+  lastedMs: number,
+): boolean {
+  return reverted === true || (final ?? lastedMs >= unreportedRetryMs);
+}
+
+/** Ends the wait of a client, also of one that does not know `halted`. @throws QuorateError `rollout-failed` */
+export function refuseHalted(rollout: StagedRollout | undefined): void {
+  if (rollout?.halted === undefined) return;
+  throw new QuorateError('rollout-failed', `the rollout stands still: ${rollout.halted}`, {
+    remedy:
+      'Apply corrected files, or repair or retire the routers that failed and run `quorate rollout resume`. `quorate rollout abort` undoes the change on all routers.',
+    details: { rollout, restored: null },
+  });
+}
+
+/** `2 excused (edge-1: restarted; edge-7: went offline)` */
+export function excusedText(excused: readonly ExcusedRouter[]): string {
+  const named = excused.flatMap(({ router, reason }) => (reason === undefined ? [] : `${router}: ${reason}`));
+  const more = excused.length > named.length ? [`and ${excused.length - named.length} more`] : [];
+  return `${excused.length} excused (${[...named, ...more].join('; ')})`;
+}
+
+/** Why a stage has failed, including the routers that used up its tolerance. */
+export function failureText({ routers, excused }: StageProgress, cause = stageFailureText(routers)): string {
+  return excused === undefined
+    ? cause
+    : `${cause || 'no router has shown that the change works'}; ${excusedText(excused)}`;
+}
+
+export function hasFailed(verdict: Verdict): boolean {
+  return verdict === 'rejected' || verdict === 'lost' || verdict === 'unhealthy';
+}
+
+/** Returns the error that refuses to complete a rollout at once, or null if no router so far has a problem. */
+export function promotionRefusal({
+  rollout,
+  progress,
+}: Pick<RolloutView, 'rollout' | 'progress'>): QuorateError | null {
+  if (rollout === null || progress === null) return null;
+  const { verdict } = judgeReports(progress.routers);
+  if (progress.state !== 'failed' && !hasFailed(verdict) && verdict !== 'retrying') return null;
+  // The last stage may have been written by an earlier attempt of the same request.
+  const effect = rollout.stage < rollout.stages.length ? 'nothing was changed' : 'the rollout stays in its last stage';
+  return new QuorateError('check-failed', `${failureText(progress)}; ${effect}`, {
+    remedy: 'Abort the rollout, or repair the router and try again.',
+  });
+}
+
+/** Names the routers that made a stage fail, such as `edge-7 went back to its previous config: health check failed`. */
+export function stageFailureText({ counts, rejections, lost = [], unhealthy }: ReportSummary): string {
+  const rejected = rejections.map((each) =>
+    each.reverted ? each : { ...each, reason: `rejected the change: ${each.reason}` },
+  );
+  const gone = lost.map(lossOf);
+  const parts = [
+    ...(rejected.length > 0 ? [reasonsText(rejected, counts.rejected)] : []),
+    ...(gone.length > 0 ? [reasonsText(gone, counts.lost ?? 0)] : []),
+  ];
+  if (parts.length > 0 || unhealthy === undefined) return parts.join('; ');
+  return `the health check fails on ${reasonsText(unhealthy.routers, unhealthy.count)}`;
+}
+
+export function timeoutText(routers: ReportSummary, timeoutMs: number): string {
+  const { counts, pending } = routers;
+  const { verdict } = judgeReports(routers);
+  const within = `within ${formatDuration(timeoutMs)}`;
+  if (verdict === 'pending') return `${namesText(pending, counts.pending)} did not confirm the change ${within}`;
+  if (verdict !== 'confirmed' && verdict !== 'unconfirmed') return stageFailureText(routers);
+  if (routers.unrecovered !== undefined)
+    return `no router has shown ${within} that the change works; ${asBeforeText(routers).join(', ')}`;
+  return counts.applied + counts.received === 0
+    ? `no router was online to confirm the change ${within}`
+    : `a part of the change is untested, and none of the routers that could test it was online and healthy ${within}`;
+}
+
+/** Whether the model refused a write of the plan, for example because somebody has taken its name since. */
+export function isRefusedWrite(error: unknown): boolean {
+  const refusals = [
+    'invalid-entity',
+    'name-taken',
+    'already-exists',
+    'reference-missing',
+    'still-referenced',
+    'version-mismatch',
+  ];
+  return !isRetryable(error) && refusals.includes(toQuorateError(error).code);
+}
+
+/** Returns the error that keeps a rollout under a policy from moving to the stage `target` without evidence, or null. */
+export function skipRefusal(rollout: StagedRollout, target: number): QuorateError | null {
+  const { reservation, stage, stages } = rollout;
+  if (reservation === undefined || (hasStagePassed(rollout) && target <= stage + 1)) return null;
+  const open = hasStagePassed(rollout) ? stage + 1 : stage;
+  return new QuorateError(
+    'policy-violation',
+    `the rollout policy requires stage ${open} of ${stages.length} to pass first`,
+    'Nothing was changed. Continue with `quorate rollout resume`. In an emergency, run `quorate rollout promote --i-understand CLUSTER`.',
+  );
+}

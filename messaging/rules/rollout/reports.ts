@@ -1,0 +1,176 @@
+/**
+ * Evaluates and formats the routers' reports about applied changes, for the controllers, the command line and the
+ * console. Pure.
+ */
+
+import { formatCount } from '../../util/words.js';
+import { canonicalJson } from '../../wire/model/entity-hash.js';
+import { comparable, type Position } from '../../wire/position.js';
+import type { Content } from '../../wire/schemas/changes.js';
+import type { Applied, LostRouter, ReportSummary, Rollout, UnhealthyRouters } from '../../wire/schemas/rollout.js';
+import type { RouterView } from '../../wire/schemas/router.js';
+
+/**
+ * How far a router has applied the model. `received` means that its program does not report, so it is unknown whether
+ * anything was applied.
+ */
+export type ApplyState = 'applied' | 'pending' | 'rejected' | 'received';
+
+export function hasReached(held: Position | null, target: Position): boolean {
+  return held !== null && comparable(held, target) && held.index >= target.index;
+}
+
+/** Returns the apply state of an online router for the whole model, as opposed to a single change. */
+export function applyStateOf({
+  applied,
+  position,
+  inSync,
+}: Pick<RouterView, 'applied' | 'position' | 'inSync'>): ApplyState {
+  if (applied === undefined) return 'received';
+  if (applied.rejectedCount > 0) return 'rejected';
+  return inSync && position !== null && hasReached(applied.position, position) ? 'applied' : 'pending';
+}
+
+/**
+ * Whether an entity, which is `now`, still has the values that a change from `before` to `after` gave it. Other fields
+ * may differ. `before` is null if the change created the entity.
+ */
+export function keepsChange(before: Content | null, after: Content, now: Content): boolean {
+  const [was, set, is] = [fieldsOf(before), fieldsOf(after), fieldsOf(now)];
+  return [...was.keys(), ...set.keys()].every((key) => was.get(key) === set.get(key) || is.get(key) === set.get(key));
+}
+
+function fieldsOf(content: Content | null): ReadonlyMap<string, string> {
+  if (content === null) return new Map();
+  const entries = (part: 'tags' | 'spec') =>
+    Object.entries(content[part]).map(([key, value]) => [`${part}.${key}`, canonicalJson(value)] as const);
+  return new Map([['name', content.name], ...entries('tags'), ...entries('spec')]);
+}
+
+/** Counts the online routers whose health check fails, and lists the first `listedMax`. Undefined if there are none. */
+export function unhealthyOf(
+  among: Iterable<Pick<RouterView, 'id' | 'applied'>>,
+  listedMax: number,
+): UnhealthyRouters | undefined {
+  const all = [...among].filter(({ applied }) => applied?.health?.healthy === false);
+  const routers = all.slice(0, listedMax).map(({ id, applied }) => ({ router: id, reason: healthReasonOf(applied) }));
+  return all.length === 0 ? undefined : { count: all.length, routers };
+}
+
+/** Whether the report shows something that a `retry` message can resolve: a rejection, or drift. */
+export function needsRetry(applied: RouterView['applied']): boolean {
+  return Boolean(applied?.rejectedCount || applied?.drift?.length);
+}
+
+export function isTroubled(applied: RouterView['applied']): boolean {
+  return applied?.health?.healthy === false || Boolean(applied?.rejectedCount);
+}
+
+/** Its program may run another revision than its files have, which a retry repairs. */
+export function isUnhealthyAgent(applied: RouterView['applied']): boolean {
+  return applied?.ignoresOtherTypes === true && applied.health?.healthy === false;
+}
+
+export function healthReasonOf(applied: RouterView['applied']): string {
+  return applied?.health?.reason || 'no reason was given';
+}
+
+const namedMax = 3;
+
+/** `97 applied, 1 rejected (edge-7: port 8443 is in use), 2 offline (edge-8, edge-9)` */
+export function rolloutText({ counts, rejections, pending, offline }: Rollout): string {
+  return outcomeText({ counts, rejections, pending, offline });
+}
+
+/** Like {@link rolloutText}, and names the lost routers too. */
+export function outcomeText({
+  counts,
+  rejections,
+  pending,
+  offline,
+  lost = [],
+  untried,
+  ...troubled
+}: Omit<ReportSummary, 'position'>): string {
+  const causes = lost.map(lossOf);
+  const away = counts.offline - (counts.disabled ?? 0);
+  const parts = [
+    part(counts.applied, 'applied', ''),
+    part(counts.stopped ?? 0, 'stopped serving', ''),
+    part(counts.received, 'received', ''),
+    part(counts.superseded ?? 0, 'superseded', ''),
+    part(counts.rejected, 'rejected', reasonsText(rejections, counts.rejected)),
+    part(counts.lost ?? 0, 'lost', causes.length === 0 ? '' : reasonsText(causes, counts.lost ?? 0)),
+    part(counts.pending, 'pending', namesText(pending, counts.pending)),
+    asBeforeText(troubled),
+    part(counts.disabled ?? 0, 'disabled', ''),
+    part(away, 'offline', namesText(offline.slice(0, away), away)),
+    part(counts.unconcerned ?? 0, 'not concerned', ''),
+    untried ? `not tried by ${namesText(untried.routers, untried.count)} (offline)` : [],
+  ].flat();
+  return parts.length === 0 ? 'no routers' : parts.join(', ');
+}
+
+export function asBeforeText({ unrecovered, rejecting }: Pick<ReportSummary, 'unrecovered' | 'rejecting'>): string[] {
+  return Object.entries({ unhealthy: unrecovered, rejecting }).flatMap(([state, all]) =>
+    all ? part(all.count, `${state} as before`, reasonsText(all.routers, all.count)) : [],
+  );
+}
+
+export interface RouterReason {
+  readonly router: string;
+  readonly reason: string;
+  readonly reverted?: boolean | undefined;
+}
+
+/**
+ * Groups routers by reason, and counts those of `count` that it does not name: `edge-1, edge-2: port in use; edge-7 went
+ * back to its previous config: health check failed; and 4 more`.
+ */
+export function reasonsText(listed: readonly RouterReason[], count: number): string {
+  const groups = [...Map.groupBy(listed, ({ reason, reverted }) => `${reverted === true} ${reason}`).values()]
+    .slice(0, namedMax)
+    .map((same) => same.slice(0, namedMax));
+  const texts = groups.map((same) => {
+    const back =
+      same[0]?.reverted === true ? ` went back to ${same.length === 1 ? 'its' : 'their'} previous config` : '';
+    return `${same.map(({ router }) => router).join(', ')}${back}: ${same[0]?.reason}`;
+  });
+  return [...texts, ...more(count - groups.flat().length)].join('; ');
+}
+
+function part(count: number, state: string, details: string): readonly string[] {
+  return count === 0 ? [] : [`${formatCount(count)} ${state}${details === '' ? '' : ` (${details})`}`];
+}
+
+/** `edge-1, edge-2, edge-3 and 4 more` */
+export function namesText(ids: readonly string[], count: number): string {
+  const named = ids.slice(0, namedMax);
+  return [named.join(', '), ...more(count - named.length)].join(' ');
+}
+
+function more(count: number): readonly string[] {
+  return count > 0 ? [`and ${formatCount(count)} more`] : [];
+}
+
+/** Whether the router says that it does nothing with configs of this type, as an agent without a rule for it does. */
+export function ignoresType(applied: Applied | undefined, type: string): boolean {
+  return applied?.ignoresOtherTypes === true && applied.configTypes?.includes(type) !== true;
+}
+
+export function handlesType(applied: Applied | undefined, type: string): boolean {
+  return applied?.configTypes?.includes(type) === true;
+}
+
+/** Whether a router stops if `type` replaces `lost`. Without a policy, a program is trusted to read it with `config()`. */
+export function ignoresSuccessor(appliedOf: (router: string) => Applied | undefined, isUnderPolicy: boolean) {
+  return (router: string, type: string, lost: string): boolean => {
+    const applied = appliedOf(router);
+    return ignoresType(applied, type) || (isUnderPolicy && handlesType(applied, lost) && !handlesType(applied, type));
+  };
+}
+
+export function lossOf({ router, cause, disabled }: LostRouter): { readonly router: string; readonly reason: string } {
+  if (disabled === true) return { router, reason: 'was disabled' };
+  return { router, reason: cause === 'offline' ? 'went offline' : 'restarted' };
+}

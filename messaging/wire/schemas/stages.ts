@@ -1,0 +1,246 @@
+/** A staged rollout: its plan, its record in the model, and the leader's view of its current stage. */
+
+import * as z from 'zod';
+import { formatCount } from '../../util/words.js';
+import { QuorateError } from '../errors.js';
+import { positionSchema } from '../position.js';
+import { entityIdSchema, entityKindSchema, entityPatchSchema } from './model.js';
+import { rolloutSchema } from './rollout.js';
+import { admissionSchema, bakeMsMax, policyViewSchema, toleranceSchema } from './rollout-policy.js';
+
+export const stagesMax = 20;
+/** Maximum size of a plan as JSON. It leaves room for the record in the same log entry. */
+export const planBytesMax = 480 * 1024;
+
+export const plannedWriteSchema = z.object({
+  /** The stage that makes this write, counted from 1. */
+  stage: z.int().min(1),
+  type: z.enum(['created', 'updated', 'deleted']),
+  kind: entityKindSchema,
+  id: entityIdSchema,
+  /** The version that the entity must have when the rollout starts. Absent for a new entity. */
+  version: z.int().min(1).optional(),
+  /** The changes. For a new entity, its whole content; for a deletion, empty. */
+  patch: entityPatchSchema,
+  /** Set for a shared config whose new data the routers of earlier stages get through `spec.next`. */
+  shared: z.boolean().optional(),
+});
+export type PlannedWrite = z.infer<typeof plannedWriteSchema>;
+
+export const rolloutPlanSchema = z.object({
+  /** The routers that each stage adds. */
+  stages: z.array(z.array(entityIdSchema)).min(1).max(stagesMax),
+  /** The writes of one stage are made in this order. */
+  writes: z.array(plannedWriteSchema).min(1),
+});
+export type RolloutPlan = z.infer<typeof rolloutPlanSchema>;
+
+/** @throws QuorateError `too-large` */
+export function refuseLargePlan(plan: RolloutPlan, withoutStages?: string): void {
+  const bytes = Buffer.byteLength(JSON.stringify(plan));
+  if (bytes <= planBytesMax) return;
+  // The margin allows for parts of unequal size.
+  const parts = Math.ceil((1.25 * bytes) / planBytesMax);
+  const atOnce = withoutStages === undefined ? '' : ` To give the change to all routers at once, add ${withoutStages}.`;
+  throw new QuorateError(
+    'too-large',
+    `the changes of this rollout have ${formatCount(bytes)} bytes; the limit is ${formatCount(planBytesMax)}`,
+    `Nothing was changed. Split the changed entities into ${parts} parts of similar size, and apply one after another, without --prune.${atOnce}`,
+  );
+}
+
+export const rolloutStartSchema = z.object({
+  /** Identifies the rollout, and the command of its writes in the history. */
+  id: z.uuid(),
+  /** What is rolled out, such as `config web`. */
+  title: z.string().min(1).max(300),
+  /** A hash of the command's input, by which the same command recognises its rollout. */
+  input: z.string().max(64),
+  /** How long the routers of a stage must stay connected and healthy. */
+  bakeMs: z.number().min(0).max(bakeMsMax),
+  tolerate: toleranceSchema.optional(),
+  /** Set if an operator knowingly repeats a change that has failed. */
+  retry: z.boolean().optional(),
+  /**
+   * The id of a stalled rollout whose place this one takes. The plan must write each config that has staged data, and
+   * have all routers with such data in its first stage. Needs the feature `rollout-replacement`.
+   */
+  replaces: z.string().optional(),
+  plan: rolloutPlanSchema,
+});
+
+/** How the leader drives a rollout. */
+export const driveSchema = z.object({
+  /** How long the routers of a stage may take to apply the change. */
+  timeoutMs: z.number().min(0),
+  /** If true, the rollout goes on without a client. Otherwise, it moves only while one polls with `drives`. */
+  detach: z.boolean().optional(),
+  /** The rollout pauses once this stage has passed, unless it is the last. */
+  untilStage: z.int().min(1).optional(),
+});
+
+/** A router that has failed within the tolerance. Only the first 20 have a reason. */
+const excusedSchema = z.object({ router: z.string(), reason: z.string().optional() });
+export type ExcusedRouter = z.infer<typeof excusedSchema>;
+
+const joinedSchema = z.object({
+  stage: z.int(),
+  routers: z.array(z.string()),
+  /** The indexes of the routers' planned writes. */
+  writes: z.array(z.int()),
+  /** How many of the routers joined with the latest addition. */
+  latest: z.int(),
+});
+
+export const failedChangeSchema = z.object({
+  /** Hashes of the config data that may have done harm. For a change without such data, the `input` of its rollout. */
+  hashes: z.array(z.string()),
+  /** How its rollout ended, for operators. */
+  message: z.string(),
+  failedOn: z.array(z.string()),
+  /** Other routers that had the same data. */
+  reached: z.array(z.string()),
+});
+export type FailedChange = z.infer<typeof failedChangeSchema>;
+
+export const stagedRolloutSchema = z.object({
+  id: z.string(),
+  title: z.string(),
+  input: z.string(),
+  bakeMs: z.number(),
+  tolerate: z.string().optional(),
+  /** Present if the rollout was started under a policy, which then keeps it from skipping a stage. */
+  reservation: admissionSchema.optional(),
+  /** Set if an operator started or promoted the rollout in spite of the policy. */
+  overridesPolicy: z.boolean().optional(),
+  /** The newest stage that has passed, and when it did. */
+  passed: z.int().optional(),
+  passedAt: z.number().optional(),
+  /** The state of the routers when each stage passed. */
+  results: z.array(z.object({ stage: z.int(), routers: rolloutSchema })).optional(),
+  excused: z.array(excusedSchema).optional(),
+  /** Present if the leader drives the rollout. */
+  drive: driveSchema.optional(),
+  /** The operators who have advanced the rollout since the feature `rollout-policy` was enabled, newest first. */
+  drivers: z.array(z.string()).optional(),
+  /** One entry for each stage that routers have joined because it had not tested the change. */
+  early: z.array(joinedSchema).optional(),
+  /** Counts the writes of this record, for compare-and-set. */
+  revision: z.int(),
+  state: z.enum(['running', 'undoing', 'completed', 'undone']),
+  startedBy: z.string(),
+  startedAt: z.number(),
+  /** Number of routers that each stage adds. */
+  stages: z.array(z.int()),
+  /** The newest stage that has begun, or 0. */
+  stage: z.int(),
+  /** The newest stage whose writes are complete, or 0. */
+  written: z.int(),
+  /** Position of the newest write, including those of an undo. Null before the first. */
+  position: positionSchema.nullable(),
+  /** The routers that were offline when their stage began. They are not waited for. */
+  offline: z.array(z.string()),
+  /** The routers that were unhealthy when the rollout started, without those that recovered before their stage. */
+  unhealthy: z.array(z.string()).optional(),
+  /** Each router that was rejecting a change when the rollout started, followed by hashes of its reasons. */
+  rejecting: z.array(z.array(z.string())).optional(),
+  /** The routers that were unhealthy when their stage began. If they are healthy now, the change may be their fix. */
+  unhealthyAtStage: z.array(z.string()).optional(),
+  /** Until the rollout ends: up to 1,000 routers outside its plan that were healthy when it started. */
+  healthyElsewhere: z.array(z.string()).optional(),
+  /** The stalled rollout whose place this one has taken, with the revision of its record at that time. */
+  replaced: z.object({ id: z.string(), title: z.string(), revision: z.int(), halted: z.boolean() }).optional(),
+  /** Set if a stage has failed, but an undo would take a fix from routers. The rollout then stands still. */
+  halted: z.string().optional(),
+  /** The routers that were failing when the undo began, or when the rollout came to stand still. */
+  failedOn: z.array(z.string()).optional(),
+  /** The most recent changes that were undone, newest first. Each rollout takes them over from the one before. */
+  failures: z.array(failedChangeSchema).optional(),
+  /** The part of one of those changes that this rollout repeats. */
+  repeats: failedChangeSchema.optional(),
+  /** The operator who ended the rollout, or began to undo it. */
+  endedBy: z.string().optional(),
+  /** Why the rollout was undone. */
+  reason: z.string().optional(),
+  /** The first changes that the undo could not revert, each with the cause. */
+  kept: z.array(z.string()).optional(),
+});
+export type StagedRollout = z.infer<typeof stagedRolloutSchema>;
+
+export function isUnfinished({ state }: Pick<StagedRollout, 'state'>): boolean {
+  return state === 'running' || state === 'undoing';
+}
+
+/** The routers that have joined an earlier stage than planned: the given stage, or else any. */
+export function earlyRouters({ early = [] }: Pick<StagedRollout, 'early'>, stage?: number): readonly string[] {
+  return early.flatMap((joined) => (stage === undefined || joined.stage === stage ? joined.routers : []));
+}
+
+export function hasStagePassed({ stage, passed = 0 }: StagedRollout): boolean {
+  return passed >= stage;
+}
+
+/** Whether the rollout waits for an operator's approval. */
+export function isPaused(rollout: StagedRollout): boolean {
+  const { state, stage, stages, drive } = rollout;
+  return (
+    state === 'running' && hasStagePassed(rollout) && stage >= (drive?.untilStage ?? Infinity) && stage < stages.length
+  );
+}
+
+export const stageProgressSchema = z.object({
+  /**
+   * `waiting` until every router has applied the change and is healthy, then `baking`. `passed` once the bake time is
+   * over and every router has been heard from again. `failed` if a router rejected the change, is lost or is unhealthy.
+   */
+  state: z.enum(['waiting', 'baking', 'passed', 'failed']),
+  bakeLeftMs: z.number(),
+  /** The routers of the stages so far. `unhealthy` lists only those that have applied the change. */
+  routers: rolloutSchema,
+  /** These are not counted in `routers`. */
+  excused: z.array(excusedSchema).optional(),
+});
+export type StageProgress = z.infer<typeof stageProgressSchema>;
+
+export const rolloutViewSchema = z.object({
+  /** The current rollout, or else the most recent one. Null if there was none since the last restore. */
+  rollout: stagedRolloutSchema.nullable(),
+  /** Whether a command or the leader is driving the rollout. If neither is, the rollout stays where it is. */
+  driven: z.boolean(),
+  /** Null unless the rollout is running, and the writes of its stage are complete. */
+  progress: stageProgressSchema.nullable(),
+  /** The routers of each stage, and the entities that the rollout changes as `KIND/ID`. Only with `details`. */
+  details: z.object({ stages: z.array(z.array(z.string())), entities: z.array(z.string()) }).optional(),
+  /** Only with `details`: present if a new rollout may replace this one, with the failures that it would take over. */
+  stalled: z.object({ failures: z.array(failedChangeSchema) }).optional(),
+  /** Only with `policy`, and only if the feature `rollout-policy` is enabled. */
+  policy: policyViewSchema.optional(),
+});
+export type RolloutView = z.infer<typeof rolloutViewSchema>;
+
+/** An unfinished rollout, in the leader's status. */
+export const rolloutSummarySchema = z.object({
+  title: z.string(),
+  startedBy: z.string(),
+  undoing: z.boolean(),
+  stage: z.int(),
+  stages: z.int(),
+  driven: z.boolean(),
+  /** True if the stage has passed, and the rollout waits for `quorate rollout resume`. */
+  paused: z.boolean().optional(),
+  passedAt: z.number().optional(),
+});
+export type RolloutSummary = z.infer<typeof rolloutSummarySchema>;
+
+/** The most recent rollout after it has ended, in the leader's status. */
+export const endedRolloutSchema = stagedRolloutSchema
+  .pick({ title: true, startedBy: true, startedAt: true, stages: true, stage: true })
+  .extend({
+    /** Position of the last write, including those of an undo. */
+    position: positionSchema.nullable(),
+    /** `completed`, `failed` or `aborted`. A rollout that was only partly undone has failed. */
+    outcome: z.string(),
+    /** The outcome and its cause, for operators. */
+    message: z.string(),
+  });
+export type EndedRollout = z.infer<typeof endedRolloutSchema>;
