@@ -2,7 +2,7 @@
 // `N passed, N failed`.
 //
 // It runs the quick tier, or the long tier with `--long`. Other arguments go to AVA. Files of either tier may be named
-// instead, by their sources (`npm test -- test/support/nats.test.ts`).
+// instead, by their sources (`npm test -- test/support/nats.long.test.ts`).
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync } from 'node:fs';

@@ -5,7 +5,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { root } from './say.mjs';
-import { alone, rankOf, tierOf } from './tiers.mjs';
+import { kindOf, tierOf } from './tiers.mjs';
 
 const units = path.join('dist', 'units');
 
@@ -16,17 +16,6 @@ const built = (file) => builtFrom(path.join('test', file));
 
 const isSynchronous = (file) =>
   !/\b(async|await)\b|\btest\.(before|after)/.test(readFileSync(path.join(root, built(file)), 'utf8'));
-
-/** Whether a built file imports one of the helpers that start processes, itself or through other files of the tests. */
-function startsProcesses(file, seen = new Set()) {
-  if (/^dist\/test\/support\/(cluster|nats|process|tmux)\.js$/.test(file)) return true;
-  if (!file.startsWith('dist/test/') || seen.has(file)) return false;
-  seen.add(file);
-  const imports = readFileSync(path.join(root, file), 'utf8').matchAll(/^import .* from '(\.[^']+)';$/gm);
-  return [...imports].some(([, name]) => startsProcesses(path.join(path.dirname(file), name), seen));
-}
-
-const traitsOf = (file) => ({ isSynchronous: isSynchronous(file), startsProcesses: startsProcesses(built(file)) });
 
 function importAll(folder, files) {
   const write = (name, lines) => writeFileSync(path.join(root, units, name), `${lines.join('\n')}\n`);
@@ -47,7 +36,7 @@ function importAll(folder, files) {
 /** The source files of a tier, relative to `test/`. */
 export function sourcesOf(tier) {
   return readdirSync(path.join(root, 'test'), { recursive: true })
-    .filter((file) => /\.test\.tsx?$/.test(file) && tierOf(file, traitsOf(file)) === tier)
+    .filter((file) => /\.test\.tsx?$/.test(file) && tierOf(file) === tier)
     .sort();
 }
 
@@ -55,8 +44,8 @@ export function sourcesOf(tier) {
 export function testFiles(tier) {
   const all = sourcesOf(tier);
   if (tier === 'long') {
-    const together = all.filter((file) => !alone.includes(file)).sort((one, other) => rankOf(one) - rankOf(other));
-    return { together: together.map(built), alone: alone.map(built) };
+    const named = (kind) => all.filter((file) => kindOf(file) === kind).map(built);
+    return { together: [...named('slow'), ...named('long')], alone: named('alone') };
   }
   const byFolder = Map.groupBy(all.filter(isSynchronous), (file) => path.basename(path.dirname(file)));
   const shared = [...byFolder].map(([folder, files]) => importAll(folder, files));

@@ -15,7 +15,7 @@ const onFiles = (label: string) => {
   return {
     storage: () => storage,
     crash: () => {
-      // A close stands in for a crash here; kill.test.ts tests real crashes.
+      // A close stands in for a crash here; kill.long.test.ts tests real crashes.
       storage.close();
       storage = openStorage({ ...about, directory });
       return storage;

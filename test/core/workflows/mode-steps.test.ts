@@ -1,5 +1,5 @@
 /**
- * Tests the steps around the switch of a migration or rollback, in virtual time. test/system/e2e/migration.test.ts tests the
+ * Tests the steps around the switch of a migration or rollback, in virtual time. test/system/migration/migration.test.ts tests the
  * whole workflows.
  */
 import test from 'ava';

@@ -492,7 +492,7 @@ export class World {
       snapshotProgress: () => null,
       status: (id) => this.statusOf(id),
       gather: (parameters) => Promise.resolve(this.facts(parameters)),
-      // Only parts of a migration are simulated. test/system/e2e/migration.test.ts tests all of it with real processes.
+      // Only parts of a migration are simulated. test/system/migration/migration.test.ts tests all of it with real processes.
       allPublished: () => Promise.resolve(this.published),
       changeMode: (indexType) => this.counted(self, `count by ${indexType}`, () => this.changeMode()),
       adoptRouters: ({ epoch, timelineId }) =>

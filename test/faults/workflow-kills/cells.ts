@@ -16,7 +16,7 @@ import { workflows } from '../../../node/workflows/index.js';
  */
 export type Victim = 'leader' | 'target' | 'target for good' | 'terminal';
 
-/** Workflows for keys need NATS in operator mode. Their kills are in test/system/security/key-operations.test.ts. */
+/** Workflows for keys need NATS in operator mode. Their kills are in test/system/security/key-operations.long.test.ts. */
 export type KilledWorkflow = Exclude<WorkflowName, KeyParameters['workflow']>;
 
 export interface Cell {

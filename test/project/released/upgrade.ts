@@ -6,10 +6,10 @@ import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';
 import { type Launch, startCluster, type TestCluster } from '../../support/cluster.js';
+import { type Acknowledged, startLoad } from '../../support/load.js';
 import { readOptions } from '../../support/options.js';
 import { quorateMain, runProcess } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';
-import { type Acknowledged, startLoad } from '../../system/e2e/load.js';
 import { olderBuildOf } from './older-build.js';
 import { checkOlderRouters } from './older-routers.js';
 

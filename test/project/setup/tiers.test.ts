@@ -1,27 +1,25 @@
 /** The two tiers of `scripts/lib/tiers.mjs` together run every test once, and a failed run names its failed tests. */
-import { existsSync, globSync } from 'node:fs';
+import { globSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import test from 'ava';
 import { checkoutRoot } from '../../support/checkout.js';
 
 type Tier = 'quick' | 'long';
-interface Tiers extends Record<'long' | 'mainPaths' | 'alone', readonly string[]> {
-  tierOf(file: string, traits?: { isSynchronous?: boolean; startsProcesses?: boolean }): Tier;
-}
 
 const load = <Module>(name: string): Promise<Module> =>
   import(pathToFileURL(path.join(checkoutRoot, 'scripts/lib', name)).href);
 const tests = path.join(checkoutRoot, 'test');
 
-test('the table of tiers names only files and folders that exist, each in the right list', async (t) => {
-  const { long, mainPaths, alone, tierOf } = await load<Tiers>('tiers.mjs');
-  for (const entry of [...long, ...mainPaths, ...alone]) t.true(existsSync(path.join(tests, entry)), entry);
-  for (const file of mainPaths) t.is(tierOf(file, { startsProcesses: true }), 'quick', file);
-  for (const file of alone) t.is(tierOf(file), 'long', file);
+test('the name of a file decides its tier, whatever its folder', async (t) => {
+  const { tierOf } = await load<{ tierOf(file: string): Tier }>('tiers.mjs');
+  for (const file of ['faults/a.test.ts', 'ui/long.test.tsx', 'core/a.property.test.ts'])
+    t.is(tierOf(file), 'quick', file);
+  for (const file of ['core/a.long.test.ts', 'ui/a.long.test.tsx', 'core/a.slow.test.ts', 'core/a.alone.test.ts'])
+    t.is(tierOf(file), 'long', file);
 });
 
-test('every test file is in exactly one tier, and the suffix .long makes a file long', async (t) => {
+test('every test file is in exactly one tier', async (t) => {
   const { sourcesOf } = await load<{ sourcesOf(tier: Tier): string[] }>('test-files.mjs');
   t.deepEqual(
     [...sourcesOf('quick'), ...sourcesOf('long')].sort(),
@@ -29,10 +27,6 @@ test('every test file is in exactly one tier, and the suffix .long makes a file 
       .filter((file) => /\.tsx?$/.test(file))
       .sort(),
   );
-  const { tierOf } = await load<Tiers>('tiers.mjs');
-  t.is(tierOf('core/raft/new.long.test.ts', { isSynchronous: true }), 'long');
-  t.is(tierOf('core/raft/new.test.ts'), 'quick');
-  t.true(sourcesOf('long').includes('system/router/policy.test.ts'), 'a helper of that file starts processes');
 });
 
 test('the result of a run names failed tests, crashed files and tests that were pending at a timeout', async (t) => {

@@ -1,4 +1,4 @@
-/** `quorate restore` into a running cluster of real processes. Under load: under-load.test.ts. */
+/** `quorate restore` into a running cluster of real processes. Under load: under-load.long.test.ts. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

@@ -7,7 +7,7 @@ import { reduceAll } from '../../../console/tui/state/reduce.js';
 import type { State } from '../../../console/tui/state/state.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import { config } from '../rollout/support.js';
+import { config } from '../../system/rollouts/plan-fixtures.js';
 import { healthyState, keys, stateAfter, typing } from './fixtures.js';
 import { frameOf } from './frame.js';
 

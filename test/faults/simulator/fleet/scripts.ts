@@ -1,7 +1,7 @@
 /**
  * Scripted episodes for bugs that random episodes find only rarely. A seed that once found such a bug stops finding it
  * when the code changes, so each script creates the situation step by step, and comes with a mutation that brings the
- * bug back. `scripts.test.ts` checks that the script still finds it. The fleet need not settle after a script.
+ * bug back. `scripts.long.test.ts` checks that the script still finds it. The fleet need not settle after a script.
  */
 import type { Mutation } from '../mutations.js';
 import { migration } from './episodes.js';

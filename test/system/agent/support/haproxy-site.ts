@@ -15,7 +15,7 @@ import type { TestCluster } from '../../../support/cluster.js';
 import { type RunningProcess, startProcess, startQuorate } from '../../../support/process.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 import { eventually } from '../../../support/wait.js';
-import { guideFile } from '../../router/support/nginx-edge.js';
+import { guideFile } from '../../rollouts/nginx-edge.js';
 
 export const waitMs = 50_000;
 const requestEveryMs = 50;

@@ -1,0 +1,160 @@
+/** What still works under a policy: the command of release 0.4.0, and emergencies during a rollout. */
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { packRelease, releaseRefused } from '../../project/hosts/packages.js';
+import { checkoutRoot } from '../../support/checkout.js';
+import { runProcess } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+import { fileOf, fleet, ids, startPolicyFleet } from './policy-fleet.js';
+
+const commit = '0180e59e';
+const { cluster, api, quorate, override, ports, routers, leader, lastChange, end } = await startPolicyFleet(1);
+test.after.always(end);
+test.before(async () => {
+  await eventually(async () => (await leader()).rolloutPolicy === null, { what: 'the feature rollout-policy' });
+  await succeed(`apply -f ${fleet(80)} --wait`);
+  await succeed('rollout policy set --stages 1 --bake 200ms');
+});
+
+async function succeed(line: string): Promise<string> {
+  const { code, stdout, stderr } = await quorate(line);
+  if (code !== 0) throw new Error(`${line}: ${stdout}${stderr}`);
+  return stdout + stderr;
+}
+const state = async () => (await api.request('rollout.get', {})).rollout?.state;
+const pause = (file = fleet(99)) => succeed(`apply -f ${file} --until-stage 1`);
+const tagged = (names: readonly string[]): string =>
+  fileOf(
+    '{kind: config, name: web, spec: {type: web.v1, data: {port: 99}}}',
+    ...names.map((id) => `{kind: router, id: ${id}, name: ${id}, tags: {rack: a}, spec: {configs: [web]}}`),
+  );
+
+(releaseRefused(commit) !== null ? test.skip : test.serial)(
+  'the command of 0.4.0 is bound by the policy, and can follow its advice',
+  async (t) => {
+    t.timeout(180_000);
+    const cwd = temporaryDirectory('release');
+    await runProcess('tar', ['-xf', await packRelease(commit)], { cwd });
+    symlinkSync(join(checkoutRoot, 'node_modules'), join(cwd, 'node_modules'));
+    const released = join(cwd, 'package', 'dist', 'packed', 'quorate.js');
+    const old = (line: string) =>
+      runProcess(
+        process.execPath,
+        [released, ...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name],
+        { timeoutMs: 60_000 },
+      );
+    const apply = `apply -f ${fleet(81)}`;
+    const before = await lastChange();
+    let advice = '';
+    for (const [line, cause] of [
+      [apply, /3 routers.*--stages/s],
+      ['model update config web --set data.port=81', /3 routers.*--stages/s],
+      [`${apply} --stages 2 --bake 200ms`, /2 online routers instead of at most 1/],
+      [`${apply} --stages 1 --bake 100ms`, /bake time is shorter/],
+    ] as const) {
+      const { code, stderr } = await old(line);
+      t.log(stderr);
+      t.is(code, 1);
+      t.regex(stderr, cause);
+      for (const text of ['policy-violation', override, '0.5.0 or later']) t.true(stderr.includes(text), stderr);
+      advice = /`(--stages.*?)`/.exec(stderr)?.[1] ?? '';
+    }
+    t.is(await lastChange(), before);
+    const staged = await old(`${apply} ${advice}`);
+    t.is(staged.code, 0, staged.stderr);
+    t.deepEqual([...ports.values()], [81, 81, 81]);
+  },
+);
+
+test.serial('a dry run, a refused change and an unrelated change abort nothing', async (t) => {
+  await pause();
+  t.regex((await quorate(`apply -f ${fleet(82)}`)).stderr, new RegExp(`rollout-running.*${override}`, 's'));
+  t.regex(await succeed(`apply -f ${fleet(82)} --dry-run ${override}`), /first aborts the rollout of config web/);
+  t.regex((await quorate(`model update config web --set colour=red ${override}`)).stderr, /invalid-entity/);
+  t.regex((await quorate(`model delete config web --yes ${override}`)).stderr, /rollout-running/);
+  await succeed(`model update router edge-3 --tag site=a ${override}`);
+  t.is(await state(), 'running');
+  await succeed('rollout abort');
+});
+
+test.serial('an override aborts the rollout in its way, and makes its change', async (t) => {
+  for (const [line, port] of [
+    [`apply -f ${fleet(82)}`, 82],
+    [`apply -f ${fleet(82)}`, 82],
+    ['model update config web --set data.port=83', 83],
+    ['model undo LAST --overwrite --yes', 82],
+  ] as const) {
+    const last = await lastChange();
+    await pause();
+    t.regex(await succeed(`${line.replace('LAST', last)} ${override}`), /config web .* was aborted and undone/);
+    t.is(await state(), 'undone');
+    await eventually(() => [...ports.values()].every((each) => each === port), { what: `port ${port}` });
+  }
+});
+
+test.serial('files that a rollout is about to depart from do not count as unchanged', async (t) => {
+  const exported = join(temporaryDirectory('export'), 'model.json');
+  await succeed(`export -f ${exported}`);
+  await pause();
+  t.regex(await succeed('model history --limit 1'), /data.port 82 → 99 \(staged for 1 router/);
+  await succeed('rollout abort');
+  t.regex(await succeed('model history --limit 1'), /data.port 99 → 82 \(withdrawn from 1 router/);
+  await pause(tagged(ids));
+  const waiting = ids.find((id) => ports.get(id) !== 99);
+  const unwritten = fileOf(`{kind: router, name: ${waiting}, spec: {configs: [web]}}`);
+  const shared = fileOf('{kind: config, name: web, spec: {type: web.v1, data: {port: 82}}}');
+  const lines = ['apply', 'diff', 'model update'].flatMap((verb) =>
+    [shared, unwritten].map((file) => `${verb} -f ${file}`),
+  );
+  const imported = await quorate(`import ${exported} --yes`);
+  t.is(imported.code, 0, imported.stderr);
+  t.regex(imported.stderr, /unfinished rollout/);
+  for (const line of lines) {
+    const { code, stderr } = await quorate(line);
+    t.is(code, 1, line);
+    t.regex(stderr, /unfinished rollout.*abort/s, line);
+  }
+  await succeed('rollout abort');
+  await succeed(`diff -f ${fleet(82)}`);
+});
+
+test.serial('a rollout that is too large has a remedy that the policy allows', async (t) => {
+  const large = Array.from(
+    { length: 9 },
+    (_, at) => `{kind: config, name: c${at}, spec: {type: web.v1, data: {text: ${'x'.repeat(60_000)}}}}`,
+  );
+  const all = ['{kind: config, name: web, spec: {type: web.v1, data: {port: 84}}}', ...large];
+  const apply = `apply -f ${fileOf(...all)}`;
+  t.regex((await quorate(apply)).stderr, new RegExp(`too-large.*into 2 parts.*--stages none ${override}`, 's'));
+  await succeed(`${apply} --stages none ${override} --dry-run`);
+  for (const part of [all.slice(0, 5), all.slice(5)]) await succeed(`apply -f ${fileOf(...part)}`);
+});
+
+test.serial('a canary that is retired as advised leaves a paused rollout intact', async (t) => {
+  await pause(tagged(ids));
+  const at = ids.findIndex((id) => ports.get(id) === 99);
+  const retire = `routers retire ${ids[at]} --keep-key --yes`;
+  t.regex(await succeed(retire), /Retire it before you stop it/);
+  await eventually(async () => (await quorate(`${retire} --dry-run`)).code === 0, {
+    what: 'the router to reappear',
+    timeoutMs: 30_000,
+  });
+  await routers[at]?.close();
+  await succeed(retire);
+  t.regex(await succeed('rollout resume'), /is complete/);
+});
+
+test.serial('a deletion aborts the rollout only after its confirmation', async (t) => {
+  const [id] = (await api.request('model.list', { kind: 'router' })).entities.map(({ id }) => id);
+  await pause(
+    fileOf(
+      `{kind: router, id: ${id}, name: ${id}, spec: {configs: [web]}}`,
+      '{kind: config, name: web, spec: {type: web.v1}}',
+    ),
+  );
+  t.regex((await quorate(`model delete router ${id} ${override}`)).stderr, /not-confirmed/);
+  t.is(await state(), 'running');
+  t.regex(await succeed(`model delete router ${id} --yes ${override}`), /was aborted/);
+});
