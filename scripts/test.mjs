@@ -14,6 +14,8 @@ import { builtFrom, testFiles } from './lib/test-files.mjs';
 
 const natsVariables = ['URL', 'CONTEXT', 'CREDS', 'NKEY', 'USER', 'PASSWORD', 'TOKEN', 'CA', 'CERT', 'KEY'];
 const optionWithValue = /^(-[mcT]|--match|--concurrency|--timeout)$/;
+/** Long files mostly wait for processes and timers, so it takes more of them to keep two cores busy. */
+const filesAtOnce = { quick: 4, long: 6 };
 
 const seed = testSeed();
 const env = {
@@ -38,10 +40,11 @@ function runsFor(args) {
     .map((each) => (/^(\.\/)?test(\/|$)/.test(each) ? builtFrom(each) : each));
   const namesFiles = given.some((each, at) => !each.startsWith('-') && !optionWithValue.test(given[at - 1] ?? ''));
   if (namesFiles) return [given];
-  const { together, alone } = testFiles(args.includes('--long') ? 'long' : 'quick');
+  const tier = args.includes('--long') ? 'long' : 'quick';
+  const { together, alone } = testFiles(tier);
   // AVA fails a run in which no title matches, so options apply to a single run of all files.
   if (given.length > 0) return [[...given, ...together, ...alone]];
-  return [together, ...alone.map((file) => [file])];
+  return [[`--concurrency=${filesAtOnce[tier]}`, ...together], ...alone.map((file) => [file])];
 }
 
 let ava;

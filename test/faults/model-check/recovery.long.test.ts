@@ -5,11 +5,13 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import test from 'ava';
 import { checkoutRoot, findTool, toolPath } from '../../support/checkout.js';
+import { type Declare, sampled } from '../../support/sample.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const model = path.join(checkoutRoot, 'test', 'faults', 'model-check', 'recovery.pml');
 const hasCompiler = spawnSync('gcc', ['--version']).status === 0;
-const withSpin = findTool('spin') !== undefined && hasCompiler ? test.serial : test.serial.skip;
+const hasTools = findTool('spin') !== undefined && hasCompiler;
+const withSpin = (declare: Declare): Declare => (hasTools ? declare : test.serial.skip);
 const patienceMs = 900_000;
 
 const threeTerms = { TERMS: 3, ENTRIES: 2, LOSSES: 1, DELAYS: 0 };
@@ -43,23 +45,26 @@ async function verify(macros: Record<string, string | number>, optimization = '-
   return (await run(path.join(cwd, 'pan'), '-E', '-b', '-n', '-w22')).stdout;
 }
 
-for (const bounds of [threeTerms, delays, twoLosses])
-  withSpin(`no term has two leaders and no committed entry is lost within ${JSON.stringify(bounds)}`, async (t) => {
-    t.timeout(patienceMs);
-    const report = await verify(bounds, '-O1');
-    t.regex(report, /errors: 0$/m);
-    t.notRegex(report, /Search not completed/);
-    t.log(/\d+ states/.exec(report)?.[0]);
-  });
+for (const [bounds, declare] of sampled([threeTerms, delays, twoLosses], 1))
+  withSpin(declare)(
+    `no term has two leaders and no committed entry is lost within ${JSON.stringify(bounds)}`,
+    async (t) => {
+      t.timeout(patienceMs);
+      const report = await verify(bounds, '-O1');
+      t.regex(report, /errors: 0$/m);
+      t.notRegex(report, /Search not completed/);
+      t.log(/\d+ states/.exec(report)?.[0]);
+    },
+  );
 
-for (const way of ['ByLeader', 'ByReports'])
-  withSpin(`the bounds let a member complete the recovery ${way}`, async (t) => {
+for (const [way, declare] of sampled(['ByLeader', 'ByReports'], 1))
+  withSpin(declare)(`the bounds let a member complete the recovery ${way}`, async (t) => {
     t.timeout(patienceMs);
     t.regex(await verify({ ...small, REACH: way }), /assertion violated .*way/);
   });
 
-for (const [rule, bounds] of Object.entries(rules))
-  withSpin(`the check fails without the rule ${rule}`, async (t) => {
+for (const [[rule, bounds], declare] of sampled(Object.entries(rules), 2))
+  withSpin(declare)(`the check fails without the rule ${rule}`, async (t) => {
     t.timeout(patienceMs);
     t.regex(await verify({ ...bounds, WITHOUT: rule }), /assertion violated .*(termsWithLeader|committed)/);
   });

@@ -4,6 +4,7 @@
  */
 import test from 'ava';
 import { workflows } from '../../../node/workflows/index.js';
+import { notSampled, sampleOf } from '../../support/sample.js';
 import { testSeed } from '../../support/seed.js';
 import { cellNames, cellsOf, nameOf, selection } from './cells.js';
 import { summaryOf } from './report.js';
@@ -22,22 +23,24 @@ test('each step and verification of the workflows has kill points, and the sampl
   t.is(chosen.size, all.length, 'in time each is chosen');
 });
 
+const candidates = selection(testSeed());
+const sample = sampleOf(candidates, 10);
+for (const cell of candidates) if (!sample.includes(cell)) notSampled(`a kill at ${nameOf(cell)}`, (t) => t.fail());
+
 test.serial(
   'an operation interrupted by a kill at a step completes or is rolled back, and writes continue',
   async (t) => {
     t.timeout(2_400_000);
-    const rotation = testSeed();
-    t.log(`seed ${rotation}`);
     const rows: Row[] = [];
     await runCells({
-      cells: selection(rotation),
+      cells: sample,
       onRow: (row) => {
         rows.push(row);
         t.log(`${nameOf(row.cell)}: ${row.outcome}`);
         t.deepEqual(row.problems, [], nameOf(row.cell));
       },
     });
-    t.is(rows.length, selection(rotation).length);
+    t.is(rows.length, sample.length);
     t.log(summaryOf(rows));
   },
 );

@@ -8,6 +8,7 @@ import { softwareVersion } from '../../../messaging/version.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { type RunningProcess, startProcess } from '../../support/process.js';
+import { runsAll } from '../../support/sample.js';
 import { scenario } from '../../support/shared-setup.js';
 import { eventually } from '../../support/wait.js';
 import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
@@ -23,8 +24,8 @@ const packageFile = `quorate-${softwareVersion}.tgz`;
 const upgrade = `quorate deploy upgrade ${packageFile} --ssh root --yes`;
 const settings = '/etc/quorate/quorate.yaml';
 const stepMaxMs = 600_000;
-/** Each failure takes a minute, so only the last host fails unless the variable is set. */
-const failingPlaces = process.env['QUORATE_TEST_EVERY_HOST'] === undefined ? [2] : [0, 1, 2];
+/** Each failure takes a minute, so only the last host fails, except in a full run. */
+const failingPlaces = runsAll ? [0, 1, 2] : [2];
 let machines: Machines;
 let operator: Machine;
 let writer: RunningProcess;

@@ -9,7 +9,7 @@ import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { checkoutRoot } from '../../support/checkout.js';
 import { isRefusedByCheck, type RunningProcess, startProcess } from '../../support/process.js';
-import { testSeed } from '../../support/seed.js';
+import { sampleOf } from '../../support/sample.js';
 import { eventually } from '../../support/wait.js';
 import { type Machine, Machines, machinesRefused } from './machines.js';
 import { sshRefused } from './sshd.js';
@@ -189,7 +189,7 @@ export class Scene {
 const secondsSince = (atMs: number): string => `${Math.round((performance.now() - atMs) / 1_000)} s`;
 
 function whyNot(name: DrillName): string | null {
-  const chosen = process.env['QUORATE_TEST_DRILLS'] ?? drillNames[testSeed() % drillNames.length] ?? '';
+  const chosen = process.env['QUORATE_TEST_DRILLS'] ?? sampleOf(drillNames, 1).join();
   if (chosen !== 'all' && !chosen.split(',').includes(name)) return `needs QUORATE_TEST_DRILLS=${name}`;
   return machinesRefused('systemd') ?? sshRefused();
 }

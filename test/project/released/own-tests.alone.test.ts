@@ -8,12 +8,13 @@ import { pathToFileURL } from 'node:url';
 import test from 'ava';
 import { checkoutRoot } from '../../support/checkout.js';
 import { runProcess } from '../../support/process.js';
+import { notSampled, sampleOf } from '../../support/sample.js';
 import { releaseRefused } from '../hosts/packages.js';
-import { ownTests } from './own-tests.js';
+import { type OwnTests, ownTests } from './own-tests.js';
 import { commits, compileRelease, type Release } from './sources.js';
 
-const runsAll = process.env['QUORATE_TEST_RELEASED'] === 'all';
-const runMaxMs = runsAll ? 3_600_000 : 900_000;
+const runMaxMs = 3_600_000;
+const olderFilesInSample = 4;
 
 /**
  * The modules that come from this build, besides the packed program: the exports, the command line and its config file,
@@ -56,16 +57,30 @@ async function prepare(release: Release): Promise<string> {
   return cwd;
 }
 
-for (const { release, chosen, others, excluded } of ownTests)
+// All files of the newest release run. The sample adds a few files of one older release.
+const [newest, ...older] = ownTests;
+const sampledReleases = sampleOf(older, 1);
+
+function filesToRun(tests: OwnTests): readonly string[] {
+  if (tests === newest) return tests.files;
+  return sampledReleases.includes(tests) ? sampleOf(tests.files, olderFilesInSample) : [];
+}
+
+for (const tests of ownTests) {
+  const { release, excluded } = tests;
+  const files = filesToRun(tests);
+  const leftOut = tests.files.length - files.length;
+  if (leftOut > 0) notSampled(`${leftOut} of the test files of release ${release} pass`, (t) => t.fail());
+  if (files.length === 0) continue;
   (releaseRefused(commits[release]) === null ? test.serial : test.skip)(
     `the tests of release ${release} pass`,
     async (t) => {
       t.timeout(runMaxMs + 60_000);
       const args = [
         'node_modules/.bin/ava',
-        '--concurrency=3',
+        '--concurrency=4',
         ...Object.keys(excluded).map((title) => `--match=!${title}*`),
-        ...Array.from(new Set(runsAll ? [...chosen, ...others] : chosen), (name) => `dist/test/${name}.test.js`),
+        ...files.map((name) => `dist/test/${name}.test.js`),
       ];
       const { code, stdout, stderr } = await runProcess(process.execPath, args, {
         cwd: await prepare(release),
@@ -75,3 +90,4 @@ for (const { release, chosen, others, excluded } of ownTests)
       t.log(/\d+ tests passed/.exec(stdout)?.[0]);
     },
   );
+}

@@ -3,17 +3,15 @@ import type { Release } from './sources.js';
 
 export interface OwnTests {
   readonly release: Release;
-  /** The files that CI runs. Where two releases have nearly the same file, it runs one of them. */
-  readonly chosen: readonly string[];
-  /** The other files that use the product as its users do. `npm run test:released` runs them too. */
-  readonly others: readonly string[];
+  /** The files that use the product as its users do. */
+  readonly files: readonly string[];
   /** By the beginning of its title, each excluded test, with the wrong result that it expected. */
   readonly excluded: Readonly<Record<string, string>>;
 }
 
 const within = (folder: string, names: string): string[] => names.split(' ').map((name) => `${folder}/${name}`);
 
-const ofBoth = [
+const since4 = [
   ...within('ui/cli', 'cluster config check-nats nats-ecosystem operator-files process streams terminal timeout'),
   ...within('ui/import-export', 'any-key apply config-gate prune round-trip whole-file'),
   ...within('ui/operator', 'advice doctor recover reset snapshot-save snapshots verify'),
@@ -24,19 +22,13 @@ const ofBoth = [
   'system/messaging/api-client',
 ];
 
-const chosenSince5 = [
-  ...within('ui/cli', 'config-keys'),
-  ...within('ui/import-export', 'prune stored-values'),
-  ...within('ui/operator', 'snapshots'),
-  ...within('system/agent', 'command dry-run.long'),
-  ...within('system/router', 'drift policy'),
+const since5 = [
+  ...within('system/router', 'leader-rollouts.long metered-rollouts.long policy-overrides.long policy deleted drift'),
+  ...within('system/agent', 'haproxy.long dry-run.long'),
+  ...since4,
   'system/restore/standalone',
-];
-
-const othersSince5 = [
-  ...ofBoth,
-  'system/agent/haproxy.long',
-  ...within('system/router', 'deleted leader-rollouts.long metered-rollouts.long policy-overrides.long'),
+  'ui/import-export/stored-values',
+  'ui/cli/config-keys',
 ];
 
 const commentRefused = 'A comment in the settings kept a service from starting.';
@@ -48,11 +40,11 @@ const unaimed = {
     'The status printed commands without its own flags, so they acted on another cluster.',
 };
 
+/** The newest release comes first. */
 export const ownTests: readonly OwnTests[] = [
   {
     release: '0.6.0',
-    chosen: chosenSince5,
-    others: othersSince5,
+    files: since5,
     excluded: {
       ...unaimed,
       '--version prints the version': olderProtocol,
@@ -61,8 +53,7 @@ export const ownTests: readonly OwnTests[] = [
   },
   {
     release: '0.5.0',
-    chosen: ['system/router/policy'],
-    others: [...chosenSince5, ...othersSince5],
+    files: since5,
     excluded: {
       ...unaimed,
       'every kind of file refuses the unquoted value *#': commentRefused,
@@ -74,14 +65,7 @@ export const ownTests: readonly OwnTests[] = [
   },
   {
     release: '0.4.0',
-    chosen: [
-      ...within('ui/cli', 'cluster config'),
-      ...within('ui/import-export', 'apply whole-file'),
-      'system/agent/command',
-      'system/messaging/api-client',
-      ...within('system/router', 'stages testing on-config promises parts program-data contact saved-model'),
-    ],
-    others: ofBoth,
+    files: [...since4, ...within('system/router', 'testing promises parts program-data contact saved-model')],
     excluded: {
       ...unaimed,
       'a router goes back from unhealthy data': noSecondAttempt,
@@ -97,5 +81,5 @@ export const ownTests: readonly OwnTests[] = [
       '*whatever lists are sent': 'One unusable entry made a router refuse the whole list.',
     },
   },
-  { release: '0.3.0', chosen: ['system/router/parts'], others: [], excluded: {} },
+  { release: '0.3.0', files: ['system/router/parts'], excluded: {} },
 ];

@@ -1,0 +1,33 @@
+/**
+ * Costly families of tests run as a sample, which the seed of the run chooses. `QUORATE_TEST_ALL=1` runs every case,
+ * as `npm run test:all` does.
+ */
+import test, { type Implementation } from 'ava';
+import { seededRandom } from './random.js';
+import { testSeed } from './seed.js';
+
+export const runsAll = process.env['QUORATE_TEST_ALL'] === '1';
+
+/** Chooses `count` of the cases, and keeps their order. */
+export function sampleOf<Case>(
+  cases: readonly Case[],
+  count: number,
+  { seed = testSeed(), all = runsAll } = {},
+): readonly Case[] {
+  if (all) return cases;
+  const chosen = seededRandom(seed)
+    .shuffle([...cases.keys()])
+    .slice(0, count);
+  return cases.filter((_, place) => chosen.includes(place));
+}
+
+export type Declare = (title: string, run: Implementation<[]>) => void;
+
+/** Reports a test as skipped, with the reason in its title. */
+export const notSampled: Declare = (title, run) => test.serial.skip(`${title} (not in this sample)`, run);
+
+/** Pairs each case with the function that declares its test: serial for `count` cases, and skipped for the others. */
+export function sampled<Case>(cases: readonly Case[], count: number): readonly (readonly [Case, Declare])[] {
+  const chosen = sampleOf(cases, count);
+  return cases.map((each) => [each, chosen.includes(each) ? test.serial : notSampled]);
+}
