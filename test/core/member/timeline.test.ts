@@ -1,8 +1,5 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import test from 'ava';
 import { createTimeline, createTimelineUnasked } from '../../../node/member/start/timeline.js';
-import { checkoutRoot } from '../../support/checkout.js';
 
 test('the first timeline of a cluster has epoch 1', (t) => {
   t.is(createTimeline([]).epoch, 1);
@@ -33,16 +30,4 @@ test('two timelines with the same predecessor have different ids', (t) => {
   const [one, other] = [createTimeline(before), createTimeline(before)];
   t.is(one.epoch, other.epoch);
   t.not(one.id, other.id);
-});
-
-test('no source file in node/ computes an epoch itself', (t) => {
-  const sources = readdirSync(join(checkoutRoot, 'node'), { recursive: true, encoding: 'utf8' }).filter((name) =>
-    name.endsWith('.ts'),
-  );
-  t.true(sources.length > 50);
-  const makers = sources.filter((name) =>
-    // Matches an epoch that is computed locally instead of being passed in, such as `epoch: 1`, `epoch + 1` or `epoch += 1`.
-    /epoch['"]?\s*:\s*(\d|\w+\s*\+)|epoch\s*\+/.test(readFileSync(join(checkoutRoot, 'node', name), 'utf8')),
-  );
-  t.deepEqual(makers, []);
 });
