@@ -632,7 +632,7 @@ export const apiVerbs = {
     result: operationPlanSchema.extend({
       /**
        * How the operation would continue: `anew` starts again, `forward` continues at the failed step, and `back`
-       * continues the rollback. `none` means that it is already running.
+       * continues the unwinding. `none` means that it is already running.
        */
       how: z.enum(['anew', 'forward', 'back', 'none']),
     }),

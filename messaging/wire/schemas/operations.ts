@@ -225,7 +225,7 @@ export const operationViewSchema = z.object({
         by: z.string(),
         origin: originSchema.nullable(),
         at: z.number(),
-        /** `anew` starts again, `forward` continues at the failed step, and `back` continues the rollback. */
+        /** `anew` starts again, `forward` continues at the failed step, and `back` continues the unwinding. */
         how: orNewer(z.enum(['anew', 'forward', 'back'])),
         // The failure before this resumption.
         after: wireErrorSchema.nullable(),
