@@ -14,8 +14,6 @@ import { builtFrom, testFiles } from './lib/test-files.mjs';
 
 const natsVariables = ['URL', 'CONTEXT', 'CREDS', 'NKEY', 'USER', 'PASSWORD', 'TOKEN', 'CA', 'CERT', 'KEY'];
 const optionWithValue = /^(-[mcT]|--match|--concurrency|--timeout)$/;
-/** Long files mostly wait for processes and timers, so it takes more of them to keep two cores busy. */
-const filesAtOnce = { quick: 4, long: 6 };
 
 const seed = testSeed();
 const env = {
@@ -40,11 +38,10 @@ function runsFor(args) {
     .map((each) => (/^(\.\/)?test(\/|$)/.test(each) ? builtFrom(each) : each));
   const namesFiles = given.some((each, at) => !each.startsWith('-') && !optionWithValue.test(given[at - 1] ?? ''));
   if (namesFiles) return [given];
-  const tier = args.includes('--long') ? 'long' : 'quick';
-  const { together, alone } = testFiles(tier);
+  const { together, alone } = testFiles(args.includes('--long') ? 'long' : 'quick');
   // AVA fails a run in which no title matches, so options apply to a single run of all files.
   if (given.length > 0) return [[...given, ...together, ...alone]];
-  return [[`--concurrency=${filesAtOnce[tier]}`, ...together], ...alone.map((file) => [file])];
+  return [together, ...alone.map((file) => [file])];
 }
 
 let ava;

@@ -78,7 +78,7 @@ for (const tests of ownTests) {
       t.timeout(runMaxMs + 60_000);
       const args = [
         'node_modules/.bin/ava',
-        '--concurrency=4',
+        '--concurrency=3',
         ...Object.keys(excluded).map((title) => `--match=!${title}*`),
         ...files.map((name) => `dist/test/${name}.test.js`),
       ];
