@@ -23,7 +23,7 @@ export interface ClusterView {
 }
 
 /** How long to collect statuses. Controllers answer within a round trip, so one that takes longer counts as absent. */
-const collectMs = 500;
+export const roundTripMaxMs = 500;
 /**
  * How long to wait for the first status. A standalone controller on a slow disk answers only between two syncs, each of
  * which may take two seconds.
@@ -41,7 +41,7 @@ export async function readCluster(client: ApiClient, cluster: string): Promise<C
 }
 
 /**
- * Collects statuses for `collectMs`, and keeps waiting after that only until the first one arrives. If there are no
+ * Collects statuses for `roundTripMaxMs`, and keeps waiting after that only until the first one arrives. If there are no
  * subscribers at all, NATS reports that immediately.
  */
 async function collectStatuses(client: ApiClient): Promise<readonly NodeStatus[]> {
@@ -51,7 +51,7 @@ async function collectStatuses(client: ApiClient): Promise<readonly NodeStatus[]
     found.set(status.node, status);
     first.resolve();
   });
-  await Promise.race([collecting, Promise.all([first.promise, sleep(collectMs)])]);
+  await Promise.race([collecting, Promise.all([first.promise, sleep(roundTripMaxMs)])]);
   return [...found.values()].sort((one, other) => (one.node < other.node ? -1 : 1));
 }
 
@@ -111,7 +111,7 @@ export async function followCluster(
       isUp = up;
     }
   })();
-  for (const status of await client.collectStatus(collectMs)) hear(status);
+  for (const status of await client.collectStatus(roundTripMaxMs)) hear(status);
   return {
     stop,
     view: () =>

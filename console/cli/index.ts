@@ -6,18 +6,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { toQuorateError } from '../../messaging/wire/errors.js';
-import { type Command, defineGroup, type ExitCode, usageError } from './commands/command.js';
-import { type Completion, completeWords, type Question } from './commands/help/completion.js';
-import { renderHelp } from './commands/help/help.js';
-import { findCommand, type ParsedLine, parseLine } from './commands/parse.js';
-import { aborted } from './commands/signals.js';
+import { aborted, type ExitCode, usageError } from '../terminal/context.js';
+import { type Io, Output, type OutputOptions } from '../terminal/output.js';
+import { outputFailure, processIo } from '../terminal/process-streams.js';
 import { outputSettings } from './config/common.js';
 import { resolveSettings } from './config/resolve.js';
 import { asksControllers, sourcesOf } from './config/sources.js';
-import { targetOf } from './config/target.js';
-import { chooseTarget } from './output/choose-target.js';
-import { type Io, Output, type OutputOptions } from './output/output.js';
-import { outputFailure, processIo } from './output/process-streams.js';
+import { chooseTarget, targetOf } from './config/target.js';
+import { type Command, defineGroup } from './framework/command.js';
+import { findCommand, type ParsedLine, parseLine } from './framework/parse.js';
+import { type Completion, completeWords, type Question } from './help/completion.js';
+import { renderHelp } from './help/help.js';
 
 const stopGraceMs = 300;
 /** Maximum time to wait at exit for the last error or log lines to be read. */
@@ -192,7 +191,7 @@ async function printCompletions(words: readonly string[], io: Io, tree: Tree): P
 /** Looks up shell completions in the contexts or the cluster, using the settings of the command that is being typed. */
 async function askFor(question: Question, io: Io, { root, commands }: Tree): Promise<Completion> {
   try {
-    const { completeByAsking } = await import('./commands/help/complete-values.js');
+    const { completeByAsking } = await import('./help/complete-values.js');
     const { flags, words } = parseLine(question.words, root, commands);
     return await completeByAsking(question, await sourcesOf(question.command, flags, io.env), words, io);
   } catch {

@@ -1,17 +1,12 @@
 /** `quorate console`: the interactive console. */
 
-import { softwareVersion } from '../../../messaging/version.js';
-import type { Clusters, Origin } from '../../tui/state/clusters.js';
-import type { ProcessControl } from '../../tui/state/processes.js';
+import { type ClientSettings, withSession } from '../../session/session.js';
+import { aborted, usageError } from '../../terminal/context.js';
+import { showConsole, themes } from '../../tui/open.js';
 import { clientSettings, fileSetting, setting, switchSetting } from '../config/common.js';
-import type { SettingValues } from '../config/setting.js';
 import { choice, type SettingTable, settingNames } from '../config/setting.js';
-import { type CommandContext, defineCommand, usageError } from './command.js';
-import { stageDefaults } from './rollout/stages.js';
-import { type ClientSettings, type Session, withSession } from './session.js';
-import { aborted } from './signals.js';
-
-export const themes = ['dark', 'light', 'colour-blind', 'none'] as const;
+import { stageDefaults } from '../flags/rollout.js';
+import { defineCommand } from '../framework/command.js';
 
 export const consoleSettings = {
   readOnly: switchSetting({
@@ -57,7 +52,7 @@ export const consoleCommand = defineCommand({
     }
     // Load the screens while the connection is made: both take about the same time.
     import('../../tui/screens/app.js').catch(() => undefined);
-    const { clustersOf, settingsOf, originOf } = await import('./cluster/clusters.js');
+    const { clustersOf, settingsOf, originOf } = await import('../config/clusters.js');
     const clusters = clustersOf(context, given.insecure);
     const terminalGone = aborted(out.whileRead(context.signal)).then(() => null);
     let target = context.target;
@@ -72,38 +67,3 @@ export const consoleCommand = defineCommand({
     }
   },
 });
-
-export interface ConsoleCluster extends Session {
-  readonly cluster: string;
-  readonly operator: string;
-  readonly origin?: Origin;
-  readonly clusters?: Clusters;
-  readonly processControl?: ProcessControl;
-}
-
-export type ConsoleLook = SettingValues<typeof consoleSettings> & Partial<SettingValues<typeof stageDefaults>>;
-
-/** Resolves when the operator leaves the console: with the cluster to switch to, or with null to quit. */
-export async function showConsole(
-  { env }: CommandContext,
-  on: ConsoleCluster,
-  look: ConsoleLook,
-): Promise<string | null> {
-  const [{ runConsole }, { historyPath, readKeys }, { detectTheme }] = await Promise.all([
-    import('../../tui/screens/app.js'),
-    import('../../tui/files.js'),
-    import('../../tui/terminal-background.js'),
-  ]);
-  const keymap = await readKeys(look.keys, env);
-  const theme = (env['NO_COLOR'] ?? '') === '' ? (look.theme ?? (await detectTheme(env, process))) : 'none';
-  return runConsole({
-    ...on,
-    readOnly: look.readOnly,
-    stageDefaults: { sizes: look.defaultStages, bakeMs: look.defaultBakeMs },
-    theme,
-    mouse: !look.noMouse,
-    keymap,
-    historyPath: historyPath(env),
-    version: softwareVersion,
-  });
-}

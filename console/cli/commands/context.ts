@@ -5,7 +5,6 @@ import * as z from 'zod';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { type ContextMark, markColors } from '../../presentation/context-mark.js';
-import { clientSettings, setting, switchSetting, watchSetting, yesSetting } from '../config/common.js';
 import {
   type Context,
   type ContextKey,
@@ -15,12 +14,14 @@ import {
   readContexts,
   storeContext,
   writeContexts,
-} from '../config/contexts.js';
+} from '../../session/contexts.js';
+import { type CommandContext, usageError } from '../../terminal/context.js';
+import { type Column, tableLines } from '../../terminal/table.js';
+import { printList } from '../../terminal/watch.js';
+import { clientSettings, setting, switchSetting, watchSetting, yesSetting } from '../config/common.js';
 import { configFilePath } from '../config/file.js';
 import { choice, type Setting, type SettingTable, text as textOf } from '../config/setting.js';
-import { type Column, tableLines } from '../output/table.js';
-import { printList } from '../output/watch.js';
-import { argument, type CommandContext, defineCommand, defineGroup, usageError } from './command.js';
+import { argument, defineCommand, defineGroup } from '../framework/command.js';
 
 const nameArgument = argument({
   placeholder: 'NAME',

@@ -1,69 +1,58 @@
 /** Every command, in the order of the manual page. help/topics.ts arranges the top-level commands for the help. */
 
 import { anyText, repeated } from '../config/setting.js';
-import { authCertificateCommand } from './auth/certificate.js';
-import { authEnrolCommand, authServeCommand } from './auth/enrol.js';
-import { authAddCommand, authListCommand } from './auth/identities.js';
-import { authGroup, authInitCommand, authSetCommand } from './auth/init.js';
+import { argument, type Command, defineGroup } from '../framework/command.js';
+import { completionCommand, manCommand, versionCommand } from './about.js';
+import { authCertificateCommand, authGroup, authInitCommand, authSetCommand } from './auth/init.js';
+import {
+  authAddCommand,
+  authEnrolCommand,
+  authPushCommand,
+  authRevokeCommand,
+  authRotateCommand,
+  authServeCommand,
+} from './auth/keys.js';
 import { authLeafCommand } from './auth/leaf.js';
-import { authPushCommand, authRevokeCommand } from './auth/revoke.js';
-import { authRotateCommand } from './auth/rotate.js';
+import { authListCommand } from './auth/list.js';
 import { checkGroup, checkNatsCommand } from './cluster/check.js';
-import { eventsCommand } from './cluster/events.js';
-import { incidentsCommand } from './cluster/incidents.js';
+import { eventsCommand, incidentsCommand } from './cluster/events.js';
 import {
   snapshotCreateCommand,
   snapshotGroup,
   snapshotInspectCommand,
   snapshotListCommand,
+  snapshotSaveCommand,
   snapshotVerifyCommand,
 } from './cluster/snapshot.js';
-import { snapshotSaveCommand } from './cluster/snapshot-save.js';
-import { statusCommand } from './cluster/status.js';
+import { statusCommand, verifyCommand } from './cluster/status.js';
 import { supportBundleCommand } from './cluster/support-bundle.js';
-import { verifyCommand } from './cluster/verify.js';
-import { argument, type Command, defineGroup } from './command.js';
 import { consoleCommand } from './console.js';
 import { contextCommands } from './context.js';
 import { bootstrapCommand } from './controller/bootstrap.js';
-import { doctorCommand } from './controller/doctor.js';
+import { doctorCommand, resetCommand, withHostDefault } from './controller/data-directory.js';
 import { logLevelCommand } from './controller/log-level.js';
 import { nodeCommand } from './controller/node.js';
 import { recoverCommand } from './controller/recover.js';
-import { resetCommand } from './controller/reset.js';
-import { demoCommand } from './demo/index.js';
-import { withHostDefault } from './deploy/host-doctor.js';
+import { demoCommand } from './demo.js';
 import { deployAddCommand, deployRemoveCommand } from './deploy/hosts.js';
-import { deployInstallCommand } from './deploy/install.js';
+import { deployInstallCommand, deployRouterCommand, deployUninstallCommand } from './deploy/install.js';
 import { deployGroup, deployPlanCommand } from './deploy/plan.js';
 import { rollingCommands } from './deploy/rolling.js';
-import { deployRouterCommand } from './deploy/router.js';
-import { deployUninstallCommand } from './deploy/uninstall.js';
-import { completionCommand } from './help/completion.js';
-import { manCommand } from './help/man.js';
-import { versionCommand } from './help/version.js';
-import { applyCommand, diffCommand } from './model/apply.js';
+import { applyCommand, diffCommand, importCommand } from './model/apply.js';
 import { exportCommand } from './model/export.js';
-import { importCommand } from './model/import.js';
 import { modelGetCommand, modelGroup, modelListCommand } from './model/model.js';
-import { modelDiffCommand, modelHistoryCommand } from './model/model-history.js';
-import { modelUndoCommand } from './model/model-undo.js';
+import { modelDiffCommand, modelHistoryCommand, modelUndoCommand } from './model/model-history.js';
 import { modelCreateCommand, modelDeleteCommand, modelEditCommand, modelUpdateCommand } from './model/model-write.js';
 import { memberCommands } from './operations/members.js';
 import { migrateCommand } from './operations/migrate.js';
-import { operationCancelCommand, operationResumeCommand } from './operations/operation-control.js';
 import { operationCommands } from './operations/operations.js';
 import { restoreCommand } from './operations/restore.js';
 import { upgradeCommand } from './operations/upgrade.js';
 import { rolloutPolicyCommand } from './rollout/policy.js';
 import { rolloutCommands } from './rollout/rollout.js';
-import { routersAdoptCommand } from './routers/adopt.js';
-import { routersRetireCommand } from './routers/retire.js';
-import { routersRetryCommand } from './routers/retry.js';
 import { routerCommand } from './routers/router.js';
-import { routerEnrolCommand } from './routers/router-enrol.js';
-import { routerRotateCommand } from './routers/router-rotate.js';
-import { routersCommand } from './routers/routers.js';
+import { routerEnrolCommand, routerRotateCommand } from './routers/router-keys.js';
+import { routersAdoptCommand, routersCommand, routersRetireCommand, routersRetryCommand } from './routers/routers.js';
 
 export const root: Command = defineGroup({
   path: [],
@@ -94,8 +83,6 @@ export const commands: readonly Command[] = [
   ...memberCommands,
   migrateCommand,
   ...operationCommands,
-  operationCancelCommand,
-  operationResumeCommand,
   routersCommand,
   routersAdoptCommand,
   routersRetireCommand,

@@ -1,11 +1,10 @@
 /** Settings shared by several commands: output and connection. */
 
-import { userInfo } from 'node:os';
 import * as z from 'zod';
 import { parseAddress, sortOutAddresses } from '../../../messaging/nats/address.js';
-import { tryOr } from '../../../messaging/util/try-or.js';
-import { identifierSchema, nodeIdSchema, requestIdSchema, toIdentifier } from '../../../messaging/wire/identifiers.js';
-import { contextNameSchema } from './contexts.js';
+import { identifierSchema, nodeIdSchema, requestIdSchema } from '../../../messaging/wire/identifiers.js';
+import { loginName } from '../../local/user.js';
+import { contextNameSchema } from '../../session/contexts.js';
 import {
   anyText,
   type Completes,
@@ -340,6 +339,5 @@ export const routerNatsSetting = setting({
 
 const natsSchemes: ReadonlySet<string> = new Set(['nats', 'tls', 'ws', 'wss']);
 
-export function loginName(fallback: string): string {
-  return tryOr(() => toIdentifier(userInfo().username), fallback);
-}
+export const verboseSetting = (describe = 'Also list the checks that passed'): Setting<boolean> =>
+  switchSetting({ flag: 'verbose', describe });

@@ -5,7 +5,7 @@
  */
 import { connect, toNatsOptions } from '../../../messaging/nats/connection.js';
 import { natsFailureOf } from '../../../messaging/nats/failure.js';
-import { connectionOptions } from '../commands/session.js';
+import { connectionOptions } from '../../session/session.js';
 import { connectionSettings } from './common.js';
 import { resolveSettings, type Sources } from './resolve.js';
 

@@ -1,22 +1,16 @@
 /** Lets commands on a host of `quorate deploy` reach its cluster without options, with the host's read-only key. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { clientConfigFile, dataFolder, hostConfigPaths, recordFile } from '../../deploy/layout.js';
-import type { Command } from '../commands/command.js';
+import { clientConfigFile, hostConfigPaths } from '../../deploy/layout.js';
+import type { ClientSettings } from '../../session/session.js';
+import type { Command } from '../framework/command.js';
 import { clientSettings } from './common.js';
 import { type ConfigFile, loadConfigFile } from './file.js';
 import { withNatsTools } from './nats-tools.js';
-import { type Sources, sourceOf } from './resolve.js';
+import { resolveSettings, type Sources, sourceOf } from './resolve.js';
 
 export const isControllerConfig = (file: ConfigFile | null): boolean =>
   file !== null && resolve(file.path) === hostConfigPaths.controller;
-
-export const startService = 'systemctl start quorate-controller';
-
-/** Whether this data directory or config file is that of the controller that `quorate deploy` has installed here. */
-export const isOfService = (directory: string, config?: string): boolean =>
-  existsSync(recordFile) &&
-  (config === undefined ? directory === dataFolder : resolve(config) === hostConfigPaths.controller);
 
 /** Adds the host's settings, unless the user has chosen other servers, another name or another kind of credentials. */
 export function withHostClient(command: Command, sources: Sources): Sources {
@@ -37,4 +31,11 @@ export function withHostClient(command: Command, sources: Sources): Sources {
     where: (key, inside) => holder(key).where(key, inside),
   };
   return { ...sources, file };
+}
+
+/** Settings that connect with the key of this host's controller, which every release has installed. */
+export function asHostController(id: string): ClientSettings & { readonly speaksAs: 'controller' } {
+  const file = loadConfigFile(hostConfigPaths.controller, null);
+  const settings = resolveSettings(clientSettings, { flags: { as: id }, env: {}, file });
+  return { ...settings, timeoutMs: 5_000, speaksAs: 'controller' };
 }

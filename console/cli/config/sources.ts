@@ -1,14 +1,14 @@
 /** Collects the sources of a command's settings: flags, environment, a config file or a context, and the NATS tools. */
 import { existsSync } from 'node:fs';
 import { hostConfigPaths } from '../../deploy/layout.js';
-import { type Command, configKeysOf } from '../commands/command.js';
+import { chooseContext, contextsPath } from '../../session/contexts.js';
+import { type Command, configKeysOf } from '../framework/command.js';
 import { clientSettings, configSetting, connectionSettings } from './common.js';
-import { chooseContext, contextsPath, withContext } from './contexts.js';
 import { type ConfigFile, configFilePath, loadConfigFile } from './file.js';
 import { withHostClient } from './host.js';
 import { withNatsTools } from './nats-tools.js';
 import { resolveSettings, type Sources, sourceOf } from './resolve.js';
-import { type Rivals, rivalsOf, saysWhere } from './target.js';
+import { type Rivals, rivalsOf, saysWhere, withContext } from './target.js';
 
 type Choose = (rivals: Rivals, contextName: string) => Promise<'file' | 'context'>;
 

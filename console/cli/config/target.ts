@@ -4,27 +4,15 @@
  * changed.
  */
 import { shellOption } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { type Context, contextKeys } from '../../session/contexts.js';
+import { ask } from '../../terminal/confirm.js';
+import type { Target } from '../../terminal/context.js';
+import type { Output } from '../../terminal/output.js';
 import { clientSettings, configSetting, connectionSettings } from './common.js';
-import { type Context, contextKeys, withContext } from './contexts.js';
 import type { ConfigFile } from './file.js';
 import { resolveSettings, type Sources, sourceOf } from './resolve.js';
 import type { Setting } from './setting.js';
-
-export interface Target {
-  readonly cluster: string;
-  readonly servers: readonly string[];
-  /** Source of the cluster's name, e.g. `context prod`, `./quorate.yaml`, `--cluster`. */
-  readonly from: string;
-  /** Name of the context, if the cluster comes from one. */
-  readonly context: string | null;
-  /** The config file, if the operator has named one. */
-  readonly namedFile: string | undefined;
-  /**
-   * The flags of this command that selected the cluster and the credentials, each preceded by a space. No flag contains
-   * a secret.
-   */
-  readonly flags: string;
-}
 
 const named = { cluster: connectionSettings.cluster, nats: connectionSettings.nats } as const;
 
@@ -60,13 +48,6 @@ function optionText(flag: string, value: unknown): string {
   return shellOption(flag, String(value));
 }
 
-/**
- * Returns text such as `cluster prod (context prod)`, for the prompts and results of commands that change the cluster.
- */
-export function targetText({ cluster, from }: Target): string {
-  return `cluster ${cluster} (${from})`;
-}
-
 /** Whether the config file has connection settings; without any, the context in use applies. */
 export function saysWhere(file: ConfigFile): boolean {
   return contextKeys.some((key) => file.get(key) !== undefined);
@@ -84,4 +65,50 @@ export function rivalsOf(sources: Sources, name: string, context: Context, path:
   const isSame =
     byFile.cluster === byContext.cluster && byFile.servers.toSorted().join() === byContext.servers.toSorted().join();
   return isSame ? null : { byFile, byContext };
+}
+
+/**
+ * Returns a view of the config file in which all connection settings come from the context. Connection settings from
+ * two sources are never mixed.
+ */
+export function withContext(file: ConfigFile | null, name: string, context: Context, path: string): ConfigFile {
+  const keys: ReadonlySet<string> = new Set(contextKeys);
+  const values: Readonly<Record<string, unknown>> = { ...context };
+  return {
+    path,
+    title: `context ${name}`,
+    context: name,
+    warnings: file?.warnings,
+    get: (key) => (keys.has(key) ? values[key] : file?.get(key)),
+    where: (key) => (keys.has(key) ? `context ${name} in ${path}` : (file?.where(key) ?? path)),
+  };
+}
+
+/** @throws QuorateError `not-confirmed` if the operator chose neither, or there is no terminal to ask on. */
+export async function chooseTarget(
+  out: Output,
+  signal: AbortSignal,
+  { byFile, byContext }: Rivals,
+  contextName: string,
+): Promise<'file' | 'context'> {
+  const remedy = `Name one: ${shellOption('context', contextName)} for ${clusterOf(byContext)}, or ${shellOption('cluster', byFile.cluster)} for ${clusterOf(byFile)}.`;
+  if (!out.canAsk)
+    throw new QuorateError(
+      'not-confirmed',
+      `${byFile.from} and the context in use, ${contextName}, name different clusters; nothing was changed`,
+      { remedy },
+    );
+  const line = (number: number, target: Target): string =>
+    `  ${out.style('bold', String(number), out.io.stderr)}  ${clusterOf(target)}, from ${target.from}\n`;
+  out.io.stderr.write(
+    out.asText(`Two clusters are configured:\n${line(1, byFile)}${line(2, byContext)}`, out.io.stderr),
+  );
+  const typed = await ask(out, 'Type the number of the cluster to change: ', signal);
+  if (typed === '1') return 'file';
+  if (typed === '2') return 'context';
+  throw new QuorateError('not-confirmed', 'no cluster was chosen; nothing was changed', { remedy });
+}
+
+function clusterOf({ cluster, servers }: Target): string {
+  return `cluster ${cluster} at ${servers.join(', ')}`;
 }

@@ -39,16 +39,22 @@ const belowServer = ['messaging', 'node/raft', 'node/storage', 'node/model', 'no
 
 /** The folders of `console` below the command line, from the lowest layer up. Each may import those before it. */
 const consoleRooms = [
-  'place',
-  'local',
-  'presentation',
-  'model-files',
-  'rollout',
-  'admin',
-  'deploy',
-  'agent',
-  'tui',
+  ...['place', 'local', 'presentation', 'model-files', 'terminal', 'admin', 'session', 'rollout', 'model'],
+  ...['operations', 'inspect', 'deploy', 'agent', 'tui', 'demo'],
 ].map((room) => `console/${room}`);
+
+/** The files that load the code of a controller, and SQLite with it, when their command runs. */
+const loadsController = {
+  files: [
+    'console/cli/commands/cluster/snapshot.ts',
+    'console/cli/commands/controller/data-directory.ts',
+    'console/cli/commands/controller/node.ts',
+    'console/cli/commands/controller/recover.ts',
+    'console/cli/commands/operations/restore.ts',
+    'console/operations/save-snapshot.ts',
+  ],
+  folders: ['node', 'console/data-directory'],
+};
 
 export const directions: readonly Direction[] = [
   ...messagingRooms.map((folder, at) => ({ folder, ours: messagingRooms.slice(0, at), packages: true })),
@@ -62,25 +68,10 @@ export const directions: readonly Direction[] = [
     packages: true,
   },
   ...serverRooms.map((folder, at) => ({ folder, ours: [...belowServer, ...serverRooms.slice(0, at)], packages: true })),
-  ...consoleRooms.map((folder, at) => ({ folder, ours: ['messaging', ...consoleRooms.slice(0, at)], packages: true })),
+  ...consoleRooms.map((folder, at) => ({ folder, ours: ['messaging', ...consoleRooms.slice(0, at)], packages: true, lazily: loadsController })),
+  { folder: 'console/data-directory', ours: ['messaging', 'node', ...consoleRooms], packages: true },
   { folder: 'console/main', ours: ['console'], packages: true },
-  {
-    folder: 'console/cli',
-    ours: ['messaging', ...consoleRooms],
-    packages: true,
-    lazily: {
-      files: [
-        'console/cli/commands/controller/doctor.ts',
-        'console/cli/commands/controller/node.ts',
-        'console/cli/commands/controller/recover-offline.ts',
-        'console/cli/commands/controller/reset.ts',
-        'console/cli/commands/controller/restore-from.ts',
-        'console/cli/commands/cluster/snapshot.ts',
-        'console/cli/commands/cluster/snapshot-save.ts',
-      ],
-      folders: ['node'],
-    },
-  },
+  { folder: 'console/cli', ours: ['messaging', ...consoleRooms], packages: true, lazily: loadsController },
   { folder: 'test', ours: 'everything', packages: true },
 ];
 

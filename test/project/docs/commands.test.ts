@@ -4,12 +4,12 @@ import path from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
 import { nodeCommand } from '../../../console/cli/commands/controller/node.js';
-import { allSettings } from '../../../console/cli/commands/help/help.js';
 import { commands, root } from '../../../console/cli/commands/index.js';
-import { parseLine } from '../../../console/cli/commands/parse.js';
 import { loadConfigFile } from '../../../console/cli/config/file.js';
 import { resolveSettings, type Sources } from '../../../console/cli/config/resolve.js';
 import type { SettingTable } from '../../../console/cli/config/setting.js';
+import { parseLine } from '../../../console/cli/framework/parse.js';
+import { allSettings } from '../../../console/cli/help/help.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { documents } from './links.js';
 

@@ -3,7 +3,7 @@
  * the cluster.
  */
 import * as z from 'zod';
-import { contextSchema } from '../../../console/cli/config/contexts.js';
+import { contextSchema } from '../../../console/session/contexts.js';
 import { positionSchema, timelineSchema } from '../../../messaging/wire/position.js';
 import { snapshotViewSchema } from '../../../messaging/wire/schemas/api.js';
 import { eventSchema } from '../../../messaging/wire/schemas/events.js';

@@ -4,7 +4,7 @@
  */
 
 import * as z from 'zod';
-import { contextSchema } from '../../../console/cli/config/contexts.js';
+import { contextSchema } from '../../../console/session/contexts.js';
 import { wireErrorSchema } from '../../../messaging/wire/errors.js';
 import { positionSchema } from '../../../messaging/wire/position.js';
 import { versionRangeSchema } from '../../../messaging/wire/protocol.js';

@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { configDrafts } from '../../../console/cli/commands/demo/fleet.js';
-import { createModel, demoDrafts } from '../../../console/cli/commands/demo/model-data.js';
+import { configDrafts } from '../../../console/demo/fleet.js';
+import { createModel, demoDrafts } from '../../../console/demo/model-data.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';

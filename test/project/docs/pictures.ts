@@ -5,7 +5,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createModel, demoDrafts } from '../../../console/cli/commands/demo/model-data.js';
+import { createModel, demoDrafts } from '../../../console/demo/model-data.js';
 import type { ApiClient } from '../../../messaging/index.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { startCluster } from '../../support/cluster.js';

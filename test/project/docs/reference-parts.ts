@@ -2,8 +2,8 @@
 
 import { statusCommand } from '../../../console/cli/commands/cluster/status.js';
 import { nodeCommand } from '../../../console/cli/commands/controller/node.js';
-import { allSettings } from '../../../console/cli/commands/help/help.js';
 import { commands } from '../../../console/cli/commands/index.js';
+import { allSettings } from '../../../console/cli/help/help.js';
 import { bindings, contexts, keyLabel } from '../../../console/tui/key-bindings.js';
 import { uncertainErrors } from '../../../messaging/clients/api/may-be-done.js';
 import { routerLogCodes } from '../../../messaging/clients/router/log-codes.js';

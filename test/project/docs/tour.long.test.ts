@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { isAlive } from '../../../console/cli/commands/demo/processes.js';
+import { isAlive } from '../../../console/demo/processes.js';
 import { commandLineOf } from '../../../console/local/command-line.js';
 import { checkoutRoot, findTool } from '../../support/checkout.js';
 import { endWithUs, hasEnded } from '../../support/children.js';

@@ -1,6 +1,6 @@
 /** The health of NATS servers and certificates, and the remedies for deployed hosts, from given statuses. */
 import test from 'ava';
-import { judgeHost } from '../../../console/cli/commands/controller/doctor-host.js';
+import { judgeHost } from '../../../console/deploy/flows/host-doctor.js';
 import { credsFile } from '../../../console/deploy/layout.js';
 import { deployedPlace } from '../../../console/deploy/own-place.js';
 import type { Inspection } from '../../../messaging/nats/server-inspector.js';

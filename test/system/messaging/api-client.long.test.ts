@@ -1,7 +1,7 @@
 /** Tests the API client on a real nats-server, against a leader that the test impersonates. */
 import { mock } from 'node:test';
 import test from 'ava';
-import { withRequestIds } from '../../../console/cli/commands/request-ids.js';
+import { withRequestIds } from '../../../console/session/request-ids.js';
 import type { ForeignConnection } from '../../../messaging/clients/api/client.js';
 import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';

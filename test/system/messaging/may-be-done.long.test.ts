@@ -1,6 +1,6 @@
 /** A caller that gives up learns whether its change may have been carried out. */
 import test from 'ava';
-import { withRequestIds } from '../../../console/cli/commands/request-ids.js';
+import { withRequestIds } from '../../../console/session/request-ids.js';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { type ErrorCode, QuorateError } from '../../../messaging/wire/errors.js';

@@ -1,7 +1,7 @@
 /** Follows the reports of real router clients through real controllers to `--wait` on the command line. */
 import test, { type ExecutionContext } from 'ava';
-import { prepareWait, type WaitSettings, waitForRouters } from '../../../console/cli/commands/routers/wait.js';
-import { Output } from '../../../console/cli/output/output.js';
+import { prepareWait, type WaitSettings, waitForRouters } from '../../../console/rollout/flows/wait.js';
+import { Output } from '../../../console/terminal/output.js';
 import {
   type ApplyHandler,
   connectRouter,

@@ -1,9 +1,9 @@
 /** No boolean flag of any command is taken for its opposite. */
 import test from 'ava';
-import { allSettings } from '../../../console/cli/commands/help/help.js';
 import { commands, root } from '../../../console/cli/commands/index.js';
-import { parseLine } from '../../../console/cli/commands/parse.js';
 import { resolveSettings } from '../../../console/cli/config/resolve.js';
+import { parseLine } from '../../../console/cli/framework/parse.js';
+import { allSettings } from '../../../console/cli/help/help.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 
 const read = (line: string) => parseLine(line.split(' '), root, commands);

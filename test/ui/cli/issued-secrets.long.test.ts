@@ -3,7 +3,7 @@ import { globSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { encodeToken } from '../../../console/admin/auth/token.js';
-import { withoutSecrets } from '../../../console/cli/commands/cluster/support-bundle.js';
+import { withoutSecrets } from '../../../console/inspect/support-bundle.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
 import { logText } from '../../../messaging/util/log-line.js';
 import { folderJobs } from '../../../node/storage/snapshots/folder-jobs.js';

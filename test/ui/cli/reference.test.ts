@@ -1,8 +1,8 @@
 /** Rules that hold for all commands and their settings. */
 
 import test from 'ava';
-import { allSettings } from '../../../console/cli/commands/help/help.js';
 import { commands } from '../../../console/cli/commands/index.js';
+import { allSettings } from '../../../console/cli/help/help.js';
 import { isDangerous, type WorkflowName } from '../../../messaging/wire/schemas/operations.js';
 import { byCodeUnit } from '../../../node/model/index.js';
 import { jsonOutputs } from '../../project/docs/json-output.js';

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { readCluster } from '../../../console/admin/cluster-view.js';
-import { withPatience } from '../../../console/cli/commands/patience.js';
+import { withPatience } from '../../../console/session/patience.js';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';

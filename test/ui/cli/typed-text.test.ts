@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import test from 'ava';
 import { parse } from 'yaml';
 import * as z from 'zod';
-import { parseSets } from '../../../console/cli/commands/model/model-input.js';
+import { parseSets } from '../../../console/model/input.js';
 import { parseDocuments } from '../../../console/model-files/formats/entity-document.js';
 import { toJson, toYaml } from '../../../console/model-files/formats/serialize.js';
 import { parseYaml } from '../../../console/model-files/yaml/typed-yaml.js';

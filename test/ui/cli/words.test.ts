@@ -1,10 +1,9 @@
 /** Reading the words of the command line, and completing them. */
 import test from 'ava';
-import { completeWords } from '../../../console/cli/commands/help/completion.js';
-import { childrenOf } from '../../../console/cli/commands/help/help.js';
-import { byTopic } from '../../../console/cli/commands/help/topics.js';
 import { commands, root } from '../../../console/cli/commands/index.js';
-import { parseLine } from '../../../console/cli/commands/parse.js';
+import { parseLine } from '../../../console/cli/framework/parse.js';
+import { completeWords } from '../../../console/cli/help/completion.js';
+import { byTopic, childrenOf } from '../../../console/cli/help/help.js';
 
 const read = (line: string) => parseLine(line.split(' '), root, commands);
 const complete = (...words: string[]) => {

@@ -1,6 +1,6 @@
 /** A file is read as it was written, or refused with its line. What only looks suspicious gets a warning. */
 import test from 'ava';
-import { parseSets } from '../../../console/cli/commands/model/model-input.js';
+import { parseSets } from '../../../console/model/input.js';
 import { readEntityFile } from '../../../console/model-files/apply/entity-files.js';
 
 const read = (text: string, where = 'f.yaml', kind?: string) => readEntityFile(text, where, kind);

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { commands, root } from '../../../console/cli/commands/index.js';
-import { parseLine } from '../../../console/cli/commands/parse.js';
+import { parseLine } from '../../../console/cli/framework/parse.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { errorTable } from '../../../messaging/wire/errors.js';
 import { startRules } from '../../../node/member/start/decide-start.js';

@@ -1,23 +1,27 @@
-/**
- * `quorate auth init` and `set`: create a deployment's identities and the configuration of its NATS servers.
- */
+/** `quorate auth init`, `set` and `certificate`: create a deployment, and maintain the files of its NATS servers. */
 
+import * as z from 'zod';
 import { keyModes } from '../../../../messaging/nats/permissions.js';
 import { shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { keyPathOf } from '../../../admin/auth/access.js';
+import { serverDays } from '../../../admin/auth/certificate.js';
 import { type ManagedRole, registrarName } from '../../../admin/auth/deployment.js';
+import { renewServerCertificates } from '../../../admin/auth/flows/certificate.js';
+import { connectionFlags } from '../../../admin/auth/flows/outcome.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
 import { keysFor } from '../../../admin/auth/keys.js';
 import { modeOf } from '../../../admin/auth/mode.js';
 import { fileNames } from '../../../admin/auth/nats-config.js';
+import { AuthStore } from '../../../admin/auth/store.js';
+import { usageError } from '../../../terminal/context.js';
+import { done } from '../../../terminal/output.js';
 import { connectionSettings, setting, switchSetting, yesSetting } from '../../config/common.js';
 import { anyText, choice, integer, list, path, text } from '../../config/setting.js';
-import { defineGroup, usageError } from '../command.js';
-import { connectionFlags, done, folderSetting, openStore } from './common.js';
-import { defineFolderCommand } from './folder-command.js';
+import { folderSetting, reachSettings } from '../../flags/auth.js';
+import { defineFolderCommand, defineGroup } from '../../framework/command.js';
 
 const hostList = list(text(hostSchema));
 const reloadCommandSetting = setting({
@@ -108,7 +112,7 @@ export const authInitCommand = defineFolderCommand({
       'quorate auth init --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /etc/nats --reload-command /usr/local/bin/push-nats-accounts',
   },
   async run({ out }, given) {
-    const store = openStore(given.directory);
+    const store = new AuthStore(given.directory);
     if (given.mode === 'operator' && given.reloadCommand !== undefined) throw noReloadInOperatorMode();
     refuseSharedName([...given.controllers, ...given.operators, registrarName]);
     const wanted = {
@@ -206,7 +210,7 @@ export const authSetCommand = defineFolderCommand({
   async run({ out }, given) {
     if (given.signal === (given.reloadCommand !== undefined))
       throw usageError('exactly one of --reload-command and --reload-by-signal is needed', 'Give one of them.');
-    const { reloadCommand } = await openStore(given.directory).change(Date.now(), (held) => {
+    const { reloadCommand } = await new AuthStore(given.directory).change(Date.now(), (held) => {
       if (!modeOf({ deployment: held }).reloadsServers) throw noReloadInOperatorMode();
       return { ...held, reloadCommand: given.reloadCommand ?? null };
     });
@@ -216,4 +220,32 @@ export const authSetCommand = defineFolderCommand({
       () => `${done(out, `after each change, ${now}`)}\n  to try it: quorate auth push${folderFlags(given).dir}`,
     );
   },
+});
+
+export const authCertificateCommand = defineFolderCommand({
+  path: ['auth', 'certificate'],
+  summary: 'Create a new certificate for the NATS servers',
+  description: `A certificate is valid for ${serverDays} days, or until its authority expires. Without --authority, the authority stays the same, so clients need no change. With --nats-host, the names and addresses of the hosts change too.`,
+  settings: {
+    directory: folderSetting,
+    ...reachSettings,
+    hosts: setting({
+      flag: 'nats-host',
+      placeholder: 'HOST,...',
+      repeatable: true,
+      describe: 'Names or addresses of the hosts of the NATS servers, as clients reach them',
+      defaultText: 'as before',
+      schema: z.union([z.undefined(), list(text(hostSchema))]),
+    }),
+    authority: switchSetting({
+      flag: 'authority',
+      describe: 'Also renew the certificate authority for ten years. It keeps its key, so clients stay connected',
+    }),
+    yes: yesSetting,
+  },
+  examples: {
+    'Before the old certificate expires': 'quorate auth certificate',
+    'Before the authority expires': 'quorate auth certificate --authority',
+  },
+  run: renewServerCertificates,
 });

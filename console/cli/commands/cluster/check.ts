@@ -4,12 +4,11 @@ import { holderOfCreds } from '../../../../messaging/nats/creds.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import type { Role } from '../../../admin/nats-check/facts.js';
 import { plural } from '../../../presentation/format.js';
-import { clientSettings, connectionSettings, controllerIdFlag, setting } from '../../config/common.js';
+import { connectionOptions } from '../../../session/session.js';
+import { checkLines } from '../../../terminal/operation-lines.js';
+import { clientSettings, connectionSettings, controllerIdFlag, setting, verboseSetting } from '../../config/common.js';
 import { choice, durationMs, text } from '../../config/setting.js';
-import { checkLines } from '../../output/operation-lines.js';
-import { defineCommand, defineGroup } from '../command.js';
-import { verboseSetting } from '../operations/verbose.js';
-import { connectionOptions } from '../session.js';
+import { defineCommand, defineGroup } from '../../framework/command.js';
 
 export const checkGroup = defineGroup({
   path: ['check'],

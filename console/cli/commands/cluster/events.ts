@@ -1,26 +1,17 @@
-/** `quorate events`: shows live events, and past events that the controllers have stored. */
+/** `quorate events` and `quorate incidents`: what happens in the cluster, and what went wrong. */
 
 import * as z from 'zod';
-import type { ApiClient } from '../../../../messaging/clients/api/client.js';
-import { type HistoryQuery, historyPages } from '../../../../messaging/rules/history/read.js';
-import { boundedCache } from '../../../../messaging/util/caches.js';
-import { jsonBytes } from '../../../../messaging/util/json-size.js';
-import { QuorateError } from '../../../../messaging/wire/errors.js';
-import { type HistoryKind, historyKindOf, historyKinds } from '../../../../messaging/wire/history-kinds.js';
-import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
-import { protocolVersion } from '../../../../messaging/wire/protocol.js';
-import type { EntityChangeEvent, QuorateEvent } from '../../../../messaging/wire/schemas/events.js';
-import type { HistoryPage } from '../../../../messaging/wire/schemas/history.js';
-import { entityTypeOfKind, type ModelChange } from '../../../../messaging/wire/schemas/model.js';
-import { eventRowOf } from '../../../presentation/event-row.js';
-import { formatCount, formatTime } from '../../../presentation/format.js';
-import { fitted } from '../../../presentation/text.js';
+import { readIncidents } from '../../../../messaging/rules/history/read.js';
+import { historyKinds } from '../../../../messaging/wire/history-kinds.js';
+import { showEvents } from '../../../inspect/events.js';
+import { incidentColumns } from '../../../presentation/columns/incidents.js';
+import { formatTime } from '../../../presentation/format.js';
+import { printedColumns } from '../../../terminal/shared-columns.js';
+import { tableLines } from '../../../terminal/table.js';
+import { printList, type Shown } from '../../../terminal/watch.js';
 import { clientSettings, setting, switchSetting, watchSetting } from '../../config/common.js';
 import { anyText, choice, integer, list, pastTime } from '../../config/setting.js';
-import { type Output, styleOf } from '../../output/output.js';
-import { type CommandContext, defineCommand, usageError } from '../command.js';
-import { type Session, withSession } from '../session.js';
-import { aborted } from '../signals.js';
+import { defineCommand, defineSessionCommand } from '../../framework/command.js';
 
 /** An index of the model, or a time. */
 const sinceSchema = z.union(
@@ -28,7 +19,7 @@ const sinceSchema = z.union(
   { error: 'must be a time, such as 2h (two hours ago) or 2026-12-20T09:30, or an index of the model' },
 );
 
-const namespaces = ['cluster', 'router', 'entityChange', 'alert'] as const;
+export const namespaces = ['cluster', 'router', 'entityChange', 'alert'] as const;
 
 export const eventsCommand = defineCommand({
   path: ['events'],
@@ -102,215 +93,52 @@ export const eventsCommand = defineCommand({
       'quorate events --since 2h --kind alert,election,member,operation --no-follow',
     'The changes of the model since index 1200, as JSON lines': 'quorate events --since 1200 --no-follow --json',
   },
-  async run(context, given) {
-    const { since, until } = given;
-    if (given.once && since === undefined && until === undefined)
-      throw usageError(
-        '--no-follow without --since has nothing to show',
-        'Give --since 2h or --since INDEX, or leave --no-follow out.',
-      );
-    if (until !== undefined && typeof since === 'object' && 'index' in since)
-      throw usageError('--until cannot be used with an index', 'Give --since a time too, such as 2h.');
-    return withSession(context, given, async (session) => {
-      const { out } = context;
-      const signal = out.whileRead(context.signal);
-      const done = new AbortController();
-      const end = (): void => done.abort();
-      signal.addEventListener('abort', end);
-      const show = eventPrinter(out, given, end);
-      if (since === undefined && until === undefined) return follow(session, show, done.signal);
-      const once = given.once || until !== undefined;
-      const read = (): Promise<void> =>
-        since !== undefined && 'index' in since
-          ? readChanges(session.client, since.index, show, done.signal)
-          : readPast(context, session, { since: since?.at ?? 0, until, kinds: given.kinds }, show);
-      return replay(session, read, once, show, done.signal);
-    });
-  },
+  run: showEvents,
 });
 
-interface Wanted {
-  readonly kinds: readonly HistoryKind[] | undefined;
-  readonly namespaces: readonly string[] | undefined;
-  readonly types: readonly string[] | undefined;
-  readonly routers: readonly string[] | undefined;
-  readonly count: number | undefined;
-}
+const sinceDefaultMs = 7 * 24 * 3_600_000;
 
-/** Maximum number and size of past events, which are all collected in memory before they are shown. */
-const pastEventsMax = 50_000;
-const pastBytesMax = 128 * 1024 * 1024;
-/** Number of recent events whose keys are kept to detect duplicates. */
-const keysMax = 10_000;
-
-function eventPrinter(out: Output, wanted: Wanted, end: () => void): (event: QuorateEvent) => void {
-  const seen = boundedCache<string, true>(keysMax);
-  let shown = 0;
-  return (event) => {
-    const row = eventRowOf(event, Date.now());
-    if (seen.has(row.key) || !matches(event, wanted) || shown === wanted.count) return;
-    seen.set(row.key, true);
-    if (out.json) out.printJsonLine(event);
-    else out.print(eventLine(out, event));
-    shown += 1;
-    if (shown === wanted.count) end();
-  };
-}
-
-function matches(event: QuorateEvent, { kinds, namespaces: names, types, routers }: Wanted): boolean {
-  const type =
-    event.namespace === 'router' ? event.event_type : event.namespace === 'alert' ? event.severity : event.eventType;
-  return (
-    (kinds?.includes(historyKindOf(event)) ?? true) &&
-    (names?.includes(event.namespace) ?? true) &&
-    (types?.includes(type) ?? true) &&
-    (routers?.includes(routerOf(event) ?? '') ?? true)
-  );
-}
-
-function routerOf(event: QuorateEvent): string | undefined {
-  switch (event.namespace) {
-    case 'router':
-      return event.router_id;
-    case 'alert':
-      return event.alert_source_type === 'router' ? event.alert_source_id : event.related_entities['router'];
-    case 'entityChange': {
-      const entity = event.finalState ?? event.initialState;
-      return entity?.kind === 'router' ? entity.id : undefined;
-    }
-    case 'cluster':
-      return undefined;
-  }
-}
-
-export function eventLine(out: Output, event: QuorateEvent): string {
-  const row = eventRowOf(event, Date.now());
-  if (out.format === 'name') return row.event.event_id;
-  const time = out.isTerminal ? timeOf(row.at) : new Date(row.at).toISOString();
-  return `${out.style('dim', time)}  ${out.style(styleOf(row.level), fitted(row.type, 22))}  ${fitted(row.source, 12)}  ${row.sentence}`;
-}
-
-/** Local time, with the day if that is not today. */
-function timeOf(at: number): string {
-  const [day, time = ''] = formatTime(at).split(' ');
-  return day === formatTime(Date.now()).slice(0, 10) ? time : `${day} ${time}`;
-}
-
-async function follow({ client }: Session, show: (event: QuorateEvent) => void, done: AbortSignal): Promise<void> {
-  const stop = client.watchEvents(show);
-  await aborted(done);
-  stop();
-}
-
-/**
- * Shows past events, and then live events unless `once` is set. It subscribes before it reads the past, so that no
- * event is missed; the printer drops the duplicates.
- */
-async function replay(
-  { client }: Session,
-  readBefore: () => Promise<void>,
-  once: boolean,
-  show: (event: QuorateEvent) => void,
-  done: AbortSignal,
-): Promise<void> {
-  const waiting: QuorateEvent[] = [];
-  let live = false;
-  const stop = client.watchEvents((event) => {
-    if (live) show(event);
-    else waiting.push(event);
-  });
-  try {
-    await readBefore();
-    live = true;
-    if (once) return;
-    for (const event of waiting) show(event);
-    await aborted(done);
-  } finally {
-    stop();
-  }
-}
-
-const pageLimit = 500;
-
-/** Shows the past events that the controllers have stored, oldest first. */
-async function readPast(
-  { out }: CommandContext,
-  { client }: Session,
-  query: { readonly since: number; readonly until: number | undefined; readonly kinds: HistoryKind[] | undefined },
-  show: (event: QuorateEvent) => void,
-): Promise<void> {
-  const reading = newestEvents(client, { ...query, limit: pageLimit });
-  const { events, keptSince, more, trimmedUntil } = await out.during('Reading the history', reading);
-  if (query.since > 0 && (keptSince === null || keptSince > query.since))
-    out.note(`The history ${keptSince === null ? 'is empty' : `begins at ${formatTime(keptSince)}`}.`);
-  if (trimmedUntil !== undefined && trimmedUntil >= query.since)
-    out.note(
-      `Large changes up to ${formatTime(trimmedUntil)} are left out, because their values are not kept. \`quorate model history\` lists them.`,
-    );
-  if (more) out.warn(`only the newest ${formatCount(events.length)} events are shown`);
-  for (const event of events.toReversed()) show(event);
-}
-
-/** Joins the pages of the history, until they reach one of the limits. */
-async function newestEvents(client: ApiClient, query: HistoryQuery): Promise<HistoryPage> {
-  const events: QuorateEvent[] = [];
-  let joined: HistoryPage = { events, more: false, keptSince: null };
-  let bytes = 0;
-  for await (const page of historyPages(client, query)) {
-    events.push(...page.events);
-    joined = { ...page, events };
-    bytes += jsonBytes(page.events);
-    if (events.length >= pastEventsMax || bytes >= pastBytesMax) break;
-  }
-  return joined;
-}
-
-async function readChanges(
-  client: ApiClient,
-  since: number,
-  show: (event: QuorateEvent) => void,
-  done: AbortSignal,
-): Promise<void> {
-  let after = since === 0 ? null : await positionAt(client, since);
-  while (!done.aborted) {
-    const page = await client.request('model.changes', { after, limit: pageLimit }).catch(explainTooOld);
-    for (const change of page.changes) show(asEvent(change));
-    const last = page.changes.at(-1);
-    if (!page.more || last === undefined) return;
-    after = last.position;
-  }
-}
-
-/** Turns an index into a position, assuming that it refers to the controllers' current timeline. */
-async function positionAt(client: ApiClient, index: number): Promise<Position> {
-  const { position } = await client.request('model.changes', { after: null, limit: 1 });
-  return { ...position, index };
-}
-
-function explainTooOld(error: unknown): never {
-  if (!(error instanceof QuorateError) || error.code !== 'snapshot-required') throw error;
-  throw new QuorateError('snapshot-required', 'the controllers no longer keep changes that old', {
-    remedy: 'Give a later index; --since 0 begins with the oldest change that is kept.',
-    cause: error,
-  });
-}
-
-/** Turns a change from the journal into the event that was published for it. */
-function asEvent(change: ModelChange): EntityChangeEvent {
-  const { entity, position, previousIndex, type, at = entity.updatedAt, by } = change;
-  return {
-    v: protocolVersion,
-    namespace: 'entityChange',
-    event_src_id: 'journal',
-    event_id: formatPosition(position),
-    eventId: formatPosition(position),
-    timestamp: new Date(at).toISOString(),
-    eventType: type,
-    entityType: entityTypeOfKind[entity.kind] ?? entity.kind,
-    metadata: by === undefined ? undefined : { author: { type: 'operator', id: by, name: by } },
-    initialState: type === 'deleted' ? entity : null,
-    finalState: type === 'deleted' ? null : entity,
-    position,
-    previousIndex,
-  };
-}
+export const incidentsCommand = defineSessionCommand({
+  path: ['incidents'],
+  summary: 'Show what went wrong, for how long, and why',
+  description:
+    'An incident groups the events that belong together: a leader that was lost, the election, members that were unreachable for a time, alarms, failed operations. The newest comes first. It works without a leader too.',
+  settings: {
+    since: setting({
+      flag: 'since',
+      placeholder: 'TIME',
+      describe: 'Only incidents since this time: 2h, 3d, or a time such as 2026-12-20T09:30',
+      defaultText: '7d',
+      schema: pastTime().optional(),
+    }),
+    until: setting({
+      flag: 'until',
+      placeholder: 'TIME',
+      describe: 'Only incidents until this time',
+      schema: pastTime().optional(),
+    }),
+    watch: watchSetting,
+    ...clientSettings,
+  },
+  examples: {
+    'Why did writes stop an hour ago?': 'quorate incidents --since 2h',
+    'Everything that happened then': 'quorate events --since 2h --until 1h',
+  },
+  async run(context, given, { client }) {
+    const { out } = context;
+    const since = given.since ?? Date.now() - sinceDefaultMs;
+    const show = async (): Promise<Shown> => {
+      const json = await readIncidents(client, { since, until: given.until });
+      const { incidents, keptSince } = json;
+      const notes = keptSince !== null && keptSince > since ? [`The history begins at ${formatTime(keptSince)}.`] : [];
+      const columns = printedColumns(out, incidentColumns, { now: Date.now() });
+      if (incidents.length > 0) return { json, lines: tableLines(out, incidents, columns), notes };
+      return {
+        json,
+        lines: [],
+        notes: [`No incident since ${formatTime(Math.max(since, keptSince ?? since))}.`, ...notes],
+      };
+    };
+    await printList(context, given, show, 'Reading the history');
+  },
+});

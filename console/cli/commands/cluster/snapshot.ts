@@ -5,29 +5,29 @@ import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { SnapshotView } from '../../../../messaging/wire/schemas/api.js';
 import { readCluster } from '../../../admin/cluster-view.js';
+import { saveSnapshot } from '../../../operations/save-snapshot.js';
+import { listSnapshots, type SnapshotList, wholeFileMaxMs } from '../../../operations/snapshots.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { snapshotColumns } from '../../../presentation/columns/snapshots.js';
 import { countsInWords, formatBytes } from '../../../presentation/format.js';
 import { unprunedNote } from '../../../presentation/snapshots.js';
 import { clean } from '../../../presentation/text.js';
+import { withSession } from '../../../session/session.js';
+import { inTarget } from '../../../terminal/context.js';
+import { printedColumns } from '../../../terminal/shared-columns.js';
+import { tableLines } from '../../../terminal/table.js';
+import { printList, type Shown } from '../../../terminal/watch.js';
 import {
   clientSettings,
   nodeSetting,
   requestIdSetting,
   setting,
+  switchSetting,
   watchSetting,
   yesSetting,
 } from '../../config/common.js';
 import { anyText } from '../../config/setting.js';
-import { printedColumns } from '../../output/shared-columns.js';
-import { tableLines } from '../../output/table.js';
-import { printList, type Shown } from '../../output/watch.js';
-import { always, argument, defineCommand, defineGroup, inTarget } from '../command.js';
-import { defineSessionCommand, withSession } from '../session.js';
-import { listSnapshots, type SnapshotList } from './list-snapshots.js';
-
-/** Timeout for writing or reading a whole snapshot. Either takes half a minute for a million entities. */
-export const wholeFileMaxMs = 300_000;
+import { always, argument, defineCommand, defineGroup, defineSessionCommand } from '../../framework/command.js';
 
 export const snapshotGroup = defineGroup({
   path: ['snapshot'],
@@ -253,3 +253,36 @@ const originWords = {
   automatic: 'automatic backup before the model was replaced',
   transfer: 'written for transfer to another member',
 } as const;
+
+export const snapshotSaveCommand = defineCommand({
+  path: ['snapshot', 'save'],
+  summary: 'Save a snapshot of the model to a file on this machine',
+  description:
+    'The file ends up on the machine where you run this command; `quorate snapshot create` leaves one on a controller instead. A controller writes a new snapshot while it keeps serving, and sends it through NATS. The file gets its name only after it was checked against its checksums on this machine. A snapshot from the leader holds every write that was acknowledged before the command began. With --node, it holds what that controller has applied, and needs no quorum. Read-only access is enough.',
+  args: {
+    file: argument({
+      placeholder: 'FILE',
+      required: true,
+      completes: 'file',
+      describe: 'The file to write, on this machine',
+      schema: anyText,
+    }),
+  },
+  settings: {
+    node: nodeSetting('The controller that writes it', 'the leader'),
+    name: setting({
+      flag: 'name',
+      placeholder: 'NAME',
+      describe: 'Save this snapshot of `quorate snapshot list` instead of a new one',
+      schema: anyText.optional(),
+    }),
+    force: switchSetting({ flag: 'force', describe: 'Replace FILE if it exists' }),
+    yes: yesSetting,
+    ...clientSettings,
+  },
+  examples: {
+    'A backup on this machine': 'quorate snapshot save backup.snapshot',
+    'From a survivor, when the quorum is lost': 'quorate snapshot save rescue.snapshot --node ctrl2',
+  },
+  run: saveSnapshot,
+});

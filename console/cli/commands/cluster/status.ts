@@ -1,27 +1,19 @@
-/** `quorate status`: shows the cluster's health in one sentence, with reasons and members. */
+/** `quorate status` and `quorate verify`: whether the cluster is healthy, and its members agree. */
 
-import type { ApiClient } from '../../../../messaging/clients/api/client.js';
-import { insecurityOf } from '../../../../messaging/rules/health/insecurity.js';
-import type { Reason } from '../../../../messaging/rules/health/reasons.js';
-import { gateText } from '../../../../messaging/rules/health/version-reasons.js';
-import { wallTime } from '../../../../messaging/util/steady-time.js';
-import type { OperationView } from '../../../../messaging/wire/schemas/operations.js';
-import type { Rejections } from '../../../../messaging/wire/schemas/rollout.js';
-import { type ClusterView, followCluster, newestOperations, readCluster } from '../../../admin/cluster-view.js';
-import { aimedText } from '../../../presentation/aimed-commands.js';
-import { withOperation } from '../../../presentation/operation-reasons.js';
-import { rejectingRouters, servingStatus, withRouterReasons } from '../../../presentation/rejections.js';
-import { policyNote } from '../../../presentation/stages.js';
-import { cells, wrap } from '../../../presentation/text.js';
-import { glyphs } from '../../../presentation/tones.js';
-import { clientSettings, watchSetting } from '../../config/common.js';
-import { type Output, styleOf } from '../../output/output.js';
-import { watch } from '../../output/watch.js';
-import { type CommandContext, followUp } from '../command.js';
-import { verboseSetting } from '../operations/verbose.js';
-import { rolloutCommand } from '../rollout/follow.js';
-import { defineSessionCommand } from '../session.js';
-import { memberLines } from './member-table.js';
+import { followCluster, readCluster } from '../../../admin/cluster-view.js';
+import { askLeader, shownStatus } from '../../../inspect/status.js';
+import { verifyModels } from '../../../inspect/verify.js';
+import { watch } from '../../../terminal/watch.js';
+import {
+  clientSettings,
+  setting,
+  switchSetting,
+  verboseSetting,
+  watchSetting,
+  yesSetting,
+} from '../../config/common.js';
+import { durationMs } from '../../config/setting.js';
+import { defineSessionCommand } from '../../framework/command.js';
 
 export const statusCommand = defineSessionCommand({
   path: ['status'],
@@ -44,112 +36,42 @@ export const statusCommand = defineSessionCommand({
       const follower = await followCluster(client, connection, given.cluster);
       const show = async () => {
         const view = follower.view();
-        return shown(context, view, await askLeader(client, view), given.verbose);
+        return shownStatus(context, view, await askLeader(client, view), given.verbose);
       };
       await watch(out, { signal, show });
       follower.stop();
       return 0;
     }
     const view = await out.during('Asking the controllers', readCluster(client, given.cluster));
-    const { json, lines } = shown(context, view, await askLeader(client, view), given.verbose);
+    const { json, lines } = shownStatus(context, view, await askLeader(client, view), given.verbose);
     out.result(json, () => lines);
     return view.health.level === 'bad' ? 1 : 0;
   },
 });
 
-/** Details that are not part of the statuses, and are therefore requested from the leader. */
-interface FromLeader {
-  readonly operations: readonly OperationView[];
-  readonly entities: Rejections['entities'];
-}
-
-/** Timeout for reading the routers' rejections, so that an unresponsive leader does not delay the status. */
-const rejectionsMaxMs = 1_000;
-
-async function askLeader(client: ApiClient, view: ClusterView): Promise<FromLeader> {
-  const [operations, rejections] = await Promise.all([
-    newestOperations(client, view),
-    rejectingRouters(view.facts) === 0
-      ? null
-      : client.request('routers.rejections', {}, { timeoutMs: rejectionsMaxMs }).catch(() => null),
-  ]);
-  return { operations, entities: rejections?.entities ?? [] };
-}
-
-function shown(
-  context: CommandContext,
-  { facts, health: judged, rows }: ClusterView,
-  { operations, entities }: FromLeader,
-  verbose: boolean,
-): { json: unknown; lines: readonly string[] } {
-  const { out } = context;
-  const controllers = [...facts.nodes.values()].map((record) => record.status);
-  const found = withRouterReasons(judged.reasons, facts, entities, {
-    undo: (change, only) => `${followUp(context, 'model undo', change)}${only ? ' --only' : ''}`,
-    list: '`quorate routers --offline`',
-    retry: (router) => `\`${followUp(context, 'routers retry', router)}\``,
-    rollout: (verb) => `\`${rolloutCommand(context, verb)}\``,
-  });
-  const reasons = withOperation(found, operations[0], wallTime(facts)).map((reason) => ({
-    ...reason,
-    change: undefined,
-    remedy: remedyOf(context, reason),
-  }));
-  const health = { ...judged, brief: undefined, reasons };
-  const view = { facts, health, rows };
-  const policy = policyNote(servingStatus(facts));
-  const told = operations.filter(({ id }) => reasons.some(({ operation }) => operation === id));
-  const json = { at: wallTime(facts), cluster: facts.cluster, health, operations: told, controllers };
-  return {
-    json,
-    lines: [
-      ...healthLines(out, view),
-      ...(view.rows.length === 0 ? [] : ['', ...memberLines(out, view)]),
-      ...(policy === null ? [] : ['', ...wrap(policy, out.wrapWidth).map((line) => out.style('dim', line))]),
-      ...(verbose ? gateLines(out, view) : []),
-    ],
-  };
-}
-
-/** Lists the raised feature gates, that is, the features in use that an older controller would not support. */
-function gateLines(out: Output, { rows }: ClusterView): readonly string[] {
-  const gates = rows.find((row) => row.leads)?.record?.status.gates ?? [];
-  if (gates.length === 0) return [];
-  const [first = '', ...rest] = wrap(`Features in use: ${gateText(gates)}`, out.wrapWidth - 2);
-  return ['', ...[first, ...rest.map((line) => `  ${line}`)].map((line) => out.style('dim', line))];
-}
-
-/**
- * Returns the remedy for a reason. For an operation, it adds the command that corresponds to the key that the console
- * offers.
- */
-function remedyOf(context: CommandContext, { code, remedy, operation, resumable }: Reason): string {
-  if (code === 'operation-running') return `${remedy}  ${followUp(context, 'operations watch', operation ?? 'ID')}`;
-  if (code === 'operation-failed')
-    return `${remedy}  ${followUp(context, `operations ${resumable === true ? 'resume' : 'show'}`, operation ?? 'ID')}`;
-  // Programs compare the remedies in JSON, and know their own target.
-  return context.out.json ? remedy : aimedText(remedy, context.target?.flags);
-}
-
-/** The health sentence, followed by the reasons with their remedies. */
-export function healthLines(out: Output, { health, facts }: ClusterView): readonly string[] {
-  const width = out.wrapWidth - 4;
-  const [sentence = '', ...more] = wrap(health.sentence, width);
-  const cluster = `cluster ${facts.cluster}`;
-  const isOneLine = more.length === 0 && cells(sentence) + cells(cluster) <= width;
-  const head = `${out.style(styleOf(health.level), glyphs[health.level])} ${out.style('bold', sentence)}`;
-  const heads = isOneLine
-    ? [`${head}  ${out.style('dim', cluster)}`]
-    : [head, ...more.map((line) => `  ${out.style('bold', line)}`), `  ${out.style('dim', cluster)}`];
-  const reasons = health.reasons.flatMap((reason) => {
-    const [first = '', ...rest] = wrap(reason.sentence, width);
-    return [
-      `  ${out.style(styleOf(reason.level), glyphs[reason.level])} ${first}`,
-      ...rest.map((line) => `    ${line}`),
-      ...(reason.remedy === '' ? [] : wrap(reason.remedy, width).map((line) => `    ${out.style('dim', line)}`)),
-    ];
-  });
-  const insecurity = insecurityOf(facts);
-  const banner = insecurity === null ? [] : [out.style('bad', `${glyphs.bad} ${insecurity}`), ''];
-  return [...banner, ...heads, ...reasons];
-}
+export const verifyCommand = defineSessionCommand({
+  path: ['verify'],
+  summary: 'Compare the models of all members',
+  description:
+    'Each member hashes its whole model at the same position, while writes continue. Members that do not reach that position in time are listed. The leader runs the same comparison on a schedule, and immediately if this command finds a difference, and then raises an alarm that names the minority. Exit code 1 if models differ, or if fewer than two of several members could be compared.',
+  changes: (_words, flags) => flags['acknowledge'] !== undefined,
+  settings: {
+    acknowledge: switchSetting({
+      flag: 'acknowledge',
+      describe: 'If all members hold the same model, clear the alarm voted-after-loss',
+    }),
+    yes: yesSetting,
+    ...clientSettings,
+    timeoutMs: setting({
+      ...clientSettings.timeoutMs,
+      describe: 'How long it may take in total; a member needs about twenty seconds for a million entities',
+      defaultText: '2m',
+      schema: durationMs(1, 3_600_000).default(120_000),
+    }),
+  },
+  examples: {
+    'Do they agree?': 'quorate verify',
+    'In a script: list the members in the minority': "quorate verify --json | jq -r '.differing[]'",
+  },
+  run: verifyModels,
+});

@@ -1,10 +1,11 @@
 /** `quorate log-level`: shows or changes the log level of a running controller. */
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { formatTime } from '../../../presentation/format.js';
+import { withSession } from '../../../session/session.js';
+import { inTarget, usageError } from '../../../terminal/context.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';
 import { choice, durationMs, formatDuration, text } from '../../config/setting.js';
-import { argument, defineCommand, inTarget, usageError } from '../command.js';
-import { withSession } from '../session.js';
+import { argument, defineCommand } from '../../framework/command.js';
 
 export const logLevelCommand = defineCommand({
   path: ['log-level'],

@@ -9,6 +9,8 @@ import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { spokenVersions } from '../../../../messaging/wire/protocol.js';
 import { upgradePendingFile } from '../../../deploy/layout.js';
 import { deployedPlace } from '../../../deploy/own-place.js';
+import { connectionOptions } from '../../../session/session.js';
+import { aborted } from '../../../terminal/context.js';
 import {
   connectionSettings,
   controllerIdFlag,
@@ -34,9 +36,8 @@ import {
   text,
   timeValue,
 } from '../../config/setting.js';
-import { defineCommand } from '../command.js';
-import { connectionOptions } from '../session.js';
-import { aborted, runDaemon } from '../signals.js';
+import { defineCommand } from '../../framework/command.js';
+import { runDaemon } from '../../framework/signals.js';
 
 export const nodeSettings = {
   id: setting({

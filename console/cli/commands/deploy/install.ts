@@ -1,17 +1,29 @@
-import { QuorateError } from '../../../../messaging/wire/errors.js';
-import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
-import type { Change } from '../../../deploy/changes.js';
-import { findNatsProgram } from '../../../deploy/programs.js';
-import { flushDisks } from '../../../deploy/system.js';
-import { dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
+/** `quorate deploy install`, `uninstall` and `router`: the commands that root runs on a host. */
+
+import { configuredRouter } from '../../../admin/auth/router-config.js';
+import * as at from '../../../deploy/layout.js';
+import { hostConfigPaths } from '../../../deploy/layout.js';
+import {
+  dryRunSetting,
+  fileSetting,
+  setting,
+  switchSetting,
+  understoodSetting,
+  verboseSetting,
+  yesSetting,
+} from '../../config/common.js';
+import { parseConfigFile } from '../../config/file.js';
+import { asHostController } from '../../config/host.js';
+import { resolveSettings } from '../../config/resolve.js';
 import { durationMs, path } from '../../config/setting.js';
-import { checkLines, findingLines } from '../../output/operation-lines.js';
-import type { Output } from '../../output/output.js';
-import { done } from '../auth/common.js';
-import { argument, type Command, configKeysOf, defineCommand } from '../command.js';
-import { nameOfGiven, readGiven } from '../given-file.js';
-import { verboseSetting } from '../operations/verbose.js';
-import { acceptDowntimeSetting } from './common.js';
+import { agentToInstall } from '../../flags/agent.js';
+import { reachSetting } from '../../flags/auth.js';
+import { acceptDowntimeSetting } from '../../flags/deploy.js';
+import { givenToken, tokenSettings } from '../../flags/token.js';
+import { argument, type Command, configKeysOf, defineCommand } from '../../framework/command.js';
+import { nodeSettings, refuseUnusable } from '../controller/node.js';
+
+const loadInstall = () => import('../../../deploy/flows/install.js');
 
 export const installSettings = {
   dryRun: dryRunSetting('Run the checks, list what would change, and change nothing'),
@@ -25,19 +37,6 @@ export const installSettings = {
   yes: yesSetting,
   verbose: verboseSetting(),
 } as const;
-
-/** Loads the modules that only an installation needs, on demand. */
-export async function installer() {
-  const [checks, changes, services, started, system, quorum] = await Promise.all([
-    import('../../../deploy/host-checks.js'),
-    import('../../../deploy/changes.js'),
-    import('../../../deploy/services.js'),
-    import('../../../deploy/started.js'),
-    import('../../../deploy/system.js'),
-    import('./host-quorum.js'),
-  ]);
-  return { ...checks, ...changes, ...services, ...started, ...system, ...quorum };
-}
 
 /** `allCommands` gives the settings that the config file of the host may hold. */
 export const deployInstallCommand = (allCommands: () => readonly Command[]): Command =>
@@ -74,117 +73,71 @@ export const deployInstallCommand = (allCommands: () => readonly Command[]): Com
       'Install or update this host': 'quorate deploy install ctrl1.bundle',
     },
     async run(context, given) {
-      const { out, env, signal } = context;
-      const { bundleBytesMax, decodeBundle } = await import('../../../deploy/bundle.js');
-      const text = await readGiven(given.bundle, {
-        bytesMax: bundleBytesMax,
-        remedy: 'Copy the bundle of this host here.',
-      });
-      const bundle = decodeBundle(text, nameOfGiven(given.bundle));
-      const host = await installer();
-      const report = new Report(out, bundle.id, given);
-      report.require(host.systemFindings());
-      const natsProgram = findNatsProgram(env);
-      report.require([
-        ...host.natsProgramFindings(natsProgram, bundle),
-        ...(given.behindNat ? [] : [await host.addressFinding(bundle)]),
-        host.occupancyFinding(bundle, host.readOccupancy(), given.newKeys),
-        ...(await host.portFindings(bundle)),
-      ]);
-      const { certificateFindings, natsConfigFindings } = await import('../../../deploy/bundle-checks.js');
-      report.require([...certificateFindings(bundle, Date.now()), ...natsConfigFindings(bundle, natsProgram ?? '')]);
-      const { settingsFindings } = await import('./settings-check.js');
-      report.require(settingsFindings(bundle, configKeysOf(allCommands())));
-      const nats = host.natsService(bundle, natsProgram ?? '');
-      // Write the installation record first, so that a rerun recognises an interrupted installation as its own.
-      const first = { ...nats, files: [host.recordOf(bundle), ...nats.files] };
-      const changes = host.changesFor([first, host.controllerService(bundle)]);
-      // Replacing all keys cannot avoid an interruption, because hosts with different keys do not reach each other.
-      const replacesKeys = given.newKeys && host.readRecord()?.account !== bundle.account;
-      const stop = { ...given, id: bundle.id, changes, acceptsDowntime: given.acceptsDowntime || replacesKeys };
-      await host.withReservation(context, stop, async (findings, reserved) => {
-        report.check(findings);
-        report.apply(reserved);
-        const patience = { timeoutMs: given.timeoutMs, signal };
-        await report.end(() => out.during(`Waiting for ${bundle.id}`, host.awaitController(bundle, patience)));
-      });
-      if (!given.dryRun && given.bundle !== '-') out.note(`${given.bundle} holds private keys: delete it now.`);
+      const checkSettings = (text: string, env: NodeJS.ProcessEnv): void => {
+        const file = parseConfigFile(text, hostConfigPaths.controller, configKeysOf(allCommands()));
+        refuseUnusable(resolveSettings(nodeSettings, { flags: {}, env, file }));
+      };
+      await (await loadInstall()).installBundle({ ...context, asHostController }, { ...given, checkSettings });
     },
   });
 
-/**
- * Maximum number of changed paths to list one by one. A first installation changes many more, which are summarised in
- * one line.
- */
-const pathsShownMax = 8;
+export const deployUninstallCommand = defineCommand({
+  path: ['deploy', 'uninstall'],
+  summary: 'Remove the controller and the NATS server from this host, and keep their data',
+  description:
+    'Run it as root. It stops both services and removes their units, unless that would cost the cluster its quorum. The data, the keys and the settings stay, so `quorate deploy install` brings the same controller back. It does not change the members of the cluster: run `quorate deploy remove` first if the host leaves for good. The package, the system users and a router on this host stay.',
+  settings: {
+    deletesData: switchSetting({
+      flag: 'delete-data',
+      describe: `Also delete the keys, the settings, and ${at.dataFolder} with its backups; this cannot be undone`,
+    }),
+    acceptsDowntime: acceptDowntimeSetting,
+    dryRun: dryRunSetting('Run the checks, list what would change, and change nothing'),
+    yes: yesSetting,
+    understood: understoodSetting('ID', 'The id of the controller; needed with --yes and --delete-data'),
+    verbose: verboseSetting(),
+  },
+  examples: {
+    'Remove the services': 'quorate deploy uninstall',
+    'What would be deleted with the data?': 'quorate deploy uninstall --delete-data --dry-run',
+  },
+  run: async (context, given) => (await loadInstall()).uninstall({ ...context, asHostController }, given),
+});
 
-/** Shows the checks and changes of an installation as they happen, or as one JSON document at the end. */
-export class Report {
-  readonly #out: Output;
-  readonly #id: string;
-  readonly #dryRun: boolean;
-  readonly #verbose: boolean;
-  readonly #findings: Finding[] = [];
-  /** The titles of the changes that were made, by key. */
-  readonly #changes = new Map<string, string>();
-
-  constructor(out: Output, id: string, { dryRun, verbose }: { readonly dryRun: boolean; readonly verbose: boolean }) {
-    this.#out = out;
-    this.#id = id;
-    this.#dryRun = dryRun;
-    this.#verbose = verbose;
-  }
-
-  /** Adds the last findings, and shows all findings. @throws QuorateError `check-failed` */
-  check(findings: readonly Finding[]): void {
-    this.require(findings);
-    this.#show(this.#findings);
-  }
-
-  #show(findings: readonly Finding[]): void {
-    for (const line of checkLines(this.#out, findings, this.#verbose)) this.#out.note(line);
-  }
-
-  /**
-   * Adds the findings of checks that must pass before the later checks can run.
-   * @throws QuorateError `check-failed` if one of them has failed.
-   */
-  require(findings: readonly Finding[]): void {
-    this.#findings.push(...findings);
-    const failed = findings.find(({ outcome }) => outcome === 'fail');
-    if (failed === undefined) return;
-    this.#show(this.#findings.filter((each) => each !== failed));
-    throw new QuorateError('check-failed', `${failed.sentence}; nothing was changed`, {
-      remedy: failed.remedy,
-      details: { findings: this.#findings },
+export const deployRouterCommand = defineCommand({
+  path: ['deploy', 'router'],
+  summary: 'Enrol this machine as a router, and run the reference router as a service',
+  description: `Run it as root. It does what \`quorate router enrol\` does, in ${at.routerFolder}, then installs and starts quorate-router.service, and waits until the router has the model. Run it again without a token to update the unit and the rules, or after you have upgraded the package or Node. It restarts the router only if something has changed.\nIf ${hostConfigPaths.router} has \`router.apply\`, the router is an agent. Its service then runs as root, and may write to the folders of its files.`,
+  settings: {
+    ...tokenSettings,
+    agentFile: fileSetting({
+      flag: 'agent',
+      describe: 'Install an agent, with the section `router.apply` of this YAML file',
+    }),
+    servers: setting({
+      ...reachSetting,
+      env: undefined,
+      key: undefined,
+      describe: 'New addresses of the NATS servers, if the router can reach none of those that it knows',
+      defaultText: 'those of the token, or of the installed router',
+    }),
+    ...installSettings,
+  },
+  examples: {
+    'On the router, as root': 'quorate deploy router --token TOKEN',
+    'An agent that configures another program': 'quorate deploy router --token TOKEN --agent agent.yaml',
+    'After an upgrade of the package': 'quorate deploy router',
+  },
+  async run(context, given) {
+    const installed =
+      (given.token ?? given.tokenFrom) === undefined ? configuredRouter(hostConfigPaths.router).id : undefined;
+    const issued = installed === undefined ? await givenToken(given) : null;
+    const readAgent = () => agentToInstall(given.agentFile);
+    await (await import('../../../deploy/flows/install-router.js')).installRouter(context, {
+      ...given,
+      installed,
+      issued,
+      readAgent,
     });
-  }
-
-  apply(changes: readonly Change[]): void {
-    const out = this.#out;
-    const due = changes.filter(({ key }) => !this.#changes.has(key));
-    const paths = due.filter(({ isOfPath }) => isOfPath === true);
-    for (const change of due) {
-      this.#changes.set(change.key, change.title);
-      if (this.#dryRun) {
-        if (!out.json) out.print(`  would ${change.title}`);
-        continue;
-      }
-      change.apply();
-      if (change.isOfPath !== true) flushDisks();
-      if (paths.length <= pathsShownMax || !paths.includes(change)) out.note(`  ${done(out, change.title)}`);
-      else if (change === paths.at(-1)) out.note(`  ${done(out, `write ${paths.length} files and folders`)}`);
-    }
-  }
-
-  async end(verify: () => Promise<Finding>): Promise<void> {
-    const out = this.#out;
-    if (this.#changes.size === 0) out.note('Nothing needs to change.');
-    if (!this.#dryRun) flushDisks();
-    const seen = this.#dryRun ? [] : [await verify()];
-    const findings = [...this.#findings, ...seen];
-    out.result({ id: this.#id, dryRun: this.#dryRun, findings, changes: [...this.#changes.values()] }, () =>
-      this.#dryRun ? 'Nothing was changed (--dry-run).' : findingLines(out, seen).join('\n').trimStart(),
-    );
-  }
-}
+  },
+});

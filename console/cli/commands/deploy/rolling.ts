@@ -1,12 +1,18 @@
 /** `quorate deploy upgrade`, `finalize`, `rollback` and `renew`: change all hosts through ssh, one at a time. */
 
-import { clientSettings, dryRunSetting, nodeSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
+import {
+  clientSettings,
+  dryRunSetting,
+  nodeSetting,
+  setting,
+  switchSetting,
+  verboseSetting,
+  yesSetting,
+} from '../../config/common.js';
 import { path, timeValue } from '../../config/setting.js';
-import { folderSetting } from '../auth/common.js';
-import { defineFolderCommand } from '../auth/folder-command.js';
-import { always, argument } from '../command.js';
-import { verboseSetting } from '../operations/verbose.js';
-import { acceptDowntimeSetting, hostTimeoutSetting, sshUserSchema } from './common.js';
+import { folderSetting } from '../../flags/auth.js';
+import { acceptDowntimeSetting, hostTimeoutSetting, sshUserSchema } from '../../flags/deploy.js';
+import { always, argument, defineFolderCommand } from '../../framework/command.js';
 
 const settings = {
   sshUser: setting({
@@ -62,7 +68,7 @@ const upgradeCommand = defineFolderCommand({
   },
   async run(context, given) {
     const { readPackageFile } = await import('../../../deploy/package-file.js');
-    await (await import('./rolling-flow.js')).changeHosts(context, given, readPackageFile(given.file));
+    await (await import('../../../deploy/flows/upgrade.js')).changeHosts(context, given, readPackageFile(given.file));
   },
 });
 
@@ -77,7 +83,7 @@ const finalizeCommand = defineFolderCommand({
   settings: { ...allHostsSettings, dryRun: dryRunSetting(), probationMs: probationSetting },
   examples: { 'After an upgrade with --no-finalize': 'quorate deploy finalize --ssh root' },
   async run(context, given) {
-    await (await import('./rolling-flow.js')).finalizeHosts(context, { ...given, only: undefined });
+    await (await import('../../../deploy/flows/upgrade.js')).finalizeHosts(context, { ...given, only: undefined });
   },
 });
 
@@ -97,7 +103,7 @@ const rollbackCommand = defineFolderCommand({
   },
   examples: { 'After an upgrade has failed': 'quorate deploy rollback --ssh root' },
   async run(context, given) {
-    await (await import('./rollback-flow.js')).rollBackHosts(context, given);
+    await (await import('../../../deploy/flows/rollback.js')).rollBackHosts(context, given);
   },
 });
 
@@ -112,7 +118,7 @@ const renewCommand = defineFolderCommand({
     'Before the certificates expire': 'quorate deploy renew --ssh root',
   },
   async run(context, given) {
-    await (await import('./rolling-flow.js')).changeHosts(context, given, null);
+    await (await import('../../../deploy/flows/upgrade.js')).changeHosts(context, given, null);
   },
 });
 

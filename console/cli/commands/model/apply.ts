@@ -1,44 +1,21 @@
-/** `quorate apply` and `quorate diff`: make the model match a set of files, or show where it differs from them. */
+/** `quorate apply`, `diff` and `import`: change the model from files, or compare it with them. */
 
-import type { ApiClient, RequestOptions } from '../../../../messaging/clients/api/client.js';
-import { isUncertain, remedyOfCause } from '../../../../messaging/clients/api/may-be-done.js';
-import { patchBetween } from '../../../../messaging/rules/model/patch.js';
-import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
-import { usesConfigs, withoutNext } from '../../../../messaging/wire/kinds/config.js';
-import { entityKey, nameKey } from '../../../../messaging/wire/model/entity-key.js';
-import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
-import { refuseReadOnly } from '../../../admin/read-only.js';
-import { commandOfApply, prefixOf } from '../../../model-files/apply/apply-command.js';
-import { phasesOf, planApply, type Step } from '../../../model-files/apply/apply-plan.js';
-import { type Manifest, manifestOf } from '../../../model-files/apply/manifests.js';
-import { atPlace, closedGate, entityRules } from '../../../model-files/cluster/entity-rules.js';
-import { readModel, type WholeModel } from '../../../model-files/cluster/read-model.js';
-import { type WriteCommand, Writes } from '../../../model-files/cluster/run-writes.js';
+import { applyFiles, diffFiles } from '../../../model/apply.js';
+import { importFiles } from '../../../model/import.js';
+import { kinds } from '../../../model/read.js';
 import { applySetTag } from '../../../model-files/formats/key-tags.js';
-import { formatCount, plural } from '../../../presentation/format.js';
-import { clean } from '../../../presentation/text.js';
-import { lossText, lostServices } from '../../../rollout/lost-services.js';
-import { pendingEntities } from '../../../rollout/pending-entities.js';
-import { readRolloutState, type WritePlan } from '../../../rollout/plan-write.js';
-import { replacementNotice, replacing } from '../../../rollout/replace.js';
-import { unfinishedRollout } from '../../../rollout/start.js';
-import { clientSettings, dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
-import { choice, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
-import { confirm } from '../../output/confirm.js';
-import { ProgressLine } from '../../output/progress.js';
-import { always, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
-import { contradiction } from '../rollout/contradiction.js';
-import { abortForOverride, abortNotice, rolloutInTheWay, subjectsOfSteps } from '../rollout/override.js';
-import { checkedPlan, planJson, runStages, stageLines } from '../rollout/plan.js';
-import { printCompleted } from '../rollout/rollout.js';
-import { continueRollout, stageSettings, stagingOf } from '../rollout/stages.js';
-import { isWaiting, prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
-import { type Session, withSession } from '../session.js';
-import { PlanView } from './apply-view.js';
-import { kinds } from './model.js';
-import { type GivenFiles, readFiles } from './model-input.js';
-import { takeBack } from './take-back.js';
+import {
+  clientSettings,
+  dryRunSetting,
+  setting,
+  switchSetting,
+  understoodSetting,
+  yesSetting,
+} from '../../config/common.js';
+import { anyText, choice, path, repeated, type SettingTable, text } from '../../config/setting.js';
+import { stageSettings, waitSettings } from '../../flags/rollout.js';
+import { always, argument, defineCommand } from '../../framework/command.js';
 
 const inputSettings = {
   files: setting({
@@ -72,13 +49,6 @@ const inputSettings = {
     describe: 'Accept files and folders without entities; with --prune, this can delete the whole set',
   }),
 } as const satisfies SettingTable;
-type Input = SettingValues<typeof inputSettings>;
-type Manifests = Pick<GivenFiles, 'notes' | 'empty' | 'brokenLinks'> & { readonly entities: readonly Manifest[] };
-
-const done = { created: 'created', updated: 'updated', deleted: 'deleted' } as const;
-const planned = { created: 'to create', updated: 'to update', deleted: 'to delete' } as const;
-/** Maximum number of steps that `apply` lists. If it asks for confirmation, it lists all steps. */
-const shownMax = 50;
 
 export const applyCommand = defineCommand({
   path: ['apply'],
@@ -105,84 +75,7 @@ export const applyCommand = defineCommand({
       'quorate apply -f fleet/ --stages 1,25%,100% --bake 1m',
     'Undo the change if a router rejects it': 'quorate apply -f web-proxy.yaml --undo-on-reject',
   },
-  async run(context, given) {
-    const manifests = await readAll(given);
-    const input = { manifests: manifests.entities, set: given.set, prune: given.prune };
-    const apply = async ({ client, connection }: Session, hasAborted = false): Promise<void> => {
-      const { out } = context;
-      const held = await readWhole(context, client);
-      const state = await readRolloutState(client, given, held.status);
-      const { leader, unfinished } = state;
-      const staging = stagingOf(given, state.policy);
-      const continues = unfinished !== null && staging !== null && unfinished.rollout.input === prefixOf(input);
-      const stable = { ...held, entities: unfinished?.stalled ? held.entities.map(withoutNext) : held.entities };
-      const view = await plan(context, stable, manifests, {
-        ...given,
-        overwrite: given.overwrite || continues || hasAborted,
-      });
-      const { steps, writes, after } = view.plan;
-      if (continues && given.dryRun)
-        return showOnly(context, view, ' The unfinished rollout would continue (--dry-run).');
-      if (continues)
-        return printCompleted(context, await continueRollout(context, client, unfinished, staging), view.json());
-      const inTheWay = unfinished && rolloutInTheWay(unfinished, given, subjectsOf(view, manifests));
-      if (inTheWay !== null && !hasAborted) {
-        if (given.dryRun) return showOnly(context, view, ` ${abortNotice(inTheWay)} Nothing was changed (--dry-run).`);
-        const yes = given.yes || steps.every(({ type }) => type !== 'deleted');
-        if (!yes) showOnly(context, view, ` ${abortNotice(inTheWay)}`);
-        await confirm(context, { action: 'apply', word: given.cluster, purpose: 'abort the rollout', yes });
-        await abortForOverride(context, state, inTheWay);
-        return apply({ client, connection }, true);
-      }
-      const change = { steps: writes, before: stable.entities, after, input: prefixOf(input) };
-      const replacement = unfinished && replacing(unfinished, change, held.entities, subjectsOf(view, manifests));
-      const pending = replacement ? [] : pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
-      const refusal = contradiction(context, unfinished, pending);
-      if (refusal !== null) throw refusal;
-      const writePlan = await checkedPlan(context, state, replacement ?? change, {
-        // Only a rollout can replace another.
-        staging: replacement ? (staging ?? { sizes: [], bakeMs: 0, timeoutMs: given.waitTimeoutMs }) : staging,
-        retry: given.retry,
-        guardsServices: true,
-      });
-      if (unfinished && replacement) out.warn(clean(replacementNotice(unfinished)));
-      const { staged, stopping = [], lostServices: lost } = writePlan;
-      // A rerun with stages has nothing to write, and must not succeed while routers reject what the files say.
-      const waiting = staging !== null && writes.length === 0 ? { ...given, wait: true } : given;
-      if (staged === undefined) await prepareWait(client, waiting);
-      if (given.dryRun) return showOnly(context, view, ' Nothing was changed (--dry-run).', writePlan);
-      const deletions = steps.filter(({ type }) => type === 'deleted').length;
-      const asks = deletions > 0 && !given.yes;
-      if (!out.json && (steps.length > 0 || staged))
-        out.print([...view.lines(out, asks ? undefined : shownMax), ...stageLines(writePlan)].join('\n'));
-      if (asks) await refuseReadOnly(connection, given);
-      const purpose = `apply this, and delete ${plural(deletions, 'entity')}${inTarget(context)}`;
-      await confirm(context, { action: 'apply', word: given.cluster, purpose, yes: !asks });
-      if (staged !== undefined)
-        return printCompleted(context, await runStages(context, client, staged), {
-          ...view.json(),
-          lostServices: lost,
-        });
-      const command = await commandOfApply(client, leader, { ...input, writes: writes.length });
-      if (command.written > 0)
-        out.note(
-          `Continuing an interrupted apply after ${plural(command.written, 'change')}; one undo reverts the whole apply.`,
-        );
-      const position = await carryOut(context, client, writes, command);
-      if (!out.json) out.print(outcomeLine(context, view, position, isWaiting(waiting)));
-      const routers = await waitForRouters(context, client, { ...waiting, stopping }, position);
-      if (out.json)
-        out.printJson(
-          Object.assign(
-            view.json(),
-            { position, routers, lostServices: lost },
-            stopping.length > 0 && { stopped: stopping },
-          ),
-        );
-      else if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
-    };
-    return withSession(context, given, apply);
-  },
+  run: applyFiles,
 });
 
 export const diffCommand = defineCommand({
@@ -195,167 +88,49 @@ export const diffCommand = defineCommand({
     'What would change?': 'quorate diff -f fleet/',
     'Include the entities that would be deleted': 'quorate diff -f fleet/ --applyset fleet --prune',
   },
-  async run(context, given) {
-    try {
-      const manifests = await readAll(given);
-      const options = Object.assign({ overwrite: true }, given);
-      const { held, unfinished } = await withSession(context, given, async ({ client }) => {
-        const model = await readWhole(context, client);
-        return { held: model, unfinished: await unfinishedRollout(client, model.status) };
-      });
-      const view = await plan(context, held, manifests, options);
-      const pending = pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
-      const refusal = contradiction(context, unfinished, pending);
-      const lost = lostServices(held.entities, view.plan.after);
-      showOnly(context, view, '', { lostServices: lost, warnings: [] });
-      if (lost !== undefined) context.out.warn(clean(lossText(lost)));
-      if (refusal !== null) context.out.warn(clean(`${refusal.message}. ${refusal.remedy}`));
-      return view.plan.steps.length + pending.length === 0 ? 0 : 1;
-    } catch (error) {
-      if (!context.signal.aborted) context.out.error(error);
-      return 2;
-    }
-  },
+  run: diffFiles,
 });
 
-/** Includes the entities that already match their files, because a rollout may be about to change them. */
-function subjectsOf(view: PlanView, manifests: Manifests) {
-  return [...subjectsOfSteps(view.plan.steps), ...unchangedOf(view, manifests)];
-}
-
-function unchangedOf({ plan: { steps, after } }: PlanView, { entities }: Manifests) {
-  const changed = new Set(steps.map(({ entity }) => entityKey(entity)));
-  const named = new Set(entities.map(nameKey));
-  return after.filter((entity) => named.has(nameKey(entity)) && !changed.has(entityKey(entity)));
-}
-
-async function readAll({ files, kind, set, prune, allowEmpty }: Input): Promise<Manifests> {
-  if (files.length === 0) throw usageError('--file is missing', 'Give a file or a folder: -f fleet/');
-  if (prune && set === undefined)
-    throw usageError(
-      '--prune needs the name of a set',
-      'Give --applyset NAME. Only entities that were applied with that name are deleted.',
-    );
-  const { documents, ...remarks } = await readFiles(files, { kind, allowEmpty, emptyRemedy });
-  return { entities: documents.map((each) => manifestOf(each, { kind, set })), ...remarks };
-}
-
-const emptyRemedy =
-  'Check the path, and the program that wrote the file. If it is meant to be empty, for example to delete all entities of a set, give --allow-empty.';
-
-function readWhole({ out, signal }: CommandContext, client: ApiClient): Promise<WholeModel> {
-  const progress = new ProgressLine(out, 'Reading the model');
-  return readModel({ client, kinds, signal, onProgress: progress.show }).finally(() => progress.end());
-}
-
-async function plan(
-  { out }: CommandContext,
-  held: WholeModel,
-  { entities, notes, empty, brokenLinks }: Manifests,
-  options: Input & { readonly overwrite: boolean },
-): Promise<PlanView> {
-  const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
-  const made = planApply(entities, held.entities, rules, options);
-  const deletions = made.steps.filter(({ type }) => type === 'deleted').length;
-  const [gap] = [...brokenLinks, ...empty];
-  if (deletions > 0 && gap !== undefined) {
-    const remedy =
-      brokenLinks.length > 0
-        ? 'Correct the link, or remove it.'
-        : 'If you removed these entities on purpose, delete that file, or give --allow-empty.';
-    const message = `${gap}, and --prune would delete ${plural(deletions, 'entity')}; nothing was changed`;
-    throw new QuorateError('invalid-config', message, { remedy });
-  }
-  const config = made.steps.find(({ kind, entity }) => usesConfigs(kind, entity.spec));
-  const closed = config === undefined ? null : closedGate('typed-config', held.status);
-  if (closed !== null) throw atPlace(`the ${config?.kind} ${config?.entity.name}`, closed);
-  const allNotes = [...notes, ...made.notes];
-  for (const note of allNotes) out.warn(clean(note));
-  return new PlanView(Object.assign({}, made, { notes: allNotes }), held.entities);
-}
-
-function showOnly(
-  context: CommandContext,
-  view: PlanView,
-  ending: string,
-  writePlan: WritePlan = { warnings: [] },
-): void {
-  const { out } = context;
-  if (out.json) out.printJson({ ...view.json(), ...planJson(writePlan) });
-  else if (view.plan.steps.length > 0 || writePlan.staged)
-    out.print([...view.lines(out), ...stageLines(writePlan)].join('\n'));
-  out.note(`${view.counts(planned)}${inTarget(context)}.${ending}`);
-}
-
-/**
- * Formats the result line. It has no check mark if the command waits for the routers, because they may still reject the
- * change.
- */
-function outcomeLine(context: CommandContext, view: PlanView, position: Position | null, waits: boolean): string {
-  const { out } = context;
-  const where = position === null ? '' : `  ${out.style('dim', `position ${formatPosition(position)}`)}`;
-  return `${waits ? ' ' : out.style('good', '✔')} ${view.counts(done)}${inTarget(context)}${where}`;
-}
-
-/** Writes the steps of the plan, and returns the position of the last write. */
-async function carryOut(
-  context: CommandContext,
-  client: ApiClient,
-  steps: readonly Step[],
-  command: WriteCommand,
-): Promise<Position | null> {
-  const { out, signal } = context;
-  const progress = new ProgressLine(out, 'Writing');
-  const writes = new Writes({ signal, onProgress: (count) => progress.show(count, steps.length) }, command);
-  // Report the interruption immediately, because the process exits soon after a signal, possibly before the in-flight
-  // requests finish.
-  const onAbort = (): void => {
-    progress.end();
-    out.error(stopped(context, writes, steps.length, new QuorateError('stopping', 'it was interrupted')));
-  };
-  signal.throwIfAborted();
-  signal.addEventListener('abort', onAbort);
-  await writes.run<Step>(phasesOf(steps), (step, options) => write(client, step, options));
-  signal.removeEventListener('abort', onAbort);
-  progress.end();
-  signal.throwIfAborted();
-  if (writes.failure !== null) throw stopped(context, writes, steps.length, writes.failure);
-  return writes.position;
-}
-
-/**
- * Writes one step. An update or a deletion succeeds only if the entity still has the version on which the plan is
- * based.
- */
-async function write(
-  client: ApiClient,
-  { type, entity, before, version }: Step,
-  options: RequestOptions,
-): Promise<Position> {
-  const { kind, id, name, tags, spec } = entity;
-  if (before === null) return (await client.request('model.create', { kind, id, name, tags, spec }, options)).position;
-  if (type === 'deleted') return (await client.request('model.delete', { kind, id, version }, options)).position;
-  return (await client.request('model.update', { kind, id, version, patch: patchBetween(before, entity) }, options))
-    .position;
-}
-
-function stopped(
-  context: CommandContext,
-  { done: count, position }: Writes,
-  total: number,
-  cause: unknown,
-): QuorateError {
-  const { code, message, remedy, details } = toQuorateError(cause);
-  const isOpen = isUncertain({ code, details });
-  const isRace = ['version-mismatch', 'already-exists', 'name-taken', 'not-found'].includes(code);
-  const first =
-    isOpen || isRetryable(cause)
-      ? remedyOfCause(code)
-      : `${isRace ? 'The model was changed in the meantime: see `quorate diff`.' : remedy} `;
-  return QuorateError.fromWire({
-    code,
-    message: `the apply stopped after ${isOpen ? 'at least ' : ''}${formatCount(count)} of ${plural(total, 'change')}: ${message}`,
-    remedy: `${first}An apply is not atomic, so what was written stays. Run the same command again to finish it.${position === null ? '' : `\n${takeBack(context, position)}`}`,
-    details: { done: count, total, position, ...(isOpen && { mayBeDone: true }) },
-  });
-}
+export const importCommand = defineCommand({
+  path: ['import'],
+  summary: 'Import entities from an export of Quorate or OpenZiti, a spreadsheet (CSV), or the saved model of a router',
+  description:
+    'First shows what will be imported, what exists already, and what is left out and why. Nothing that exists is overwritten. Entities from `quorate export` keep their ids, versions and times, and the result is verified. From `ziti ops export`, it imports identities, edge routers, services, policies, configs and config types. From a table (CSV), it imports the columns that the header names; --dry-run shows how each column was interpreted. The saved models of several routers are merged, and the newest position decides. If an import is interrupted, run it again to continue. Nothing is written unless the whole file is valid. Exit code 1 if the model refused something.',
+  changes: always,
+  args: {
+    files: argument({
+      placeholder: 'FILE',
+      required: true,
+      repeatable: true,
+      usage: 'FILE',
+      completes: 'file',
+      describe: 'JSON, YAML or CSV; - is standard input. Several saved models of routers may be given',
+      schema: anyText.array(),
+    }),
+  },
+  settings: {
+    kind: setting({
+      flag: 'kind',
+      placeholder: 'KIND',
+      choices: kinds,
+      describe: 'Kind of all rows of a table that has no column `kind`',
+      schema: choice(kinds).optional(),
+    }),
+    dryRun: dryRunSetting(),
+    yes: yesSetting,
+    understood: understoodSetting(
+      'NAME',
+      'Give without-posture-checks to accept that policies from OpenZiti lose their posture checks; needed with --yes. Or give the name of the cluster to override its rollout policy',
+    ),
+    ...waitSettings,
+    ...clientSettings,
+  },
+  examples: {
+    'What would be imported from an OpenZiti controller': 'quorate import ziti.json --dry-run',
+    'From one cluster to another': 'quorate export -f model.json && quorate import model.json --cluster two',
+    'Routers from a spreadsheet': 'quorate import routers.csv --kind router --dry-run',
+    'From the saved models of two routers': 'quorate import a/model.json b/model.json --dry-run',
+    'In a script: what was left out': "quorate import ziti.yaml --yes --json | jq '.leftOut[]'",
+  },
+  run: importFiles,
+});

@@ -6,6 +6,7 @@ import { softwareVersion } from '../../../../messaging/version.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { withoutNext } from '../../../../messaging/wire/kinds/config.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
+import { kinds } from '../../../model/read.js';
 import { readModel } from '../../../model-files/cluster/read-model.js';
 import {
   type ExportFile,
@@ -15,13 +16,12 @@ import {
 } from '../../../model-files/formats/export-file.js';
 import { countsInWords, plural } from '../../../presentation/format.js';
 import { harmlessLines } from '../../../presentation/text.js';
+import { withSession } from '../../../session/session.js';
+import type { Io } from '../../../terminal/output.js';
+import { ProgressLine } from '../../../terminal/progress.js';
 import { clientSettings, fileSetting, setting, yesSetting } from '../../config/common.js';
 import { choice } from '../../config/setting.js';
-import type { Io } from '../../output/output.js';
-import { ProgressLine } from '../../output/progress.js';
-import { defineCommand } from '../command.js';
-import { withSession } from '../session.js';
-import { kinds } from './model.js';
+import { defineCommand } from '../../framework/command.js';
 
 export const exportCommand = defineCommand({
   path: ['export'],

@@ -1,29 +1,37 @@
-/** `quorate model history|diff`: who changed what, and when. */
+/** `quorate model history|diff|undo`: who changed what and when, and how to revert it. */
 
-import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
-import { formatPosition, type Position, parsePosition } from '../../../../messaging/wire/position.js';
-import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
+import { formatPosition } from '../../../../messaging/wire/position.js';
 import { changeNameSchema, type PastChange } from '../../../../messaging/wire/schemas/changes.js';
 import { entityNameSchema } from '../../../../messaging/wire/schemas/model.js';
+import { findChange, readHistory } from '../../../model/read.js';
+import { undoChange } from '../../../model/undo.js';
 import { changeColumns } from '../../../presentation/columns/changes.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { formatTime } from '../../../presentation/format.js';
 import { fieldsOf, valueText } from '../../../presentation/past-changes.js';
-import { clientSettings, setting, watchSetting } from '../../config/common.js';
+import { withSession } from '../../../session/session.js';
+import { type CommandContext, usageError } from '../../../terminal/context.js';
+import { printedColumns } from '../../../terminal/shared-columns.js';
+import { type Column, tableLines } from '../../../terminal/table.js';
+import { printList } from '../../../terminal/watch.js';
+import {
+  clientSettings,
+  dryRunSetting,
+  requestIdSetting,
+  setting,
+  switchSetting,
+  watchSetting,
+  yesSetting,
+} from '../../config/common.js';
 import { countValue, text } from '../../config/setting.js';
-import { printedColumns } from '../../output/shared-columns.js';
-import { type Column, tableLines } from '../../output/table.js';
-import { printList } from '../../output/watch.js';
-import { argument, type CommandContext, defineCommand, usageError } from '../command.js';
-import { withSession } from '../session.js';
-import { kindArgument, refArgument } from './model.js';
+import { kindArgument, refArgument } from '../../flags/model.js';
+import { stageSettings, waitSettings } from '../../flags/rollout.js';
+import { always, argument, defineCommand } from '../../framework/command.js';
 
 const limitDefault = 20;
 const limitMax = 100_000;
-/** Maximum number of changes to fetch in one request. */
-const pageMax = 200;
 
 export const modelHistoryCommand = defineCommand({
   path: ['model', 'history'],
@@ -66,22 +74,6 @@ export const modelHistoryCommand = defineCommand({
     });
   },
 });
-
-type History = ApiResult<'model.history'>;
-
-async function readHistory(
-  client: ApiClient,
-  { kind, ref, limit }: { kind: string | undefined; ref: string | undefined; limit: number },
-): Promise<History> {
-  const changes: PastChange[] = [];
-  for (let before: number | undefined; ; ) {
-    const wanted = Math.min(pageMax, limit - changes.length);
-    const page = await client.request('model.history', { kind, ref, before, limit: wanted, trimmed: true });
-    changes.push(...page.changes);
-    if (page.next === null || changes.length >= limit) return { ...page, changes };
-    before = page.next;
-  }
-}
 
 function columns({ out }: CommandContext): readonly Column<PastChange>[] {
   return printedColumns(out, pickColumns(changeColumns, ['position', 'when', 'who', 'what']), { now: Date.now() });
@@ -150,44 +142,42 @@ export function changeHead({ type, by, at, position }: PastChange): string {
   return `${type} by ${by}, ${formatTime(at)} (${formatPosition(position)})`;
 }
 
-async function findChange(
-  client: ApiClient,
-  kind: string,
-  ref: string,
-  change: string | undefined,
-): Promise<PastChange> {
-  const index = change === undefined ? undefined : indexOf(change);
-  // Send `before` as well, because controllers older than 0.3.0 ignore `through`.
-  const before = index === undefined ? undefined : index + 1;
-  const { changes, forgotten } = await client.request('model.history', {
-    kind,
-    ref,
-    before,
-    through: change,
-    limit: 1,
-    trimmed: true,
-  });
-  const [found] = changes;
-  if (found !== undefined && (change === undefined || formatPosition(found.position) === change)) return found;
-  throw new QuorateError(
-    'not-found',
-    change === undefined
-      ? `no change of the ${kind} ${ref} is kept`
-      : `${change} is not in the history of the ${kind} ${ref}`,
-    { remedy: notKeptRemedy(kind, ref, forgotten) },
-  );
-}
-
-function notKeptRemedy(kind: string, ref: string, forgotten: Position): string {
-  return `List its changes: \`quorate model history ${kind} ${shellOperands(ref)}\`. Changes up to ${formatPosition(forgotten)} are not kept.`;
-}
-
-function indexOf(change: string): number {
-  const position = parsePosition(change);
-  if (position === null)
-    throw usageError(
-      `CHANGE: "${change}" is not a position`,
-      'Give it as `quorate model history KIND NAME` shows it, such as r42@3.',
-    );
-  return position.index;
-}
+export const modelUndoCommand = defineCommand({
+  path: ['model', 'undo'],
+  summary: 'Undo a change of the model',
+  description:
+    'Deletes the entities that were created, re-creates those that were deleted, and restores the fields that were updated. All changes of one command are undone together. This is a change like any other: it can be undone, and it is refused if something depends on what it would delete. It is also refused if an entity was changed again since.',
+  changes: always,
+  args: {
+    change: argument({
+      placeholder: 'CHANGE',
+      required: true,
+      describe: 'Position of the change, such as r42@3, from `quorate model history`; or its request id',
+      schema: text(changeNameSchema),
+    }),
+  },
+  settings: {
+    only: switchSetting({
+      flag: 'only',
+      describe: 'Undo only the change at this position, not the other changes of the same command',
+    }),
+    overwrite: switchSetting({
+      flag: 'overwrite',
+      describe:
+        'Undo even if an entity was changed again since: restores the fields that CHANGE affected, and keeps the others',
+    }),
+    dryRun: dryRunSetting(),
+    yes: yesSetting,
+    requestId: requestIdSetting,
+    ...stageSettings,
+    stages: { ...stageSettings.stages, defaultText: 'none' },
+    ...waitSettings,
+    ...clientSettings,
+  },
+  examples: {
+    'Find the change': 'quorate model history',
+    'Preview the undo': 'quorate model undo r42@3 --dry-run',
+    'Undo it, after a typed confirmation': 'quorate model undo r42@3',
+  },
+  run: undoChange,
+});

@@ -1,60 +1,27 @@
 /** `quorate model`: reads and changes the entities of the model. */
 
-import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { entityCountsOf } from '../../../../messaging/rules/health/members.js';
-import { parseSelector, type Selector } from '../../../../messaging/rules/model/selector.js';
+import { parseSelector } from '../../../../messaging/rules/model/selector.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
-import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
-import {
-  type Entity,
-  entityIdSchema,
-  entityKindSchema,
-  entityNameSchema,
-} from '../../../../messaging/wire/schemas/model.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { readCluster } from '../../../admin/cluster-view.js';
+import { getEntity, isKnownKind, kinds, listAll } from '../../../model/read.js';
 import { entityYaml } from '../../../model-files/formats/entity-document.js';
 import { entityFieldColumns, labelColumn } from '../../../presentation/columns/entities.js';
 import { byText, formatCount } from '../../../presentation/format.js';
 import { didYouMean } from '../../../presentation/suggest.js';
+import { withSession } from '../../../session/session.js';
+import { usageError } from '../../../terminal/context.js';
+import type { Output } from '../../../terminal/output.js';
+import { printedColumns } from '../../../terminal/shared-columns.js';
+import { type Column, tableLines } from '../../../terminal/table.js';
+import { printList, type Shown } from '../../../terminal/watch.js';
 import { clientSettings, setting, switchSetting, watchSetting } from '../../config/common.js';
 import { anyText, integer, repeated } from '../../config/setting.js';
-import type { Output } from '../../output/output.js';
-import { printedColumns } from '../../output/shared-columns.js';
-import { type Column, tableLines } from '../../output/table.js';
-import { printList, type Shown } from '../../output/watch.js';
-import { argument, defineCommand, defineGroup, usageError } from '../command.js';
-import { defineSessionCommand, withSession } from '../session.js';
-import { tagColumnsOf, tagColumnsSetting } from './tag-columns.js';
+import { kindArgument, refArgument, tagColumnsOf, tagColumnsSetting, typedKind } from '../../flags/model.js';
+import { argument, defineCommand, defineGroup, defineSessionCommand } from '../../framework/command.js';
 
-export type Written = ApiResult<'model.create'>;
-
-export const kinds = ['router', 'service', 'identity', 'policy', 'config', 'configType'] as const;
-/** Parses a kind in the forms that operators type, such as `svc`, `services` or `Service`. */
-const typedKind = z
-  .string()
-  .transform((typed) => {
-    const word = typed.toLowerCase().replaceAll('-', '');
-    const formsOf = (kind: string) => [kind, `${kind}s`, kind.replace(/y$/, 'ies')];
-    return kinds.find((kind) => formsOf(kind.toLowerCase()).includes(word)) ?? shortKinds[word] ?? typed;
-  })
-  .pipe(entityKindSchema);
-const shortKinds: Readonly<Record<string, string>> = { svc: 'service', id: 'identity', pol: 'policy', rtr: 'router' };
-
-export const kindArgument = argument({
-  placeholder: 'KIND',
-  required: true,
-  choices: kinds,
-  describe: 'Kind of entity: router, service, identity, policy, config or configType',
-  schema: typedKind,
-});
-export const refArgument = argument({
-  placeholder: 'NAME',
-  required: true,
-  completes: 'entity',
-  describe: 'Name or id of the entity',
-  schema: entityNameSchema,
-});
 const staleSetting = switchSetting({
   flag: 'stale',
   describe: 'Allow a faster answer that may be out of date',
@@ -132,10 +99,6 @@ export const modelListCommand = defineCommand({
   },
 });
 
-function isKnownKind(kind: string): boolean {
-  return kinds.some((each) => each === kind);
-}
-
 async function countedKinds(out: Output, client: ApiClient, cluster: string): Promise<Shown> {
   const { facts } = await readCluster(client, cluster);
   const heard = entityCountsOf(facts);
@@ -149,34 +112,6 @@ async function countedKinds(out: Output, client: ApiClient, cluster: string): Pr
     { title: 'COUNT', value: ([, count]) => formatCount(count), align: 'right' },
   ]);
   return { json: { counts }, lines };
-}
-
-async function listAll(
-  client: ApiClient,
-  given: {
-    readonly kind: string;
-    readonly filter: string | undefined;
-    readonly limit: number | undefined;
-    readonly stale: boolean;
-    readonly selector: readonly string[];
-  },
-  selects: Selector,
-): Promise<{ entities: readonly Entity[]; position: Written['position'] }> {
-  const entities: Entity[] = [];
-  const wanted = given.limit ?? Number.POSITIVE_INFINITY;
-  for (let after: string | undefined; ; ) {
-    const page = await client.request('model.list', {
-      kind: given.kind,
-      filter: given.filter,
-      stale: given.stale,
-      after,
-      limit: given.selector.length > 0 ? 500 : Math.min(500, wanted - entities.length),
-    });
-    after = page.entities.at(-1)?.id;
-    entities.push(...page.entities.filter(selects).slice(0, wanted - entities.length));
-    if (!page.more || page.entities.length === 0 || entities.length >= wanted)
-      return { entities, position: page.position };
-  }
 }
 
 function columns(out: Output, labels: readonly string[]): readonly Column<Entity>[] {
@@ -208,19 +143,3 @@ export const modelGetCommand = defineSessionCommand({
     out.result(found, () => entityYaml(found.entity).trimEnd());
   },
 });
-
-/** Finds an entity by name; if there is none with that name, by id. */
-export async function getEntity(client: ApiClient, kind: string, ref: string, stale = false): Promise<Written> {
-  try {
-    return await client.request('model.get', { kind, name: ref, stale });
-  } catch (error) {
-    const isId = entityIdSchema.safeParse(ref).success;
-    const isMissing = error instanceof Error && 'code' in error && error.code === 'not-found';
-    if (isMissing && !isKnownKind(kind))
-      throw new QuorateError('unknown-kind', `there is no kind "${kind}"`, {
-        remedy: didYouMean(kind, kinds) ?? `The kinds are ${kinds.join(', ')}.`,
-      });
-    if (!isId || !isMissing) throw error;
-    return client.request('model.get', { kind, id: ref, stale });
-  }
-}

@@ -4,17 +4,17 @@ import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type ClusterView, followCluster, readCluster } from '../../../admin/cluster-view.js';
+import { memberLines } from '../../../inspect/status.js';
+import { runOperation } from '../../../operations/run.js';
 import { memberStanding } from '../../../presentation/columns/members.js';
 import { listed } from '../../../presentation/format.js';
+import type { Session } from '../../../session/session.js';
+import type { Output } from '../../../terminal/output.js';
+import { watch } from '../../../terminal/watch.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { type Asked, choice } from '../../config/setting.js';
-import type { Output } from '../../output/output.js';
-import { watch } from '../../output/watch.js';
-import { memberLines } from '../cluster/member-table.js';
-import { always, argument, defineCommand } from '../command.js';
-import { defineSessionCommand, type Session } from '../session.js';
-import { understoodSettings } from './confirm-flags.js';
-import { operationSettings, runOperation } from './operation-flow.js';
+import { operationSettings, understoodSettings } from '../../flags/operations.js';
+import { always, argument, defineCommand, defineSessionCommand } from '../../framework/command.js';
 
 type Committed = ApiResult<'members.list'>;
 

@@ -1,10 +1,10 @@
 /** `quorate migrate`: turns a standalone controller into the first member of a cluster, and back. */
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
+import { runOperation } from '../../../operations/run.js';
 import { clientSettings, nodeSetting, setting, switchSetting } from '../../config/common.js';
 import { list, text } from '../../config/setting.js';
-import { always, defineCommand } from '../command.js';
-import { understoodSettings } from './confirm-flags.js';
-import { operationSettings, runOperation } from './operation-flow.js';
+import { operationSettings, understoodSettings } from '../../flags/operations.js';
+import { always, defineCommand } from '../../framework/command.js';
 
 export const migrateCommand = defineCommand({
   path: ['migrate'],

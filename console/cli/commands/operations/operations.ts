@@ -1,22 +1,21 @@
-/** `quorate operations`: lists the workflows that were started, with their progress. */
-import type { ApiClient } from '../../../../messaging/clients/api/client.js';
-import { QuorateError } from '../../../../messaging/wire/errors.js';
+/** `quorate operations`: lists, follows, cancels and resumes operations. */
+
 import type { OperationView } from '../../../../messaging/wire/schemas/operations.js';
+import { confirmAndCancel, confirmAndResume, getOperation } from '../../../operations/control.js';
+import { followOperation } from '../../../operations/run.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { operationColumns } from '../../../presentation/columns/operations.js';
 import { titleOf } from '../../../presentation/operation.js';
 import { shortId } from '../../../presentation/workflow-names.js';
-import { clientSettings, setting, watchSetting } from '../../config/common.js';
+import { operationLines } from '../../../terminal/operation-lines.js';
+import type { Output } from '../../../terminal/output.js';
+import { printedColumns } from '../../../terminal/shared-columns.js';
+import { type Column, tableLines } from '../../../terminal/table.js';
+import { printList } from '../../../terminal/watch.js';
+import { clientSettings, setting, verboseSetting, watchSetting } from '../../config/common.js';
 import { countValue } from '../../config/setting.js';
-import { operationLines } from '../../output/operation-lines.js';
-import type { Output } from '../../output/output.js';
-import { printedColumns } from '../../output/shared-columns.js';
-import { type Column, tableLines } from '../../output/table.js';
-import { printList } from '../../output/watch.js';
-import type { Command } from '../command.js';
-import { defineSessionCommand } from '../session.js';
-import { followOperation, operationArgument } from './operation-flow.js';
-import { verboseSetting } from './verbose.js';
+import { operationArgument, operationSettings, understoodSettings } from '../../flags/operations.js';
+import { always, type Command, defineSessionCommand } from '../../framework/command.js';
 
 const operationsCommand = defineSessionCommand({
   path: ['operations'],
@@ -80,22 +79,6 @@ const operationWatchCommand = defineSessionCommand({
   },
 });
 
-/** Finds an operation by its id, or by the end of the id. */
-export async function getOperation(client: ApiClient, id: string): Promise<OperationView> {
-  try {
-    return await client.request('operation.get', { id });
-  } catch (error) {
-    if (!(error instanceof QuorateError) || error.code !== 'not-found') throw error;
-    const { operations } = await client.request('operation.list', { limit: 100 });
-    const [found, another] = operations.filter((each) => each.id.endsWith(id));
-    if (found !== undefined && another === undefined) return found;
-    throw new QuorateError('not-found', found === undefined ? error.message : `several operations end with ${id}`, {
-      remedy: 'List them with their whole ids: `quorate operations -o wide`.',
-      cause: error,
-    });
-  }
-}
-
 function columns(out: Output): readonly Column<OperationView>[] {
   const now = Date.now();
   const shared = pickColumns(operationColumns, ['started', 'what', 'state', 'took', 'by', 'error']);
@@ -110,9 +93,42 @@ function columns(out: Output): readonly Column<OperationView>[] {
   ];
 }
 
+export const operationCancelCommand = defineSessionCommand({
+  path: ['operations', 'cancel'],
+  summary: 'Cancel an operation, and undo what it has done',
+  description:
+    'Possible until a step begins that cannot be undone (docs/reference/workflows.md says which). From then on it is refused, with the reason and what to do instead. The request is replicated, so it survives a change of leader, and repeating it changes nothing. Follows the operation to its end. Exit code 0 if it was cancelled.',
+  changes: always,
+  args: { id: operationArgument('running-operation') },
+  settings: { ...operationSettings, ...clientSettings },
+  examples: {
+    'Stop one': 'quorate operations cancel op-1f3a',
+    'Cancel the running operation':
+      'quorate operations cancel $(quorate operations --json | jq -r \'.operations[] | select(.state == "running").id\')',
+  },
+  run: confirmAndCancel,
+});
+
+export const operationResumeCommand = defineSessionCommand({
+  path: ['operations', 'resume'],
+  summary: 'Resume an operation that has failed',
+  description:
+    'If everything was undone, it starts again, with all its checks. If it failed after a step that cannot be undone, it continues from there, and verifies the effect again. If the rollback failed, it retries the rollback. Not needed after the loss of a leader: the next leader continues automatically. Refused, with the reason, if the operation was cancelled or is done.',
+  changes: always,
+  args: { id: operationArgument('failed-operation') },
+  settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
+  examples: {
+    'How would it continue?': 'quorate operations resume op-1f3a --dry-run',
+    'Resume it, after a typed confirmation': 'quorate operations resume op-1f3a',
+  },
+  run: confirmAndResume,
+});
+
 export const operationCommands = [
   operationsCommand,
   operationsListCommand,
   operationShowCommand,
   operationWatchCommand,
+  operationCancelCommand,
+  operationResumeCommand,
 ];

@@ -4,13 +4,15 @@ import { resolve } from 'node:path';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { readLocal } from '../../../admin/snapshot-upload.js';
+import { runOperation } from '../../../operations/run.js';
+import { bringFile, takeFrom } from '../../../operations/stage-file.js';
+import type { ConfirmFlags } from '../../../terminal/confirm.js';
+import { usageError } from '../../../terminal/context.js';
 import { clientSettings, defaultCluster, nodeSetting, switchSetting, understoodSetting } from '../../config/common.js';
 import { anyText } from '../../config/setting.js';
-import { always, argument, defineCommand, usageError } from '../command.js';
-import { restoreFrom, restoreFromSettings } from '../controller/restore-from.js';
-import type { ConfirmFlags } from './confirm-flags.js';
-import { operationSettings, runOperation } from './operation-flow.js';
-import { bringFile, takeFrom } from './stage-file.js';
+import { operationSettings } from '../../flags/operations.js';
+import { restoreFromSettings, restoreOptionsOf } from '../../flags/restore-from.js';
+import { always, argument, defineCommand } from '../../framework/command.js';
 
 export const restoreCommand = defineCommand({
   path: ['restore'],
@@ -53,7 +55,8 @@ export const restoreCommand = defineCommand({
     const { file, from, node } = given;
     if (from !== undefined) {
       refuseTwoSources(from, file, node);
-      return restoreFrom(context, given, from);
+      const options = restoreOptionsOf(context, given, from);
+      return (await import('../../../data-directory/restore.js')).restoreFrom(context, options);
     }
     if (file === undefined)
       throw usageError(

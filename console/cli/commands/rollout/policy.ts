@@ -8,11 +8,12 @@ import { type PolicyView, type RolloutPolicy, retryModes } from '../../../../mes
 import { allOfKind } from '../../../model-files/cluster/read-routers.js';
 import { formatTime } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
+import { withSession } from '../../../session/session.js';
+import { type CommandContext, followUp, inTarget, usageError } from '../../../terminal/context.js';
 import { clientSettings, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { choice, type SettingValues } from '../../config/setting.js';
-import { argument, type CommandContext, defineCommand, followUp, inTarget, usageError } from '../command.js';
-import { withSession } from '../session.js';
-import { stageSettings } from './stages.js';
+import { stageSettings } from '../../flags/rollout.js';
+import { argument, defineCommand } from '../../framework/command.js';
 
 const actions = ['show', 'set', 'clear'] as const;
 const changesShownMax = 10;

@@ -4,11 +4,11 @@ import type { RouterOptions } from '../../../../messaging/clients/router/index.j
 import { makeDirectory } from '../../../../messaging/files/make-directory.js';
 import { isOwnScopeKey } from '../../../../messaging/nats/creds.js';
 import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../../messaging/rules/health/expiry-watch.js';
-import { type LogFields, type LogLevel, logLevels, logLine } from '../../../../messaging/util/log-line.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { spokenVersions } from '../../../../messaging/wire/protocol.js';
 import { keepaliveMaxMs } from '../../../../messaging/wire/schemas/router.js';
+import { connectionOptions } from '../../../session/session.js';
 import {
   connectionSettings,
   dryRunSetting,
@@ -20,10 +20,9 @@ import {
   setting,
 } from '../../config/common.js';
 import { choice, durationMs, text } from '../../config/setting.js';
-import { defineCommand } from '../command.js';
-import { connectionOptions } from '../session.js';
-import { type Daemon, runDaemon } from '../signals.js';
-import { applySetting } from './apply-setting.js';
+import { applySetting } from '../../flags/agent.js';
+import { defineCommand } from '../../framework/command.js';
+import { routerLog, runDaemon } from '../../framework/signals.js';
 
 export const routerCommand = defineCommand({
   path: ['router'],
@@ -104,7 +103,7 @@ export const routerCommand = defineCommand({
       modelAgeMaxMs: given.modelAgeMaxMs,
       keepaliveMs: given.keepaliveMs,
     };
-    const { dryRun, recordPid } = await import('./router-dry-run.js');
+    const { dryRun, recordPid } = await import('../../../agent/preview.js');
     if (given.dryRun) return dryRun(context, given.apply, options, given.timeoutMs);
     makeDirectory(given.dataDirectory);
     await recordPid(given.dataDirectory);
@@ -133,19 +132,3 @@ export const routerCommand = defineCommand({
     });
   },
 });
-
-/** The log of a router. As on a controller, SIGUSR2 switches between `debug` and the configured level. */
-function routerLog({ logOutput, logFormat }: Daemon, by: LogFields, configured: LogLevel) {
-  let lowest = configured;
-  const write = (level: LogLevel, message: string, fields: LogFields): void =>
-    logOutput.write(logLine({ at: Date.now(), level, message, by, fields }, logFormat));
-  logOutput.onResumed = (dropped) => write('warn', 'lines of the log were dropped', { code: 'log-dropped', dropped });
-  process.on('SIGUSR2', () => {
-    const from = lowest;
-    lowest = from === 'debug' ? configured : 'debug';
-    write('info', 'changed the level of the log', { from, to: lowest, because: 'SIGUSR2' });
-  });
-  return (level: LogLevel, message: string, fields: LogFields = {}): void => {
-    if (logLevels.indexOf(level) >= logLevels.indexOf(lowest)) write(level, message, fields);
-  };
-}

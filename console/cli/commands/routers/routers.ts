@@ -1,8 +1,12 @@
-/** `quorate routers`: shows the routers as the controllers see them. */
+/** `quorate routers`: lists the routers as the controllers see them, and retires, retries or adopts them. */
 
 import { parseSelector } from '../../../../messaging/rules/model/selector.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
+import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { allOfKind, allRouters, pageLimit } from '../../../model-files/cluster/read-routers.js';
+import { retireRouter } from '../../../operations/retire-router.js';
+import { retryRouters } from '../../../operations/retry-routers.js';
+import { runOperation } from '../../../operations/run.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { labelColumn } from '../../../presentation/columns/entities.js';
 import {
@@ -22,15 +26,26 @@ import {
   withoutEntity,
 } from '../../../presentation/labelled-routers.js';
 import { wrap } from '../../../presentation/text.js';
-import { clientSettings, setting, switchSetting, watchSetting } from '../../config/common.js';
-import { anyText, repeated } from '../../config/setting.js';
-import type { Output } from '../../output/output.js';
-import { printedColumns } from '../../output/shared-columns.js';
-import { type Column, tableLines } from '../../output/table.js';
-import { printList } from '../../output/watch.js';
-import { defineCommand } from '../command.js';
-import { tagColumnsOf, tagColumnsSetting } from '../model/tag-columns.js';
-import { withSession } from '../session.js';
+import { withSession } from '../../../session/session.js';
+import type { Output } from '../../../terminal/output.js';
+import { printedColumns } from '../../../terminal/shared-columns.js';
+import { type Column, tableLines } from '../../../terminal/table.js';
+import { printList } from '../../../terminal/watch.js';
+import {
+  clientSettings,
+  dryRunSetting,
+  setting,
+  switchSetting,
+  verboseSetting,
+  watchSetting,
+  yesSetting,
+} from '../../config/common.js';
+import { anyText, repeated, text } from '../../config/setting.js';
+import { acceptUntestedSetting, folderSetting } from '../../flags/auth.js';
+import { tagColumnsOf, tagColumnsSetting } from '../../flags/model.js';
+import { operationSettings, understoodSettings } from '../../flags/operations.js';
+import { waitSettings } from '../../flags/rollout.js';
+import { always, argument, defineCommand, defineFolderCommand, defineSessionCommand } from '../../framework/command.js';
 
 export const routersCommand = defineCommand({
   path: ['routers'],
@@ -166,3 +181,69 @@ function columns(out: Output, tags: readonly string[], showsHealth: boolean): re
     { now, routers: { readAt: now } },
   );
 }
+
+export const routersRetireCommand = defineFolderCommand({
+  path: ['routers', 'retire'],
+  summary: 'Remove a router permanently: its key, its entity, and its presence',
+  description:
+    'Revokes its keys and its token as `quorate auth revoke` does, and deletes its entity. The controllers then forget it: it is no longer listed or counted as offline, and alarms about it are cleared. If a NATS server has not received the revocation, the entity is only disabled; run the command again when that server is back.',
+  changes: always,
+  args: {
+    id: argument({ placeholder: 'ID', required: true, describe: 'Id of the router', schema: text(identifierSchema) }),
+  },
+  settings: {
+    directory: folderSetting,
+    keepKey: switchSetting({
+      flag: 'keep-key',
+      describe:
+        'Revoke nothing, because `quorate auth` does not manage the keys; a router that is still running will then reappear',
+    }),
+    acceptsUntested: acceptUntestedSetting,
+    dryRun: dryRunSetting('Run the checks, and change nothing'),
+    yes: yesSetting,
+    verbose: verboseSetting(),
+    ...clientSettings,
+  },
+  examples: {
+    'Asks for the id to be typed': 'quorate routers retire edge-7',
+    'In a script, with keys that are managed elsewhere': 'quorate routers retire edge-7 --keep-key --yes',
+  },
+  run: retireRouter,
+});
+
+export const routersRetryCommand = defineSessionCommand({
+  path: ['routers', 'retry'],
+  summary: 'Ask routers to try a rejected change again, or to repair drift',
+  description:
+    'A router does not keep retrying a config that has harmed it. Use this command after you have removed the cause. An agent also renders files again that were changed or deleted by hand, and keeps a copy of each edit. An unhealthy agent that you name reloads its program. The command waits for the outcome, and does not change the model.',
+  changes: always,
+  args: {
+    id: argument({
+      placeholder: 'ID',
+      required: false,
+      describe: 'Id of the router; by default, all online routers that reject a change or have drifted',
+      schema: text(identifierSchema).optional(),
+    }),
+  },
+  settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...clientSettings, yes: yesSetting },
+  examples: {
+    'One router first': 'quorate routers retry edge-7',
+    'All that reject a change or have drifted': 'quorate routers retry',
+  },
+  run: retryRouters,
+});
+
+export const routersAdoptCommand = defineCommand({
+  path: ['routers', 'adopt'],
+  summary: 'Make routers discard their model and follow this cluster',
+  description:
+    'Routers keep their model when they connect to another cluster of the same name, or to one that lacks changes which they have. The alarm routers-not-following names them. Use this command if the earlier data is permanently lost: the checks show how many entities the routers would discard. To keep those entities, restore a backup instead. The command also ends the alarms history-lost and router-differs. It deletes no file that a router has kept.',
+  changes: always,
+  settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
+  examples: {
+    'Only the checks: what would the routers lose?': 'quorate routers adopt --dry-run',
+    'Adopt them, after a typed confirmation': 'quorate routers adopt',
+    'In a script': 'quorate routers adopt --yes --i-understand prod',
+  },
+  run: (context, given) => runOperation(context, given, { workflow: 'adopt', clusterIds: [], epoch: null }),
+});

@@ -6,8 +6,8 @@ import { clusterName, type Site } from '../site.js';
 import { type Part, types } from './program.js';
 // The commands load these modules on demand, which would take real time in the middle of a schedule.
 import '../../../../../console/cli/commands/index.js';
-import '../../../../../console/cli/commands/patience.js';
-import '../../../../../console/cli/commands/request-ids.js';
+import '../../../../../console/session/patience.js';
+import '../../../../../console/session/request-ids.js';
 import '../../../../../messaging/rules/model/json-schema.js';
 import '../../../../../messaging/nats/past-leaf-nodes.js';
 

@@ -1,0 +1,133 @@
+/** `quorate router --dry-run`: shows what the agent would write. */
+import { mkdtempSync, promises, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { effectiveData } from '../../messaging/clients/router/config/effective-config.js';
+import { readModelFile } from '../../messaging/clients/router/disk/model-file.js';
+import { connectRouter, type RouterClient, type RouterOptions } from '../../messaging/clients/router/index.js';
+import { routerLimits } from '../../messaging/clients/router/limits.js';
+import type { ModelView } from '../../messaging/clients/router/model-view.js';
+import { type PollClock, pollUntil } from '../../messaging/util/poll.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { formatPosition } from '../../messaging/wire/position.js';
+import { commandLineOf } from '../local/command-line.js';
+import { clean } from '../presentation/text.js';
+import { type CommandContext, usageError } from '../terminal/context.js';
+import { previewRule, type RulePreview } from './dry-run.js';
+import type { ApplyRules } from './rule.js';
+
+type Model = Pick<ModelView, 'get' | 'position'>;
+
+const connectMaxMs = 15_000;
+const loadMaxMs = 600_000;
+const saveMaxMs = 1_500;
+const pidFileIn = (directory: string): string => join(directory, 'router.pid');
+
+/** Lets a dry run find this process, so that it does not connect under the same id. */
+export function recordPid(directory: string): Promise<void> {
+  return promises.writeFile(pidFileIn(directory), `${process.pid}\n`).catch(() => undefined);
+}
+
+export async function dryRun(
+  context: CommandContext,
+  rules: ApplyRules | undefined,
+  router: RouterOptions,
+  timeoutMs: number | undefined,
+): Promise<void> {
+  if (rules === undefined)
+    throw usageError('--dry-run needs the rules of an agent', 'Give --config with a file that has `router.apply`.');
+  const { out, env, signal } = context;
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-dry-run-'));
+  const previews: RulePreview[] = [];
+  try {
+    const model = await readModel(context, router, folder, timeoutMs);
+    for (const [name, rule] of Object.entries(rules)) {
+      const recordFolder = join(router.dataDirectory, 'agent', name);
+      const about = { name, folder, recordFolder, routerId: router.id, env, signal, log: () => undefined };
+      previews.push(await previewRule(rule, effectiveData(model, router.id, rule.types), about));
+    }
+    out.result({ position: model.position, rules: previews }, () =>
+      [...previews.flatMap(linesOf), `Nothing was changed; the model is at ${formatPosition(model.position)}.`].map(
+        clean,
+      ),
+    );
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+  const failed = previews.find(({ error }) => error !== null);
+  if (failed !== undefined)
+    throw new QuorateError('check-failed', clean(`${failed.rule}: ${failed.error}`), {
+      remedy: 'Correct the template or the config.',
+    });
+  if (!previews.some(({ hasConfig }) => hasConfig))
+    throw new QuorateError('not-found', `the router ${router.id} has no config for any rule, so nothing was checked`, {
+      remedy: 'Enable the router, and list a config of such a type in its `configs`.',
+    });
+}
+
+function linesOf({ rule, hasConfig, files }: RulePreview): readonly string[] {
+  if (!hasConfig) return [`${rule}: the router has no such config`];
+  return files.flatMap(({ path, change, diff }) =>
+    change === 'none' ? `${rule}: ${path} is unchanged` : [`${rule}: ${path} would be ${change}`, ...diff.split('\n')],
+  );
+}
+
+/** Without `timeoutMs`, it gives up early unless the model is being loaded, which takes minutes on a slow link. */
+export async function awaitModel(
+  client: Pick<RouterClient, 'phase'>,
+  { timeoutMs, signal, clock }: { timeoutMs: number | undefined; signal: AbortSignal; clock: PollClock },
+): Promise<void> {
+  const seen = new Set<string>();
+  let progressAtMs = 0;
+  const hasEnded = (): boolean => {
+    const { phase } = client;
+    if (phase === 'syncing' || !seen.has(phase)) progressAtMs = clock.monotonicMs();
+    seen.add(phase);
+    const isStuck = clock.monotonicMs() - progressAtMs >= (timeoutMs ?? connectMaxMs);
+    return signal.aborted || isStuck || phase === 'live' || phase === 'refused';
+  };
+  await pollUntil(hasEnded, { timeoutMs: timeoutMs ?? loadMaxMs, everyMs: 50, clock });
+}
+
+/** A running router keeps its saved model current. Otherwise the controllers are asked first. */
+async function readModel(
+  { out, signal }: CommandContext,
+  router: RouterOptions,
+  folder: string,
+  timeoutMs: number | undefined,
+): Promise<Model> {
+  const { cluster, id, scope = 'whole', dataDirectory: directory } = router;
+  const pid = Number(await promises.readFile(pidFileIn(directory), 'utf8').catch(() => undefined));
+  const isRunning = pid > 0 && pid !== process.pid && commandLineOf(pid).includes('router');
+  // The router may not have saved the latest change yet, and it cannot be asked.
+  if (isRunning) await sleep(routerLimits.saveDelayMs + saveMaxMs, undefined, { signal });
+  else {
+    const client = await connectRouter({ ...router, dataDirectory: folder, saveModel: false });
+    const clock: PollClock = {
+      monotonicMs: () => performance.now(),
+      after: (delayMs, call) => setTimeout(call, delayMs),
+    };
+    await out.during('Loading the model', awaitModel(client, { timeoutMs, signal, clock }));
+    const isLive = client.phase === 'live';
+    await client.close();
+    if (isLive) return client.model;
+  }
+  const saved = await readModelFile({
+    cluster,
+    router: id,
+    scope,
+    directory,
+    list: null,
+    ageMaxMs: Infinity,
+    now: Date.now(),
+  });
+  if (saved.found !== 'model')
+    throw new QuorateError('no-responders', `the router ${id} has neither received nor saved a model`, {
+      remedy:
+        'Check its state with `quorate routers`, and its connection with `quorate check nats --role router`. On a slow link, give a longer --timeout.',
+    });
+  if (!isRunning) out.warn('no controller has sent the model, so the saved one is used');
+  const { position, entities } = saved.copy;
+  return { position, get: (kind, wanted) => entities.find((each) => each.kind === kind && each.id === wanted) };
+}

@@ -1,0 +1,207 @@
+/** The commands of `quorate auth` that add, replace and revoke keys. */
+
+import { isPublicUserKey } from '../../../../messaging/nats/nkeys.js';
+import { operatorAccesses } from '../../../../messaging/nats/permissions.js';
+import { escapedLine } from '../../../../messaging/util/escapes.js';
+import { managedRoles } from '../../../admin/auth/deployment.js';
+import { addKey, issueToken } from '../../../admin/auth/flows/issue.js';
+import { accessOf } from '../../../admin/auth/flows/outcome.js';
+import { pushKeys, revokeKey } from '../../../admin/auth/flows/revoke.js';
+import { rotateKey } from '../../../admin/auth/flows/rotate.js';
+import { folderFlags } from '../../../admin/auth/folder-flags.js';
+import { modeOf } from '../../../admin/auth/mode.js';
+import { runRegistrar } from '../../../admin/auth/registrar.js';
+import { AuthStore } from '../../../admin/auth/store.js';
+import { usageError } from '../../../terminal/context.js';
+import { parentSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
+import { anyText, choice, timeValue } from '../../config/setting.js';
+import {
+  acceptUntestedSetting,
+  folderSetting,
+  keyWorkflowSettings,
+  nameArgument,
+  reachSetting,
+  reachSettings,
+  roleArgument,
+} from '../../flags/auth.js';
+import { argument, defineFolderCommand } from '../../framework/command.js';
+import { stopSignal } from '../../framework/signals.js';
+
+export const authAddCommand = defineFolderCommand({
+  path: ['auth', 'add'],
+  summary: 'Allow another controller, router or operator to connect',
+  description:
+    'Creates a key in the folder, and shows how to use it. Routers should create their own: `quorate auth enrol`. With --public-key, it adds a public key that was created elsewhere; in operator mode, its owner then needs the JWT that is written for it. In operator mode, no NATS server is changed. If the cluster cannot be reached, the next command delivers the record of the key to its register.',
+  args: { role: roleArgument, name: nameArgument },
+  settings: {
+    directory: folderSetting,
+    ...reachSettings,
+    access: setting({
+      flag: 'access',
+      placeholder: 'admin|read-only',
+      choices: [...operatorAccesses],
+      describe: 'What an operator may do',
+      defaultText: 'read-only',
+      schema: choice(operatorAccesses).optional(),
+    }),
+    publicKey: setting({
+      flag: 'public-key',
+      placeholder: 'KEY',
+      describe: 'Public NKey (U...) of a key created elsewhere',
+      schema: anyText.refine(isPublicUserKey, 'is not a public user NKey').optional(),
+    }),
+    yes: yesSetting,
+  },
+  examples: {
+    'A fourth controller': 'quorate auth add controller ctrl4',
+    'An operator with read-only access': 'quorate auth add operator bob',
+    'An administrator, who may change everything': 'quorate auth add operator alice --access admin',
+  },
+  run: addKey,
+});
+
+export const authEnrolCommand = defineFolderCommand({
+  path: ['auth', 'enrol'],
+  summary: 'Create a single-use token with which a router can enrol',
+  description:
+    'Prints the token on stdout, and stores it nowhere. On the router, `quorate router enrol --token TOKEN --data-dir DIR` creates a key and submits the public key. In operator mode the leader signs it; with static keys, `quorate auth serve` must be running on the machine that has this folder. A token stops working once it is used or has expired. A second token for the same router replaces the first.',
+  args: {
+    role: argument({
+      placeholder: 'router',
+      required: true,
+      choices: ['router'],
+      describe: 'Must be router, because only routers enrol',
+      schema: choice(['router']),
+    }),
+    name: nameArgument,
+  },
+  settings: {
+    directory: folderSetting,
+    ...reachSettings,
+    valid: setting({
+      flag: 'valid',
+      describe: 'How long the token is valid',
+      ...timeValue({ min: 1_000, max: 7 * 24 * 3_600_000, byDefault: 3_600_000 }),
+    }),
+    scope: setting({
+      flag: 'scope',
+      placeholder: 'whole|own',
+      describe: "What the key can read: the whole model, or only the router's own part",
+      defaultText: 'its previous scope, else whole',
+      schema: choice(['whole', 'own']).optional(),
+    }),
+    routerServers: setting({
+      flag: 'router-nats',
+      placeholder: 'URL,...',
+      repeatable: true,
+      describe: 'NATS servers that the router will connect to',
+      defaultText: 'its leaf node, else --nats',
+      schema: reachSetting.schema,
+    }),
+    yes: yesSetting,
+  },
+  examples: {
+    'A token that is valid for ten minutes': 'quorate auth enrol router edge-7 --valid 10m',
+    'A key that cannot read the configs of other routers': 'quorate auth enrol router edge-7 --scope own',
+  },
+  run: issueToken,
+});
+
+export const authServeCommand = defineFolderCommand({
+  path: ['auth', 'serve'],
+  summary: 'Accept the enrolments of routers, with static keys',
+  description:
+    'Runs until SIGTERM or Ctrl-C, on the machine with the folder of `quorate auth`. Accepts the public keys that routers submit with their tokens, updates and reloads the configuration of nats-server, and deletes expired tokens. It is needed only for enrolment, and never in operator mode.',
+  runsUntilStopped: true,
+  settings: { directory: folderSetting, ...reachSettings, exitWithParent: parentSetting },
+  examples: { 'While routers are being set up': 'quorate auth serve --dir /etc/quorate/auth' },
+  async run(context, given) {
+    if (modeOf(accessOf(given)).signsKeys)
+      throw usageError(
+        'in operator mode, the controllers enrol routers',
+        `Just create a token: \`quorate auth enrol router NAME${folderFlags(given).dirAndNats}\`.`,
+      );
+    await runRegistrar({
+      store: new AuthStore(given.directory),
+      servers: given.servers,
+      tlsFirst: given.tlsFirst,
+      signal: stopSignal(context, given.exitWithParent),
+      say: (sentence) => context.out.io.stderr.write(`${new Date().toISOString()} ${escapedLine(sentence)}\n`),
+    });
+  },
+});
+
+export const authRotateCommand = defineFolderCommand({
+  path: ['auth', 'rotate'],
+  summary: 'Give a controller, router or operator a new key',
+  description:
+    'In operator mode, a controller creates and stores its new key itself, so nothing is copied. Otherwise the new key replaces the file in the folder, and a process that reads this file switches to the new key automatically. If you have to copy the file to another host first, --keep-old keeps the old key valid, and --drop-old revokes it afterwards. The old key of a controller is revoked by an operation with checks, as for `quorate auth revoke`. An enrolled router replaces its own key: `quorate router rotate`.',
+  args: { role: roleArgument, name: nameArgument },
+  settings: {
+    directory: folderSetting,
+    ...reachSettings,
+    keepOld: switchSetting({
+      flag: 'keep-old',
+      describe: 'Keep the old key valid too, for now',
+    }),
+    dropOld: switchSetting({
+      flag: 'drop-old',
+      describe: 'Create no new key, but revoke the old one that --keep-old kept',
+    }),
+    acceptsUntested: acceptUntestedSetting,
+    ...keyWorkflowSettings,
+  },
+  examples: {
+    'Replace the key immediately': 'quorate auth rotate operator alice',
+    'If the file has to be copied: do so between the two commands':
+      'quorate auth rotate controller ctrl1 --keep-old && quorate auth rotate controller ctrl1 --drop-old',
+  },
+  run: rotateKey,
+});
+
+const revocable = [...managedRoles, 'leaf', 'key'] as const;
+
+export const authRevokeCommand = defineFolderCommand({
+  path: ['auth', 'revoke'],
+  summary: 'Stop a controller, router, operator or leaf node from connecting',
+  description:
+    'The NATS servers close its connections at once, and each server is tested. Unreachable servers are listed; in operator mode the exit code is then 1, and the command can be repeated. It also fails if there are signs of a key that neither the folder nor the register knows. A router is also disabled in the model, so that all controllers refuse it, count the messages that it still sends, and report them. For a controller, this is an operation whose checks fail if the cluster would lose its quorum: first remove it with `quorate members remove ID`.',
+  args: {
+    role: argument({
+      placeholder: 'ROLE',
+      required: true,
+      choices: [...revocable],
+      describe: 'controller, router, operator or leaf; or key, with a public key as NAME',
+      schema: choice(revocable),
+    }),
+    name: nameArgument,
+  },
+  settings: {
+    directory: folderSetting,
+    ...reachSettings,
+    acceptsUntested: acceptUntestedSetting,
+    ...keyWorkflowSettings,
+  },
+  examples: {
+    'A router that was stolen': 'quorate auth revoke router edge-7',
+    'An operator who has left': 'quorate auth revoke operator bob',
+    'One key, in operator mode': 'quorate auth revoke key PUBLIC-KEY',
+    'Does the cluster still need it?': 'quorate auth revoke controller ctrl3 --dry-run',
+  },
+  run: revokeKey,
+});
+
+export const authPushCommand = defineFolderCommand({
+  path: ['auth', 'push'],
+  summary: 'Bring the NATS servers up to date with the folder, and test each server',
+  description:
+    'In operator mode, it merges the folder with the register of the controllers, and sends all revocations to the servers and leaf nodes, including those of the keys that routers have replaced with `quorate router rotate`. The exit code is 1 if a server was unreachable, if a leaf node runs without a valid link, or if the controllers could not list those keys. After an upgrade it also renews the permissions; the clients of a role whose permissions have changed then reconnect once. With static keys, it writes nats/accounts.conf again and reloads the servers.',
+  settings: {
+    directory: folderSetting,
+    ...reachSettings,
+    acceptsUntested: acceptUntestedSetting,
+    yes: yesSetting,
+  },
+  examples: { 'After routers have rotated their keys, or a leaf node was disconnected': 'quorate auth push' },
+  run: pushKeys,
+});

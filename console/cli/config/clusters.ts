@@ -1,0 +1,63 @@
+/**
+ * The clusters that the console can switch to. This module lists the contexts, checks the health of each cluster, and
+ * provides the settings for connecting to it.
+ */
+
+import { shellOption } from '../../../messaging/util/shell-word.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import { readCluster } from '../../admin/cluster-view.js';
+import { contextsPath, readContexts } from '../../session/contexts.js';
+import { type ClientSettings, withSession } from '../../session/session.js';
+import type { CommandContext, Target } from '../../terminal/context.js';
+import { Output } from '../../terminal/output.js';
+import type { Clusters, Origin } from '../../tui/state/clusters.js';
+import { clientSettings } from './common.js';
+import { resolveSettings } from './resolve.js';
+import { targetOf, withContext } from './target.js';
+
+/** A cluster that has not answered after this time is shown as unreachable. */
+const lookMaxMs = 3_000;
+
+/**
+ * Returns the connection settings of a context. Among the flags and environment variables, only --insecure, the
+ * password and the token apply, because the others describe the cluster with which the console was started.
+ */
+export function settingsOf({ env }: Pick<CommandContext, 'env'>, name: string, insecure: boolean) {
+  const path = contextsPath(env);
+  const context = readContexts(path).byName[name] ?? {};
+  const secrets = { QUORATE_PASSWORD: env['QUORATE_PASSWORD'], QUORATE_TOKEN: env['QUORATE_TOKEN'] };
+  const sources = { flags: { insecure }, env: secrets, file: withContext(null, name, context, path) };
+  const given: ClientSettings = resolveSettings(clientSettings, sources);
+  const target: Target = { ...targetOf(sources), flags: ` ${shellOption('context', name)}` };
+  return { given, target };
+}
+
+export function originOf({ env }: Pick<CommandContext, 'env'>, target: Target | null): Origin {
+  const context = target?.context ?? null;
+  const { label, color } = context === null ? {} : (readContexts(contextsPath(env)).byName[context] ?? {});
+  return { from: target?.from ?? '', context, flags: target?.flags, mark: { label, color } };
+}
+
+export function clustersOf(context: CommandContext, insecure: boolean): Clusters {
+  const { env, out } = context;
+  const quiet = new Output({ ...out.io, stderr: { write: () => true } }, { json: false, quiet: true, noColor: true });
+  return {
+    list: () =>
+      Object.entries(readContexts(contextsPath(env)).byName).map(([name, { label, color }]) => {
+        const { cluster, servers } = settingsOf(context, name, insecure).target;
+        return { name, cluster, servers, mark: { label, color } };
+      }),
+    look: async (name) => {
+      try {
+        const { given } = settingsOf(context, name, insecure);
+        const { health, rows } = await withSession({ out: quiet }, { ...given, timeoutMs: lookMaxMs }, ({ client }) =>
+          readCluster(client, given.cluster),
+        );
+        const leader = rows.find((row) => row.leads)?.id ?? null;
+        return { level: health.level, sentence: health.sentence, leader, isReached: true };
+      } catch (error) {
+        return { level: 'bad', sentence: toQuorateError(error).message, leader: null, isReached: false };
+      }
+    },
+  };
+}

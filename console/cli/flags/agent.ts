@@ -1,0 +1,141 @@
+/** The setting `router.apply`, which makes `quorate router` an agent. It has no flag and no variable. */
+
+import { existsSync } from 'node:fs';
+import { isAbsolute, resolve } from 'node:path';
+import * as z from 'zod';
+import { readTextFile } from '../../../messaging/files/text-file.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { entityIdSchema } from '../../../messaging/wire/schemas/model.js';
+import type { ApplyRules } from '../../agent/rule.js';
+import type { AgentInstallation } from '../../deploy/agent-unit.js';
+import { hostConfigPaths } from '../../deploy/layout.js';
+import { didYouMean } from '../../presentation/suggest.js';
+import { setting } from '../config/common.js';
+import { loadConfigFile } from '../config/file.js';
+import { resolveSettings } from '../config/resolve.js';
+import { choice, durationMs, list, path, text } from '../config/setting.js';
+
+const hourMs = 3_600_000;
+
+const command = text(
+  z
+    .string({ error: ({ input }) => (input === undefined ? 'is missing' : 'must be a command for the shell, as text') })
+    .regex(/^[^\0]*[^\s\0][^\0]*$/, 'must be a command for the shell')
+    .refine((line) => !line.includes('\b'), 'has a backspace, as YAML reads \\b in double quotes; use single quotes'),
+);
+const modeError = 'must be three octal digits, such as 0640';
+const ownerError = 'must be USER, USER:GROUP or :GROUP';
+
+const filePath = path.refine((file) => !file.endsWith('/'), 'must name a file, not a folder');
+
+const fileFields = {
+  render: command.optional(),
+  mode: text(z.string({ error: modeError }).regex(/^(0o?)?[0-7]{3}$/, modeError))
+    .transform((digits) => Number.parseInt(digits.slice(-3), 8))
+    .optional(),
+  owner: text(z.string({ error: ownerError }).regex(/^(?=.)(\w[\w.@-]*)?(:\w[\w.@-]*)?$/, ownerError)).optional(),
+};
+
+const fields = {
+  types: list(entityIdSchema).optional(),
+  file: filePath.optional(),
+  ...fileFields,
+  files: z.record(filePath, strictMap(fileFields, 'must be a map with render, mode or owner').nullable()).optional(),
+  check: command.optional(),
+  reload: command,
+  health: command.optional(),
+  onRemove: choice(['restore', 'keep']).optional(),
+  timeout: durationMs(100, hourMs).default(15_000),
+  healthDelay: durationMs(0, hourMs).default(1_000),
+  healthInterval: durationMs(100, hourMs).optional(),
+  probation: durationMs(0, 24 * hourMs).optional(),
+  contactTimeout: durationMs(1_000, hourMs).optional(),
+};
+
+/** Unknown keys are reported first, because a misspelt key also makes the intended one look missing. */
+function strictMap<Shape extends z.ZodRawShape>(shape: Shape, error: string) {
+  const known = Object.keys(shape);
+  const keys: z.ZodType<unknown> = z.record(z.string(), z.unknown(), { error }).superRefine((given, context) => {
+    for (const key of Object.keys(given).filter((each) => !known.includes(each))) {
+      const hint = didYouMean(key, known) ?? `The keys are ${known.join(', ')}.`;
+      context.addIssue({ code: 'custom', path: [key], message: `is not a known key. ${hint}` });
+    }
+  });
+  return keys.pipe(z.object(shape));
+}
+
+const rule = strictMap(
+  fields,
+  'must be a map with the keys file and reload, below the name of a config type',
+).transform(({ file, files, render, mode, owner, ...others }, context) => {
+  const refuse = (key: string, message: string): void => context.addIssue({ code: 'custom', path: [key], message });
+  const given = Object.entries(files ?? (file === undefined ? {} : { [file]: { render } }));
+  if (files === undefined && file === undefined) refuse('file', 'is missing');
+  else if (given.length === 0) refuse('files', 'must name at least one file');
+  const repeated = others.types?.find((type, at, all) => all.indexOf(type) < at);
+  if (repeated !== undefined) refuse('types', `has ${repeated} twice`);
+  if (files !== undefined && (file ?? render) !== undefined)
+    refuse(file === undefined ? 'render' : 'file', 'cannot be combined with files; move it there');
+  return { ...others, files: given.map(([name, own]) => ({ path: resolve(name), mode, owner, ...own })) };
+});
+
+const rules: z.ZodType<ApplyRules> = z
+  .record(entityIdSchema, rule)
+  .refine((all) => Object.keys(all).length > 0, 'must name at least one config type')
+  .transform((all, context) => {
+    const named = Object.entries(all).map(([name, each]) => [name, { ...each, types: each.types ?? name }] as const);
+    const owners = new Map<string, string>();
+    for (const [name, { types, files }] of named) {
+      const claim = (what: string, key: string, message: string): void => {
+        if (owners.has(what))
+          context.addIssue({ code: 'custom', path: [name, key], message: `${message} ${owners.get(what)}` });
+        owners.set(what, name);
+      };
+      for (const each of files)
+        claim(each.path, 'file', `${files.length > 1 ? `${each.path} ` : ''}is also the file of`);
+      for (const type of [types].flat()) claim(type, 'types', `has ${type}, which already belongs to`);
+    }
+    return Object.fromEntries(named);
+  });
+
+export const applySetting = setting({
+  key: 'router.apply',
+  describe: 'The files and the commands for each program, as described in docs/guides/agent.md',
+  schema: rules.optional(),
+});
+
+/**
+ * Takes the rules from the given file, or else from the installed config file. Returns null for a plain router.
+ * @throws QuorateError `invalid-config`
+ */
+export async function agentToInstall(given: string | undefined): Promise<AgentInstallation | null> {
+  if (given === undefined && !existsSync(hostConfigPaths.router)) return null;
+  const path = given ?? hostConfigPaths.router;
+  readTextFile(path, { remedy: 'Correct the path given with --agent.' });
+  const [{ checkFileRule }, { targetOf }] = await Promise.all([
+    import('../../agent/machine-check.js'),
+    import('../../agent/file-version.js'),
+  ]);
+  const file = loadConfigFile(path, null);
+  const { rules } = resolveSettings({ rules: applySetting }, { flags: {}, env: {}, file });
+  if (rules === undefined && given === undefined) return null;
+  if (rules === undefined)
+    throw new QuorateError('invalid-config', `${path} has no section \`router.apply\``, {
+      remedy: 'docs/guides/agent.md describes that section.',
+    });
+  const section = file.get('router.apply');
+  for (const [type, rule] of Object.entries(rules)) {
+    const { file: only, files = { [only]: null } } = Object(section)[type];
+    if (!Object.keys(files).every(isAbsolute))
+      throw new QuorateError(
+        'invalid-config',
+        `${file.where('router.apply', [type, 'file'])}: router.apply.${type}.file is not an absolute path`,
+        { remedy: 'Give the whole path, because the service runs in another working directory.' },
+      );
+    for (const each of rule.files) checkFileRule(type, each);
+  }
+  return {
+    files: Object.values(rules).flatMap((rule) => rule.files.map((each) => targetOf(each.path))),
+    section: given === undefined ? undefined : section,
+  };
+}

@@ -1,0 +1,115 @@
+/** The flags with which a write waits for the routers, or is rolled out in stages. */
+
+import * as z from 'zod';
+import { defaultBakeMs, parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import { bakeMsMax, rolloutPolicySchema, toleranceSchema } from '../../../messaging/wire/schemas/rollout-policy.js';
+import { stagesMax } from '../../../messaging/wire/schemas/stages.js';
+import { waitDefaultMs } from '../../rollout/flows/wait.js';
+import { setting, switchSetting, understoodSetting } from '../config/common.js';
+import { durationMs, formatDuration, integer, type SettingTable, text } from '../config/setting.js';
+
+export const driveSettings = {
+  untilStage: setting({
+    flag: 'until-stage',
+    placeholder: 'N',
+    describe: 'Pause the rollout once this stage has passed, until `quorate rollout resume`',
+    schema: integer(1, stagesMax).optional(),
+  }),
+  detach: switchSetting({
+    flag: 'detach',
+    describe: 'Return at once, and let the leader finish the rollout',
+  }),
+} as const satisfies SettingTable;
+
+export const waitSettings = {
+  wait: switchSetting({
+    flag: 'wait',
+    describe: 'Wait until every online router has applied the change; fail if one rejects it or is lost',
+  }),
+  waitTimeoutMs: setting({
+    flag: 'wait-timeout',
+    placeholder: 'TIME',
+    describe: 'Wait for the routers, and fail after this time; --undo-on-reject doubles the default',
+    defaultText: formatDuration(waitDefaultMs),
+    schema: durationMs(1, 86_400_000).optional(),
+  }),
+  undoOnReject: switchSetting({
+    flag: 'undo-on-reject',
+    describe: 'Wait for the routers, and undo the change if one rejects it or is lost',
+  }),
+} as const satisfies SettingTable;
+
+/** Undefined if the setting is not given, and null for `none`. A YAML list is read like text with commas. */
+const stagesSchema = z
+  .unknown()
+  .transform((raw, context) => {
+    try {
+      return raw === undefined ? undefined : parseStages([raw].flat().map(String).join(','));
+    } catch (error) {
+      context.addIssue({ code: 'custom', message: `is not valid: ${toQuorateError(error).message}` });
+      return z.NEVER;
+    }
+  })
+  .optional();
+const bakeSchema = z.preprocess((raw) => (raw === 0 || raw === '0' ? '0s' : raw), durationMs(0, bakeMsMax)).optional();
+
+export const stageDefaults = {
+  defaultStages: setting({
+    key: 'rollout.stages',
+    placeholder: 'LIST',
+    describe: 'The stages of `apply` and of edits of configs, unless --stages is given',
+    schema: stagesSchema,
+  }),
+  defaultBakeMs: setting({
+    key: 'rollout.bake',
+    placeholder: 'TIME',
+    describe: 'The bake time, unless --bake is given',
+    schema: bakeSchema,
+  }),
+} as const satisfies SettingTable;
+
+export const overrideSetting = understoodSetting(
+  'CLUSTER',
+  'In an emergency, override the rollout policy of this cluster, and abort a rollout that is in the way; the history records that',
+);
+
+export const stageSettings = {
+  stages: setting({
+    flag: 'stages',
+    placeholder: 'LIST',
+    describe:
+      'Roll the change out in stages: counts, percentages, selectors or @names, such as 1,25%,100% or site=lab,50%; a rollout policy replaces the default',
+    defaultText: 'rollout.stages in the config file, else none',
+    schema: stagesSchema,
+  }),
+  bakeMs: setting({
+    flag: 'bake',
+    placeholder: 'TIME',
+    describe:
+      'How long the routers of each stage must stay connected and healthy; a rollout policy replaces the default',
+    defaultText: `rollout.bake in the config file, else ${formatDuration(defaultBakeMs)}`,
+    schema: bakeSchema,
+  }),
+  tolerate: setting({
+    flag: 'tolerate',
+    placeholder: 'AMOUNT',
+    describe: 'How many routers may fail without undoing the rollout: a count, or a percentage of those reached so far',
+    defaultText: 'that of the rollout policy, else 0',
+    schema: z.preprocess(String, toleranceSchema).optional(),
+  }),
+  spread: setting({
+    flag: 'spread',
+    placeholder: 'TAG',
+    describe: 'Never put all routers that share a value of this tag into one stage',
+    defaultText: 'that of the rollout policy',
+    schema: text(rolloutPolicySchema.shape.spread.unwrap()).optional(),
+  }),
+  retry: switchSetting({
+    flag: 'retry-failed',
+    describe: 'Repeat a change that has failed or was aborted, under a rollout policy with `--retry manual`',
+  }),
+  overridePolicy: overrideSetting,
+  ...driveSettings,
+  ...stageDefaults,
+} as const satisfies SettingTable;

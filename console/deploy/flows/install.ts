@@ -1,0 +1,153 @@
+/** Installs the controller and the NATS server on this host, or removes them. */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { worseFindings } from '../../../messaging/rules/operations/confirmed-plan.js';
+import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { Finding } from '../../../messaging/wire/schemas/operations.js';
+import { nameOfGiven, readGiven } from '../../local/given-file.js';
+import { type CheckFlags, confirm, isOutdated, namedInScript, refuseUnnamed } from '../../terminal/confirm.js';
+import { type Bundle, bundleBytesMax, decodeBundle } from '../bundle.js';
+import { certificateFindings, natsConfigFindings } from '../bundle-checks.js';
+import { changesFor } from '../changes.js';
+import {
+  addressFinding,
+  natsProgramFindings,
+  occupancyFinding,
+  portFindings,
+  readOccupancy,
+  readRecord,
+  recordOf,
+  systemFindings,
+} from '../host-checks.js';
+import * as at from '../layout.js';
+import { hostConfigPaths } from '../layout.js';
+import { findNatsProgram } from '../programs.js';
+import { removalChanges } from '../removal.js';
+import { controllerConfig, controllerService, natsService } from '../services.js';
+import { awaitController } from '../started.js';
+import { controllerEnvironment } from '../system.js';
+import { announceRemoval, type HostContext, quorumFindings, withReservation } from './host-quorum.js';
+import { Report } from './install-report.js';
+
+export interface InstallOptions extends CheckFlags {
+  readonly bundle: string;
+  readonly newKeys: boolean;
+  readonly behindNat: boolean;
+  readonly acceptsDowntime: boolean;
+  readonly timeoutMs: number;
+  /** Throws if a controller would refuse this text of its config file in this environment. */
+  readonly checkSettings: (text: string, env: NodeJS.ProcessEnv) => void;
+}
+
+export async function installBundle(context: HostContext, given: InstallOptions): Promise<void> {
+  const { out, env, signal } = context;
+  const text = await readGiven(given.bundle, {
+    bytesMax: bundleBytesMax,
+    remedy: 'Copy the bundle of this host here.',
+  });
+  const bundle = decodeBundle(text, nameOfGiven(given.bundle));
+  const report = new Report(out, bundle.id, given);
+  report.require(systemFindings());
+  const natsProgram = findNatsProgram(env);
+  report.require([
+    ...natsProgramFindings(natsProgram, bundle),
+    ...(given.behindNat ? [] : [await addressFinding(bundle)]),
+    occupancyFinding(bundle, readOccupancy(), given.newKeys),
+    ...(await portFindings(bundle)),
+  ]);
+  report.require([...certificateFindings(bundle, Date.now()), ...natsConfigFindings(bundle, natsProgram ?? '')]);
+  report.require(settingsFindings(bundle, given));
+  const nats = natsService(bundle, natsProgram ?? '');
+  // Write the installation record first, so that a rerun recognises an interrupted installation as its own.
+  const first = { ...nats, files: [recordOf(bundle), ...nats.files] };
+  const changes = changesFor([first, controllerService(bundle)]);
+  // Replacing all keys cannot avoid an interruption, because hosts with different keys do not reach each other.
+  const replacesKeys = given.newKeys && readRecord()?.account !== bundle.account;
+  const stop = { ...given, id: bundle.id, changes, acceptsDowntime: given.acceptsDowntime || replacesKeys };
+  await withReservation(context, stop, async (findings, reserved) => {
+    report.check(findings);
+    report.apply(reserved);
+    const patience = { timeoutMs: given.timeoutMs, signal };
+    await report.end(() => out.during(`Waiting for ${bundle.id}`, awaitController(bundle, patience)));
+  });
+  if (!given.dryRun && given.bundle !== '-') out.note(`${given.bundle} holds private keys: delete it now.`);
+}
+
+/** Checks that the controller would accept its settings after the installation, before anything is stopped. */
+function settingsFindings(bundle: Bundle, { checkSettings }: InstallOptions): readonly Finding[] {
+  const path = hostConfigPaths.controller;
+  if (!existsSync(path)) return [];
+  const text = controllerConfig(bundle, readFileSync(path, 'utf8'));
+  try {
+    checkSettings(text, controllerEnvironment());
+    return [];
+  } catch (error) {
+    const { message, remedy } = toQuorateError(error);
+    return [fail('controller-config', `the controller would refuse its settings: ${message}`, remedy)];
+  }
+}
+
+const otherOperationMaxMs = 60_000;
+
+export async function uninstall(
+  context: HostContext,
+  given: CheckFlags & { readonly deletesData: boolean; readonly acceptsDowntime: boolean },
+): Promise<void> {
+  const { out } = context;
+  const { deletesData, yes } = given;
+  const id = readRecord()?.id;
+  if (id === undefined)
+    throw new QuorateError('not-found', 'no bundle is installed on this machine', {
+      remedy: 'Run it on the host of a controller. To stop a router, run `systemctl disable --now quorate-router`.',
+    });
+  const report = new Report(out, id, given);
+  report.require(systemFindings());
+  const changes = removalChanges(deletesData);
+  let quorum = await quorumFindings(context, id, changes, given.acceptsDowntime);
+  const loss = warn(
+    'what-is-lost',
+    `the keys of ${id} will be deleted, and so will its log, model and backups in ${at.dataFolder}`,
+    'If no other controller holds the model, first run `quorate snapshot save FILE` on your machine.',
+  );
+  report.check([...quorum, ...(deletesData ? [loss] : [])]);
+  if (!given.dryRun && changes.length > 0) {
+    refuseUnnamed({ ...given, yes: yes && deletesData }, 'delete the data of a controller', id);
+    const purpose = `uninstall ${id}, and ${deletesData ? 'delete' : 'keep'} its data`;
+    const compare = async () => {
+      const shown = quorum;
+      quorum = await quorumFindings(context, id, changes, given.acceptsDowntime);
+      report.require(quorum.filter(({ outcome }) => outcome === 'fail'));
+      return worseFindings(shown, quorum);
+    };
+    do
+      await confirm(context, {
+        action: 'uninstall',
+        word: id,
+        purpose,
+        yes,
+        inScript: deletesData ? namedInScript(id) : '--yes',
+      });
+    while (await isOutdated(out, yes, compare));
+  }
+  await withReservation(
+    context,
+    { ...given, id, changes, timeoutMs: otherOperationMaxMs },
+    async (findings, reserved) => {
+      report.require(findings.filter(({ outcome }) => outcome === 'fail'));
+      report.apply(reserved.filter(({ stops }) => stops !== undefined));
+      // The key is needed for this, and is deleted with the data.
+      if (!given.dryRun && changes.length > 0) await announceRemoval(context, id);
+      report.apply(reserved);
+    },
+  );
+  const kept = `its data stays in ${at.dataFolder}, and its keys in ${at.configFolder}`;
+  await report.end(async () =>
+    ok('uninstalled', `${id} is uninstalled; ${deletesData ? `its keys and ${at.dataFolder} are deleted` : kept}`),
+  );
+  if (!given.dryRun)
+    out.note(
+      `If ${id} is still a member and will not return, run on your machine: quorate deploy remove ${shellOperands(id)}`,
+    );
+}

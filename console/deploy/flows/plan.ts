@@ -1,0 +1,295 @@
+/** Plans a deployment, or the successor of a lost one: its keys, the files for its hosts, and the context. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
+import {
+  natsServerVersionShipped,
+  serverVersionFindings,
+} from '../../../messaging/rules/operations/server-versions.js';
+import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Access } from '../../admin/auth/access.js';
+import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../../admin/auth/deployment.js';
+import { accessOf, type FolderOptions } from '../../admin/auth/flows/outcome.js';
+import { folderFlags } from '../../admin/auth/folder-flags.js';
+import { answeringServers, mergeIfReachable, operatorMode } from '../../admin/auth/keys.js';
+import {
+  bundleFileOf,
+  type HostsPlan,
+  type KubernetesPlan,
+  type Plan,
+  readPlan,
+  stayingHosts,
+  votersMax,
+  writePlan,
+} from '../../admin/auth/plan-file.js';
+import { AuthStore } from '../../admin/auth/store.js';
+import { listed, plural } from '../../presentation/format.js';
+import { type ConfirmFlags, confirm, namedInScript, refuseWrongName } from '../../terminal/confirm.js';
+import { type CommandContext, usageError } from '../../terminal/context.js';
+import { done } from '../../terminal/output.js';
+import { isReplacing, relocationRefusal, successorPlan } from '../plan.js';
+import {
+  admin,
+  installLines,
+  keepContext,
+  refuseForeignContext,
+  refuseUnreachable,
+  shortPath,
+  warnOfAuthority,
+} from './folder.js';
+
+export interface PlanOptions extends FolderOptions, ConfirmFlags {
+  readonly cluster?: string;
+  readonly hosts?: readonly string[];
+  /** Returns a new plan, or the stored plan with the changes that the operator has asked for. */
+  readonly planOf: (stored: Plan | null) => Plan;
+}
+
+export const defaultNatsImage = `docker.io/library/nats:${natsServerVersionShipped}`;
+
+export async function planDeployment(context: CommandContext, given: PlanOptions): Promise<void> {
+  const { out } = context;
+  const store = new AuthStore(given.directory);
+  refuseUnwritable(store.directory, '--dir');
+  const cluster = clusterOf(store, given);
+  const { stored, isReachable } = await latestPlan(context, store, given);
+  const wanted = given.planOf(stored);
+  const moved =
+    stored?.platform === 'systemd' && replacesHosts(stored, given)
+      ? await relocate(context, accessOf(given), stored, { ...given, hosts: checkedHosts(given.hosts), isReachable })
+      : null;
+  const plan = moved ?? wanted;
+  if (!store.exists()) refuseForeignContext(context, store, cluster);
+  const made = await (plan.platform === 'systemd'
+    ? forHosts(store, cluster, plan, given.dryRun)
+    : forKubernetes(store, cluster, plan, given.dryRun));
+  const flag = given.dryRun ? '' : keepContext(context, store, made.servers);
+  const lines = moved === null ? made.lines : successorLines(store, moved, made.servers, flag);
+  report(context, { ...made, lines, cluster, store, status: `quorate status${flag}` }, given.dryRun);
+  for (const warning of [...warningsOf(stored, plan), ...(await imageWarnings(store, plan))]) out.warn(warning);
+  const mayBeLost = stored !== null && given.hosts !== undefined && moved === null && !isReachable;
+  if (mayBeLost) out.warn(`these bundles have the old keys. If the hosts are lost, add ${namedInScript(cluster)}.`);
+  if (store.exists()) warnOfAuthority(out, store);
+}
+
+/** The stored plan, with the cluster's current hosts if it answers. */
+async function latestPlan({ out }: CommandContext, store: AuthStore, given: PlanOptions) {
+  const stored = readPlan(store);
+  if (stored?.platform !== 'systemd') return { stored, isReachable: false };
+  // An interrupted first plan has no keys yet, so its hosts may still change.
+  if (!store.exists()) return { stored: replacesHosts(stored, given) ? null : stored, isReachable: false };
+  const folder = { ...accessOf(given), warn: (sentence: string) => out.warn(sentence) };
+  const access = await mergeIfReachable(folder, given.dryRun ? 'read' : 'revoke', Date.now());
+  const latest = access !== null && given.dryRun ? await (await operatorMode()).previewPlan(access) : readPlan(store);
+  return { stored: latest, isReachable: access !== null };
+}
+
+function warningsOf(stored: Plan | null, plan: Plan): readonly string[] {
+  const sizeOf = (each: Plan): number => (each.platform === 'systemd' ? stayingHosts(each).length : each.replicas);
+  const [before, size] = [sizeOf(stored ?? plan), sizeOf(plan)];
+  const leaving = Array.from({ length: Math.max(0, before - size) }, (_, index) => `quorate-${before - 1 - index}`);
+  const replacing = plan.platform === 'systemd' ? plan.hosts.filter((host) => isReplacing(plan, host)) : [];
+  return [
+    ...replacing.map(({ id, replaces }) => `${replaces} gets no new bundle, because ${id} is to replace it`),
+    ...(size < 3 ? [`a cluster of ${plural(size, 'controller')} survives no failure; three survive one`] : []),
+    ...(size > 3 && size % 2 === 0 ? [`${size} controllers survive no more failures than ${size - 1}`] : []),
+    ...leaving.map(
+      (id) => `before you apply it, run \`quorate members remove ${shellOperands(id)}\`: a deleted pod keeps its vote`,
+    ),
+  ];
+}
+
+/** Judges the image of nats-server, if its tag names a version. A tag such as `2.11` stands for its latest patch. */
+async function imageWarnings(store: AuthStore, plan: Plan): Promise<readonly string[]> {
+  if (plan.platform !== 'kubernetes') return [];
+  const [, series, patch] = /:v?(\d+\.\d+)(\.\d+)?[^:/]*(?:@.*)?$/.exec(plan.natsImage) ?? [];
+  if (series === undefined) return [];
+  const isOpen = store.exists() && (await operatorMode()).opensLeafPort(inOperatorMode(store.read(), 'a plan'));
+  const change = `quorate deploy plan --nats-image ${defaultNatsImage}${folderFlags(store).dir}`;
+  return serverVersionFindings(`the image ${plan.natsImage}`, series + (patch ?? '.999'), isOpen)
+    .filter(({ outcome }) => outcome !== 'ok')
+    .map(({ sentence }) => `${sentence.replace('.999', '')}. Run \`${change}\`.`);
+}
+
+function clusterOf(store: AuthStore, given: PlanOptions): string {
+  if (!store.exists()) {
+    if (given.cluster !== undefined) return given.cluster;
+    throw usageError(
+      `${store.directory} holds no deployment, and --cluster is missing`,
+      'Give --cluster NAME and --hosts for a new cluster, or --dir for the folder of an existing one.',
+    );
+  }
+  const { cluster } = store.read();
+  if (readPlan(store) !== null && (given.cluster ?? cluster) === cluster) return cluster;
+  const made = readPlan(store) === null ? ', made by `quorate auth init`' : '';
+  throw new QuorateError('already-exists', `${store.directory} holds the cluster ${cluster}${made}`, {
+    remedy: 'Choose another folder with --dir.',
+  });
+}
+
+/** With the name of the cluster, even hosts at the same addresses are new ones. */
+export function replacesHosts(
+  stored: HostsPlan,
+  { hosts, understood }: Pick<PlanOptions, 'hosts' | 'understood'>,
+): boolean {
+  const addresses = stayingHosts(stored).map(({ address }) => address);
+  if (hosts === undefined) return false;
+  return understood !== undefined || !isDeepStrictEqual(hosts.toSorted(), addresses.toSorted());
+}
+
+export function checkedHosts(hosts: readonly string[] | undefined): readonly string[] {
+  if (hosts === undefined)
+    throw usageError('--hosts is missing', 'Give the addresses of three hosts, or --kubernetes.');
+  const twice = hosts.find((host, place) => hosts.indexOf(host) < place);
+  if (twice !== undefined) throw usageError(`--hosts names ${twice} twice`, 'Each controller needs a host of its own.');
+  if (hosts.length > votersMax)
+    throw usageError(
+      `--hosts names ${hosts.length} hosts; a cluster has at most ${votersMax} voters`,
+      'Three or five are usual.',
+    );
+  refuseUnreachable(hosts);
+  return hosts;
+}
+
+interface Made {
+  readonly hosts: readonly { readonly id: string; readonly address: string; readonly bundle: string | null }[];
+  readonly manifests: string | null;
+  /** The addresses at which the operator reaches NATS. */
+  readonly servers: readonly string[];
+  /** Instructions for the operator's next steps. */
+  readonly lines: readonly string[];
+}
+
+const defaultPort = 4222;
+
+/**
+ * Stores the plan, and creates the deployment and the admin's key if they are missing. The plan is stored first, so
+ * that an interrupted run can be repeated.
+ */
+async function createKeys(store: AuthStore, cluster: string, plan: Plan, hosts: readonly string[]): Promise<void> {
+  const { addIdentity, createOperatorDeployment } = await import('../../admin/auth/operator/index.js');
+  const now = Date.now();
+  writePlan(store, plan);
+  if (!store.exists()) await createOperatorDeployment(store, { cluster, hosts, port: defaultPort, now });
+  const deployment = store.read();
+  if (identityOf(deployment, admin.role, admin.name) !== undefined || wasRevoked(deployment, admin)) return;
+  // When all keys are replaced, the plan of a new deployment also has hosts that were added later.
+  const { ensureKey } = await import('../write-bundles.js');
+  for (const { id } of plan.platform === 'systemd' ? stayingHosts(plan) : []) await ensureKey(store, id, now);
+  await addIdentity(store, admin, now);
+}
+
+async function forHosts(store: AuthStore, cluster: string, plan: HostsPlan, dryRun: boolean): Promise<Made> {
+  const { writeBundle } = await import('../write-bundles.js');
+  const addresses = stayingHosts(plan).map(({ address }) => address);
+  if (!dryRun) await createKeys(store, cluster, plan, addresses);
+  const hosts: Made['hosts'][number][] = [];
+  for (const host of stayingHosts(plan)) {
+    const bundle = dryRun ? bundleFileOf(store, host.id) : await writeBundle(store, plan, host, Date.now());
+    hosts.push({ id: host.id, address: host.address, bundle });
+  }
+  const lines = hosts.flatMap(({ id, address, bundle }) =>
+    bundle === null
+      ? [`  # The key of ${id} is revoked: quorate deploy remove ${shellOperands(id, folderFlags(store).dir)}`]
+      : installLines(address, bundle),
+  );
+  const servers = serversOf({ hosts: addresses, port: defaultPort });
+  return {
+    hosts,
+    manifests: null,
+    servers,
+    lines: ['Copy each bundle to its host, and install it as root:', ...lines],
+  };
+}
+
+async function forKubernetes(store: AuthStore, cluster: string, plan: KubernetesPlan, dryRun: boolean): Promise<Made> {
+  const { manifestsFileOf, natsHostsOf, writeManifests } = await import('../kubernetes.js');
+  if (!dryRun) await createKeys(store, cluster, plan, natsHostsOf(plan));
+  const manifests = dryRun ? manifestsFileOf(store) : await writeManifests(store, plan, Date.now());
+  const isExposed = plan.externalHosts.length > 0;
+  const forward = `  kubectl --namespace ${plan.namespace} port-forward service/quorate-nats ${defaultPort} &`;
+  return {
+    hosts: [],
+    manifests,
+    servers: serversOf({ hosts: isExposed ? plan.externalHosts : ['127.0.0.1'], port: defaultPort }),
+    lines: [
+      'Apply the manifests:',
+      `  kubectl apply -f ${shellWord(shortPath(manifests))}`,
+      ...(isExposed ? [] : [forward]),
+    ],
+  };
+}
+
+function report(
+  { out }: CommandContext,
+  { store, cluster, hosts, manifests, lines, status }: Made & { store: AuthStore; cluster: string; status: string },
+  dryRun: boolean,
+): void {
+  if (out.json) {
+    out.printJson({ directory: store.directory, cluster, hosts, manifests, dryRun });
+    return;
+  }
+  const folder = shortPath(store.directory);
+  const held = `the keys of the cluster ${cluster}, and ${manifests === null ? plural(hosts.length, 'bundle') : 'its manifests'}`;
+  out.print(
+    [
+      dryRun ? `Nothing was written (--dry-run). ${folder} would hold ${held}.` : done(out, `${folder} holds ${held}`),
+      out.style('dim', '  Back it up, and keep it private: it gives full access.'),
+      '',
+      ...lines,
+      '',
+      'Then, on this machine:',
+      `  ${status}`,
+    ].join('\n'),
+  );
+}
+
+/** Returns the new plan, after it was confirmed and stored. @throws QuorateError `already-exists`, `not-confirmed` */
+export async function relocate(
+  { out, signal }: CommandContext,
+  folder: Access,
+  stored: HostsPlan,
+  given: ConfirmFlags & { readonly hosts: readonly string[]; readonly isReachable: boolean },
+): Promise<HostsPlan> {
+  const { store, deployment } = folder;
+  const { cluster } = deployment;
+  const canConfirm = given.dryRun || (given.yes ? given.understood !== undefined : out.canAsk);
+  // The planned servers are tried even with --nats, so that a wrong address does not pass for silence.
+  const servers = [...new Set([...folder.servers, ...serversOf(deployment)])];
+  const refuseIfAlive = async (): Promise<void> => {
+    const answers = given.isReachable || (canConfirm && (await answeringServers({ ...folder, servers })).length > 0);
+    const refusal = relocationRefusal(stored, { cluster, hosts: given.hosts, answers, canConfirm });
+    if (refusal !== null) throw refusal;
+  };
+  await refuseIfAlive();
+  refuseWrongName(given.understood, cluster);
+  const plan = successorPlan(stored, given.hosts, deployment);
+  const lost = listed(stored.hosts.map(({ id, address }) => `${id} on ${address}`));
+  out.warn(`the new plan revokes the keys of ${lost}. A host that does not answer may still be running.`);
+  if (given.dryRun) return plan;
+  const purpose = 'give up these hosts, and plan new ones';
+  await confirm({ out, signal }, { action: 'replace', word: cluster, purpose, yes: given.yes });
+  if (!given.yes) await refuseIfAlive();
+  const { adoptSuccessor } = await import('../write-bundles.js');
+  const kept = shortPath(await adoptSuccessor(store, plan, Date.now()));
+  out.note(`The old plan is kept in ${kept}. If the old hosts return, see "New addresses" in docs/reference/hosts.md.`);
+  return plan;
+}
+
+export function successorLines(store: AuthStore, plan: HostsPlan, servers: readonly string[], flag: string): string[] {
+  return [
+    'Install each bundle as root. The new controllers stay blank, and wait for a snapshot:',
+    ...plan.hosts.map(
+      ({ id, address }) =>
+        `  ssh ${shellWord(`root@${address}`)} quorate deploy install - < ${shellWord(shortPath(bundleFileOf(store, id)))}`,
+    ),
+    '',
+    'Start the cluster from your latest snapshot, and give it the records of this folder:',
+    `  quorate bootstrap --recover-from FILE${flag}`,
+    `  quorate auth push${folderFlags(store).dir}`,
+    '',
+    'On each router, as root:',
+    `  quorate deploy router --nats ${shellWord(servers.join(','))}`,
+  ];
+}

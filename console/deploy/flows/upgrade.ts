@@ -1,0 +1,164 @@
+/** What `quorate deploy upgrade` and `renew` check, ask and print. */
+
+import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
+import { worseFindings } from '../../../messaging/rules/operations/confirmed-plan.js';
+import { inOrder, plural } from '../../../messaging/util/words.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import type { Finding } from '../../../messaging/wire/schemas/operations.js';
+import { accessTo } from '../../admin/auth/access.js';
+import { AuthStore } from '../../admin/auth/store.js';
+import { refuseReadOnly } from '../../admin/read-only.js';
+import { withSession } from '../../session/session.js';
+import { confirm, isOutdated } from '../../terminal/confirm.js';
+import { type CommandContext, inTarget } from '../../terminal/context.js';
+import { done } from '../../terminal/output.js';
+import { requireChecks } from '../../terminal/refusal.js';
+import type { PackageFile } from '../package-file.js';
+import { plannedHost } from '../plan.js';
+import type { RemoteHost } from '../remote-host.js';
+import { inRollingOrder, reversibilityFindings } from '../rolling/checks.js';
+import { abandonedOperation, cancelOperation, readMembers } from '../rolling/restart.js';
+import {
+  adoptAuthority,
+  changeAll,
+  checkHosts,
+  checkPlan,
+  findingsOf,
+  idsOf,
+  isDue,
+  isFailed,
+  manualProcedure,
+  type RollingRun,
+} from '../rolling/run.js';
+import { concludeUpgrade, confirmAndFinalize, type Finality, finalPurpose } from './finalize.js';
+import { currentPlan, detourOf, refuseOtherCluster } from './folder.js';
+import { commandTo, lockHost, progressOn, type RemoteOptions } from './remote.js';
+
+export function changeHosts(
+  context: CommandContext,
+  given: RemoteOptions & Finality,
+  target: PackageFile | null,
+): Promise<void> {
+  return withHosts(context, given, target, (run, planChecked) => checkAndChange(context, given, run, planChecked));
+}
+
+export function finalizeHosts(context: CommandContext, given: RemoteOptions & Finality): Promise<void> {
+  return withHosts(context, given, null, (run) => confirmAndFinalize(context, given, run));
+}
+
+async function withHosts(
+  context: CommandContext,
+  given: RemoteOptions,
+  target: PackageFile | null,
+  work: (run: RollingRun, planChecked: Finding) => Promise<void>,
+): Promise<void> {
+  const { out, signal } = context;
+  const store = new AuthStore(given.directory);
+  const plan = await currentPlan(given, store, out);
+  const chosen = given.only === undefined ? plan.hosts : [plannedHost(plan, given.only)];
+  refuseUnwritable(store.directory, '--dir');
+  refuseOtherCluster(context, given, store);
+  const timeoutMs = given.hostTimeoutMs;
+  const hosts: RemoteHost[] = [];
+  const rollbackCommand = commandTo('rollback', context, given, store);
+  let hasAnswered = false;
+  try {
+    await withSession(context, given, async ({ client, connection }) => {
+      const session = { client, cluster: given.cluster, hosts: plan.hosts, signal, timeoutMs };
+      const current = await checkPlan(session, plan);
+      hasAnswered = true;
+      await refuseReadOnly(connection, given);
+      if (isFailed(current)) requireChecks(out, [current], given.verbose);
+      // Every command locks the hosts in the same order, so one of two simultaneous commands gets all of them.
+      for (const host of chosen) hosts.push(await lockHost(context, given, host));
+      const run: RollingRun = {
+        store,
+        keyAccess: () => ({ ...accessTo(store, detourOf(given, store)), tlsFirst: given.tlsFirst }),
+        plan,
+        session,
+        target,
+        hosts,
+        isNamed: given.only !== undefined,
+        isDryRun: given.dryRun,
+        rollbackCommand,
+        progress: progressOn(context),
+      };
+      if (!given.dryRun) adoptAuthority(run);
+      await work(run, current);
+    });
+  } catch (error) {
+    if (!hasAnswered) out.note(`If the cluster is down or its certificates have expired, ${manualProcedure}`);
+    const mayBePending = !hasAnswered || hosts.some((host) => host.mayBeChanged || host.facts.isPending);
+    const { remedy } = toQuorateError(error);
+    const hasAdvice = [rollbackCommand, commandTo('finalize', context, given, store)].some((line) =>
+      remedy.includes(line),
+    );
+    if (target !== null && mayBePending && !hasAdvice)
+      out.note(`To go back from an upgrade that is not final: \`${rollbackCommand}\``);
+    throw error;
+  } finally {
+    for (const host of hosts) host.unlock();
+  }
+}
+
+async function checkAndChange(
+  context: CommandContext,
+  given: RemoteOptions & Finality,
+  run: RollingRun,
+  planChecked: Finding,
+): Promise<void> {
+  const { session, target, hosts } = run;
+  const { out } = context;
+  const members = await readMembers(session, idsOf(hosts));
+  const due = inRollingOrder(
+    hosts.filter((host) => isDue(run, host, members)),
+    members,
+  );
+  const abandoned = await abandonedOperation(session, idsOf(hosts));
+  const checked = await out.during('Running the checks', findingsOf(run, due, members));
+  const from = due.flatMap(({ facts }) => facts.version ?? []);
+  const reversibility = target === null ? [] : reversibilityFindings(target.version, from, given.noFinalize === true);
+  const findings = [planChecked, ...checked, ...reversibility].filter(
+    ({ check }) => abandoned === undefined || check !== 'no-operation-running',
+  );
+  requireChecks(out, findings, given.verbose);
+  const action = target === null ? 'renew' : 'upgrade';
+  const count = plural(due.length, 'host');
+  const purpose = `${target === null ? `renew the bundles of ${count}` : `install version ${target.version} on ${count}`}${inTarget(context)}`;
+  const order = due.map(({ id, planned }) => ({
+    id,
+    address: planned.address,
+    from: members.statuses.get(id)?.version ?? null,
+  }));
+  const lines = order.map(
+    ({ id, address, from }, index) =>
+      `  ${index + 1}. ${id} on ${address}, ${from === null ? 'down' : `version ${from}`}${id === members.leader ? ', the leader' : ''}`,
+  );
+  const preview =
+    due.length === 0 ? 'No host needs to change.' : [`\nTo ${purpose}, in this order:`, ...lines, ''].join('\n');
+  if (given.dryRun) await checkHosts(run, due, members);
+  else {
+    out.note(preview);
+    const finalizes = target !== null && given.noFinalize !== true && hosts.some(({ facts }) => facts.isPending);
+    if (due.length > 0 || finalizes)
+      await confirm(context, {
+        action,
+        word: given.cluster,
+        purpose: due.length > 0 ? purpose : finalPurpose(context),
+        yes: given.yes,
+      });
+    const compare = async () =>
+      worseFindings(checked, await findingsOf(run, due, await readMembers(session, idsOf(hosts))));
+    if (due.length > 0 && (await isOutdated(out, given.yes, compare)))
+      return checkAndChange(context, given, run, planChecked);
+    if (abandoned !== undefined) await cancelOperation(session, abandoned);
+    await changeAll(run, due, members);
+  }
+  const finality = target === null || given.dryRun ? {} : { final: await concludeUpgrade(context, given, run) };
+  const outcome = target === null ? 'New bundles are installed' : `Version ${target.version} runs`;
+  out.result({ version: target?.version ?? null, dryRun: given.dryRun, findings, hosts: order, ...finality }, () =>
+    given.dryRun
+      ? `${preview}\nNothing was changed (--dry-run).`
+      : done(out, `${outcome} on ${inOrder(idsOf(hosts))}${inTarget(context)}`),
+  );
+}

@@ -1,0 +1,94 @@
+/** Compares the models of all members. */
+
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import type { MemberRow } from '../../messaging/rules/health/members.js';
+import { compareModels, type ModelComparison, minorityOf } from '../../messaging/rules/model/comparison.js';
+import { shellOperands, shellOption } from '../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { formatPosition } from '../../messaging/wire/position.js';
+import { readCluster } from '../admin/cluster-view.js';
+import { listed } from '../presentation/format.js';
+import type { ClientSettings, Session } from '../session/session.js';
+import type { CommandContext, ExitCode } from '../terminal/context.js';
+
+export async function verifyModels(
+  context: CommandContext,
+  given: ClientSettings & { readonly acknowledge: boolean },
+  { client }: Session,
+): Promise<ExitCode> {
+  const { out, signal } = context;
+  const view = await out.during('Asking the controllers', readCluster(client, given.cluster));
+  const members = view.rows.filter((row) => row.membership !== 'none');
+  if (members.length === 0) throw new QuorateError('no-responders');
+  const compared = await out.during(
+    'Hashing the models of the members',
+    compareModels(
+      client,
+      members.map((row) => row.id),
+      { timeoutMs: given.timeoutMs, signal },
+    ),
+  );
+  const { missing } = compared;
+  const { agreeing, differing } = minorityOf(compared);
+  const agree =
+    compared.groups.length === 1 && (compared.groups[0]?.nodes.length ?? 0) > Math.min(1, members.length - 1);
+  // Ask the leader to compare the models too, so that it raises or clears the alarm for differing models.
+  const isAlarmed = view.rows.some(({ record }) => record?.status.alarms.some(({ code }) => code === 'model-differs'));
+  if (compared.groups.length > 1 || (agree && isAlarmed))
+    await client
+      .request('model.compare', {})
+      .catch((error: unknown) => out.warn(`the leader could not be notified: ${toQuorateError(error).message}`));
+  if (given.acknowledge && agree) await acknowledge(context, client, members, compared);
+  if (out.json) {
+    out.printJson({ agree, position: compared.position, groups: compared.groups, agreeing, differing, missing });
+    return agree ? 0 : 1;
+  }
+  const at = formatPosition(compared.position);
+  for (const { node, reason } of missing) out.warn(`${node} was not compared: ${reason}`);
+  if (agree) {
+    const [group] = compared.groups;
+    const nodes = group?.nodes ?? [];
+    const said = nodes.length > 1 ? 'hold the same model' : 'is the only member: there is nothing to compare';
+    out.print(`${out.style('good', '✔')} ${listed(nodes)} ${said} at ${at}`);
+    out.print(`  ${out.style('dim', `sha256 ${group?.sha256}`)}`);
+    return 0;
+  }
+  if (compared.groups.length < 2) {
+    throw new QuorateError('operation-failed', 'fewer than two members were at the same position', {
+      remedy: 'See which members are unreachable or behind with `quorate members`, then try again.',
+    });
+  }
+  out.print(`${out.style('bad', '✖')} the models differ at ${at}`);
+  for (const { nodes, sha256 } of compared.groups)
+    out.print(`  ${nodes.join(', ')}  ${out.style('dim', `sha256 ${sha256}`)}`);
+  throw new QuorateError('models-differ', differenceSentence(agreeing, differing), {
+    remedy:
+      agreeing.length === 0
+        ? undefined
+        : `Save that model, which may hold writes that the others lost: \`quorate snapshot create ${shellOption('node', differing[0] ?? 'ID')}\`. Then start a blank controller under a new id, NEW, and replace the member with it: ${listed(differing.map((id) => `\`quorate members replace ${shellOperands([id, 'NEW'])}\``))}.`,
+  });
+}
+
+export async function acknowledge(
+  { out }: CommandContext,
+  client: ApiClient,
+  members: readonly MemberRow[],
+  { missing }: ModelComparison,
+): Promise<void> {
+  if (missing.length > 0)
+    throw new QuorateError('operation-failed', `${listed(missing.map(({ node }) => node))} could not be compared`, {
+      remedy: 'Start or remove these members, then try again. Any of them may hold the lost writes.',
+    });
+  const alarmed = members.filter(({ record }) => record?.status.alarms.some(({ code }) => code === 'voted-after-loss'));
+  for (const { id } of alarmed) await client.request('loss.acknowledge', {}, { node: id });
+  out.note(
+    alarmed.length === 0
+      ? 'No member has the alarm voted-after-loss.'
+      : `The alarm voted-after-loss is cleared on ${listed(alarmed.map(({ id }) => id))}.`,
+  );
+}
+
+function differenceSentence(agreeing: readonly string[], differing: readonly string[]): string {
+  if (agreeing.length === 0) return `${listed(differing)} hold different models, and no majority says which is right`;
+  return `the model of ${listed(differing)} differs from that of ${listed(agreeing)}`;
+}

@@ -1,0 +1,296 @@
+/** Imports an export of Quorate or OpenZiti, a table, or the saved models of routers. */
+
+import { statSync } from 'node:fs';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { tryOr } from '../../messaging/util/try-or.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { formatPosition, type Position } from '../../messaging/wire/position.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import { refuseReadOnly } from '../admin/read-only.js';
+import { nameOfGiven, readGiven } from '../local/given-file.js';
+import { closedGate, entityRules } from '../model-files/cluster/entity-rules.js';
+import { later, pagesOf, readModel } from '../model-files/cluster/read-model.js';
+import { linesOfFile, linesOfText } from '../model-files/formats/export-stream.js';
+import {
+  type Remark,
+  type AnySource as Source,
+  withoutConfigs,
+  withoutUnrelatedConfigs,
+} from '../model-files/formats/source.js';
+import {
+  entitiesByKind,
+  type ImportPlan,
+  missingAfter,
+  phasesOf,
+  planImport,
+  type ReadKind,
+} from '../model-files/import/import-plan.js';
+import { mergeSaved, readSaved } from '../model-files/import/merge-saved.js';
+import { readSource, streamSource } from '../model-files/import/read-source.js';
+import { type ImportOutcome, runImport } from '../model-files/import/run-import.js';
+import type { SavedModel } from '../model-files/import/saved-order.js';
+import { countsInWords, formatCount, formatDuration, plural } from '../presentation/format.js';
+import { clean } from '../presentation/text.js';
+import { contradiction } from '../rollout/flows/override.js';
+import { checkedCreations } from '../rollout/flows/plan.js';
+import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
+import { pendingEntities } from '../rollout/pending-entities.js';
+import { unfinishedRollout } from '../rollout/start.js';
+import { type ClientSettings, withSession } from '../session/session.js';
+import { type ConfirmFlags, confirm, namedInScript, refuseUnnamed, refuseWrongName } from '../terminal/confirm.js';
+import { type CommandContext, type ExitCode, inTarget, usageError } from '../terminal/context.js';
+import type { Output } from '../terminal/output.js';
+import { ProgressLine } from '../terminal/progress.js';
+
+export interface ImportOptions extends ClientSettings, WaitSettings, ConfirmFlags {
+  readonly files: readonly string[];
+  readonly kind?: string;
+}
+
+export async function importFiles(context: CommandContext, given: ImportOptions): Promise<ExitCode> {
+  const [first = '', ...others] = given.files;
+  const where = others.length === 0 ? nameOfGiven(first) : 'the merged files';
+  const file = await (others.length === 0 ? readFile(first, given.kind) : readFiles(given.files, given.kind));
+  const session = { ...given, overridePolicy: given.understood === given.cluster ? given.cluster : undefined };
+  return withSession(context, session, async ({ client, connection }) => {
+    const { out, signal } = context;
+    const leader = await client.request('status.get', {}, { node: 'leader', signal });
+    const source = await fitted(file, client, leader, signal);
+    const rules = await entityRules(leader, entitiesByKind(source).keys());
+    const { result: plan } = await reading(context, client, leader, (read) => planImport(source, read, rules, where));
+    const widensAccess = source.mayWidenAccess === true;
+    const lines = [...planLines(out, source, plan), ...remarkLines(out, 'Will be refused', plan.refused)];
+    const missing =
+      (source.entitiesSha256 === null || plan.kinds.length === 0 ? null : closedGate('model-import', leader)) ??
+      (plan.usesConfigs ? closedGate('typed-config', leader) : null);
+    await warnOfRollout(context, client, leader, source);
+    await checkedCreations(context, client, session, entitiesByKind(source).get('router') ?? []);
+    await prepareWait(client, given);
+    if (given.dryRun) {
+      const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];
+      if (out.json) out.printJson(planJson(source, plan));
+      else out.print([...lines, '', 'Nothing was changed.', ...inScript].join('\n'));
+      if (missing !== null) throw missing;
+      if (widensAccess) refuseWrongName(given.understood, withoutPostureChecks);
+      if (plan.refused.length > 0) throw wouldBeRefused(plan.refused);
+      return 0;
+    }
+    if (missing !== null) throw missing;
+    out.note(lines.join('\n'));
+    const count = sumOf(plan.create);
+    if (count > 0 && !given.yes) await refuseReadOnly(connection, given);
+    if (count > 0) await confirmImport(context, given, { count, widensAccess });
+    const outcome = await carryOut(context, client, plan);
+    if (signal.aborted) return 1;
+    await report(context, client, given, { source, plan, outcome });
+    return 0;
+  });
+}
+
+/** An import overwrites nothing, so a rollout is no reason to refuse it. */
+async function warnOfRollout(
+  context: CommandContext,
+  client: ApiClient,
+  leader: NodeStatus,
+  source: Source,
+): Promise<void> {
+  const unfinished = await unfinishedRollout(client, leader);
+  if (unfinished === null) return;
+  const { entities } = await readModel({ client, kinds: [], signal: context.signal });
+  const wanted = entitiesByKind(source)
+    .values()
+    .flatMap((ofKind) => ofKind);
+  const found = contradiction(context, unfinished, pendingEntities(unfinished, entities, wanted));
+  if (found !== null) context.out.warn(clean(found.message));
+}
+
+const unreadable = { code: 'import-invalid', remedy: 'Correct the path; - reads standard input.' } as const;
+
+/**
+ * Reads the file to import. An export in a regular file is streamed. Other files, and input from a pipe, are first read
+ * into memory completely.
+ */
+async function readFile(file: string, kind: string | undefined): Promise<Source> {
+  const where = nameOfGiven(file);
+  const isFile = file !== '-' && isRegularFile(file);
+  const streamed = isFile && kind === undefined ? streamSource(linesOfFile(file), where) : null;
+  if (streamed !== null) return streamed;
+  const text = await readGiven(file, unreadable);
+  return (
+    (isFile || kind !== undefined ? null : streamSource(linesOfText(text), where)) ?? readSource(text, where, kind)
+  );
+}
+
+async function readFiles(files: readonly string[], kind: string | undefined): Promise<Source> {
+  if (kind !== undefined) throw usageError('--kind is for a single table (CSV)', 'Import tables one at a time.');
+  const saved: SavedModel[] = [];
+  for (const file of new Set(files)) saved.push(readSaved(await readGiven(file, unreadable), nameOfGiven(file)));
+  return mergeSaved(saved);
+}
+
+/** Drops the configs that the cluster cannot take yet, or that a table only seems to name. */
+async function fitted(file: Source, client: ApiClient, leader: NodeStatus, signal: AbortSignal): Promise<Source> {
+  const hasConfigs = leader.gates.includes('typed-config');
+  if (file.mayLoseConfigs && !hasConfigs) return withoutConfigs(file);
+  return withoutUnrelatedConfigs(file, async function* () {
+    if (hasConfigs) for await (const { entities } of pagesOf(client, 'config', signal)) yield entities;
+  });
+}
+
+function isRegularFile(path: string): boolean {
+  return tryOr(() => statSync(path).isFile(), false);
+}
+
+function sumOf(counts: Readonly<Record<string, number>>): number {
+  return Object.values(counts).reduce((sum, count) => sum + count, 0);
+}
+
+function wouldBeRefused(refused: readonly Remark[]): QuorateError {
+  return new QuorateError('import-incomplete', `${plural(refused.length, 'entity')} of the file would be refused`, {
+    remedy: 'Rename or delete the entities in the model that conflict with those that are left out.',
+    details: { refused: refused.slice(0, 100) },
+  });
+}
+
+/**
+ * The word that confirms an import which drops posture checks. It is a separate word, so that a script cannot confirm
+ * the loss unknowingly.
+ */
+const withoutPostureChecks = 'without-posture-checks';
+
+async function confirmImport(
+  context: CommandContext,
+  given: ImportOptions,
+  { count, widensAccess }: { readonly count: number; readonly widensAccess: boolean },
+): Promise<void> {
+  const what = `import ${plural(count, 'entity')}${inTarget(context)}`;
+  if (!widensAccess) return confirm(context, { action: 'import', word: given.cluster, purpose: what, yes: given.yes });
+  refuseUnnamed(
+    given,
+    'import policies that lose their posture checks, and may grant more access than before',
+    withoutPostureChecks,
+  );
+  return confirm(context, {
+    action: 'import',
+    word: withoutPostureChecks,
+    purpose: `${what}, although its policies may grant more access than before`,
+    yes: given.yes,
+    inScript: namedInScript(withoutPostureChecks),
+  });
+}
+
+/**
+ * Runs `work` with a function that reads the model, and shows a progress line. Returns the result and the position of
+ * the newest page that was read.
+ */
+async function reading<Result>(
+  { out, signal }: CommandContext,
+  client: ApiClient,
+  leader: NodeStatus,
+  work: (read: ReadKind) => Promise<Result>,
+): Promise<{ readonly result: Result; readonly position: Position }> {
+  if (leader.position === null) throw new QuorateError('not-a-member');
+  const progress = new ProgressLine(out, 'Reading the model');
+  const total = sumOf(leader.storage?.entities ?? {});
+  let [position, done] = [leader.position, 0];
+  try {
+    const result = await work(async function* (kind) {
+      for await (const page of pagesOf(client, kind, signal)) {
+        position = later(position, page.position);
+        done += page.entities.length;
+        progress.show(done, Math.max(total, done));
+        yield page.entities;
+      }
+    });
+    return { result, position };
+  } finally {
+    progress.end();
+  }
+}
+
+type TimedOutcome = ImportOutcome & { readonly tookMs: number; readonly perSecond: number };
+
+async function carryOut({ out, signal }: CommandContext, client: ApiClient, plan: ImportPlan): Promise<TimedOutcome> {
+  const progress = new ProgressLine(out, 'Importing');
+  try {
+    const total = sumOf(plan.create);
+    const onProgress = (done: number): void => progress.show(done, total);
+    const outcome = await runImport(phasesOf(plan), { client, signal, onProgress, total });
+    return { ...outcome, tookMs: Math.round(progress.tookMs()), perSecond: progress.perSecond() };
+  } finally {
+    progress.end();
+  }
+}
+
+/** Reports success only if every imported entity was read back from the model unchanged. */
+async function report(
+  context: CommandContext,
+  client: ApiClient,
+  given: WaitSettings,
+  { source, plan, outcome }: { readonly source: Source; readonly plan: ImportPlan; readonly outcome: TimedOutcome },
+): Promise<void> {
+  const { out, signal } = context;
+  const { imported, existed, refused, tookMs, perSecond } = outcome;
+  const leader = await client.request('status.get', {}, { node: 'leader', signal });
+  const { result: missing, position } = await reading(context, client, leader, (read) => missingAfter(plan, read));
+  const verified = missing.count === 0;
+  if (!out.json) {
+    const there = sumOf(plan.there) + existed;
+    out.print(
+      `${out.style(verified ? 'good' : 'bad', verified ? '✔' : '✖')} ${formatCount(imported)} imported${inTarget(context)}, ${formatCount(there)} already existed${plan.leftOut.length === 0 ? '' : `, ${formatCount(plan.leftOut.length)} left out`}; position ${formatPosition(position)}`,
+    );
+    if (imported > 0) out.print(out.style('dim', `in ${formatDuration(tookMs)}, ${formatCount(perSecond)} a second`));
+    for (const line of remarkLines(out, 'Refused', refused)) out.print(line);
+  }
+  const routers = verified ? await waitForRouters(context, client, given, outcome.written) : undefined;
+  const done = { imported, existed, refused, verified, position, tookMs, routers };
+  if (out.json) out.printJson(Object.assign(planJson(source, plan), done));
+  if (verified) return;
+  const [first] = missing.first;
+  throw new QuorateError(
+    'import-incomplete',
+    `${plural(missing.count, 'entity')} of the file ${missing.count === 1 ? 'is' : 'are'} not in the model, such as the ${first?.kind} ${first?.name}`,
+    { details: { missing: missing.first.map(({ kind, id }) => ({ kind, id })) } },
+  );
+}
+
+function planJson(source: Source, plan: ImportPlan): Record<string, unknown> {
+  return {
+    source: source.title,
+    create: plan.create,
+    there: plan.there,
+    leftOut: plan.leftOut,
+    changed: source.changed,
+    notes: source.notes,
+  };
+}
+
+function planLines(out: Output, source: Source, plan: ImportPlan): readonly string[] {
+  const counted = (counts: Readonly<Record<string, number>>): string => countsInWords(counts) || 'nothing';
+  const leftOut = [...Map.groupBy(plan.leftOut, ({ kind }) => kind)].map(([kind, each]) => [kind, each.length]);
+  return [
+    `The file is ${clean(source.title)}.`,
+    `  ${out.style('bold', 'new')}                ${counted(plan.create)}`,
+    `  ${out.style('bold', 'already exist')}      ${counted(plan.there)}`,
+    `  ${out.style('bold', 'left out')}           ${counted(Object.fromEntries(leftOut))}`,
+    ...remarkLines(out, 'Left out', plan.leftOut),
+    ...remarkLines(out, 'Imported with changes', source.changed),
+    ...(source.notes.length === 0 ? [] : ['Notes', ...source.notes.map((note) => `  ${clean(note)}`)]),
+  ];
+}
+
+/** Maximum number of names shown for each reason; the rest are only counted. `--json` lists all names. */
+const namesShownMax = 5;
+
+function remarkLines(out: Output, title: string, remarks: readonly Remark[]): readonly string[] {
+  if (remarks.length === 0) return [];
+  const groups = Map.groupBy(remarks, ({ kind, why }) => `${kind}: ${why}`);
+  return [
+    title,
+    ...[...groups].flatMap(([reason, same]) => {
+      const names = same.slice(0, namesShownMax).map(({ name }) => clean(name));
+      const more = same.length > names.length ? `, and ${formatCount(same.length - names.length)} more` : '';
+      return [`  ${clean(reason)}`, `    ${out.style('dim', `${names.join(', ')}${more}`)}`];
+    }),
+  ];
+}

@@ -1,0 +1,123 @@
+/** Reads entities and their history. */
+
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import type { Selector } from '../../messaging/rules/model/selector.js';
+import { shellOperands } from '../../messaging/util/shell-word.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { formatPosition, type Position, parsePosition } from '../../messaging/wire/position.js';
+import type { ApiResult } from '../../messaging/wire/schemas/api.js';
+import type { PastChange } from '../../messaging/wire/schemas/changes.js';
+import { type Entity, entityIdSchema } from '../../messaging/wire/schemas/model.js';
+import { didYouMean } from '../presentation/suggest.js';
+import { usageError } from '../terminal/context.js';
+
+export type Written = ApiResult<'model.create'>;
+
+export const kinds = ['router', 'service', 'identity', 'policy', 'config', 'configType'] as const;
+export function isKnownKind(kind: string): boolean {
+  return kinds.some((each) => each === kind);
+}
+
+/** Finds an entity by name; if there is none with that name, by id. */
+export async function getEntity(client: ApiClient, kind: string, ref: string, stale = false): Promise<Written> {
+  try {
+    return await client.request('model.get', { kind, name: ref, stale });
+  } catch (error) {
+    const isId = entityIdSchema.safeParse(ref).success;
+    const isMissing = error instanceof Error && 'code' in error && error.code === 'not-found';
+    if (isMissing && !isKnownKind(kind))
+      throw new QuorateError('unknown-kind', `there is no kind "${kind}"`, {
+        remedy: didYouMean(kind, kinds) ?? `The kinds are ${kinds.join(', ')}.`,
+      });
+    if (!isId || !isMissing) throw error;
+    return client.request('model.get', { kind, id: ref, stale });
+  }
+}
+export async function listAll(
+  client: ApiClient,
+  given: {
+    readonly kind: string;
+    readonly filter: string | undefined;
+    readonly limit: number | undefined;
+    readonly stale: boolean;
+    readonly selector: readonly string[];
+  },
+  selects: Selector,
+): Promise<{ entities: readonly Entity[]; position: Written['position'] }> {
+  const entities: Entity[] = [];
+  const wanted = given.limit ?? Number.POSITIVE_INFINITY;
+  for (let after: string | undefined; ; ) {
+    const page = await client.request('model.list', {
+      kind: given.kind,
+      filter: given.filter,
+      stale: given.stale,
+      after,
+      limit: given.selector.length > 0 ? 500 : Math.min(500, wanted - entities.length),
+    });
+    after = page.entities.at(-1)?.id;
+    entities.push(...page.entities.filter(selects).slice(0, wanted - entities.length));
+    if (!page.more || page.entities.length === 0 || entities.length >= wanted)
+      return { entities, position: page.position };
+  }
+}
+
+/** Maximum number of changes to fetch in one request. */
+const pageMax = 200;
+
+type History = ApiResult<'model.history'>;
+
+export async function readHistory(
+  client: ApiClient,
+  { kind, ref, limit }: { kind: string | undefined; ref: string | undefined; limit: number },
+): Promise<History> {
+  const changes: PastChange[] = [];
+  for (let before: number | undefined; ; ) {
+    const wanted = Math.min(pageMax, limit - changes.length);
+    const page = await client.request('model.history', { kind, ref, before, limit: wanted, trimmed: true });
+    changes.push(...page.changes);
+    if (page.next === null || changes.length >= limit) return { ...page, changes };
+    before = page.next;
+  }
+}
+
+export async function findChange(
+  client: ApiClient,
+  kind: string,
+  ref: string,
+  change: string | undefined,
+): Promise<PastChange> {
+  const index = change === undefined ? undefined : indexOf(change);
+  // Send `before` as well, because controllers older than 0.3.0 ignore `through`.
+  const before = index === undefined ? undefined : index + 1;
+  const { changes, forgotten } = await client.request('model.history', {
+    kind,
+    ref,
+    before,
+    through: change,
+    limit: 1,
+    trimmed: true,
+  });
+  const [found] = changes;
+  if (found !== undefined && (change === undefined || formatPosition(found.position) === change)) return found;
+  throw new QuorateError(
+    'not-found',
+    change === undefined
+      ? `no change of the ${kind} ${ref} is kept`
+      : `${change} is not in the history of the ${kind} ${ref}`,
+    { remedy: notKeptRemedy(kind, ref, forgotten) },
+  );
+}
+
+function notKeptRemedy(kind: string, ref: string, forgotten: Position): string {
+  return `List its changes: \`quorate model history ${kind} ${shellOperands(ref)}\`. Changes up to ${formatPosition(forgotten)} are not kept.`;
+}
+
+function indexOf(change: string): number {
+  const position = parsePosition(change);
+  if (position === null)
+    throw usageError(
+      `CHANGE: "${change}" is not a position`,
+      'Give it as `quorate model history KIND NAME` shows it, such as r42@3.',
+    );
+  return position.index;
+}

@@ -1,0 +1,191 @@
+/** Reverts a change of the model. */
+
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { newRequestId } from '../../messaging/wire/identifiers.js';
+import { formatPosition } from '../../messaging/wire/position.js';
+import type { ApiResult } from '../../messaging/wire/schemas/api.js';
+import type { UndoObstacle, UndoPlan } from '../../messaging/wire/schemas/changes.js';
+import { refuseReadOnly } from '../admin/read-only.js';
+import { undoDifferences } from '../admin/recheck.js';
+import { formatTime, plural } from '../presentation/format.js';
+import {
+  changeText,
+  countsText,
+  fieldsOfStep,
+  fieldText,
+  undoPartsText,
+  undoWarnings,
+} from '../presentation/past-changes.js';
+import { stepsOfUndo } from '../rollout/edit-plan.js';
+import { printCompleted } from '../rollout/flows/follow.js';
+import { abortForOverride, abortNotice, rolloutInTheWay } from '../rollout/flows/override.js';
+import {
+  checkedPlan,
+  checkedWrites,
+  planJson,
+  runStages,
+  type StageFlags,
+  stageLines,
+  stagingOf,
+} from '../rollout/flows/plan.js';
+import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
+import { type RolloutState, readRolloutState, type WritePlan } from '../rollout/plan-write.js';
+import { type ClientSettings, type Session, withSession } from '../session/session.js';
+import { type ConfirmFlags, confirm, isOutdated } from '../terminal/confirm.js';
+import { type CommandContext, type ExitCode, followUp, inTarget } from '../terminal/context.js';
+
+export interface UndoOptions extends ClientSettings, StageFlags, WaitSettings, ConfirmFlags {
+  readonly change: string;
+  readonly only: boolean;
+  readonly overwrite: boolean;
+}
+
+export async function undoChange(
+  context: CommandContext,
+  { change, only, overwrite, dryRun, yes, ...given }: UndoOptions,
+): Promise<ExitCode> {
+  const { requestId = newRequestId() } = given;
+  const undo = async ({ client, connection }: Session, hasAborted = false): Promise<0 | 1> => {
+    const { out, signal } = context;
+    const ask = (through: number) =>
+      out.during(
+        'Asking the leader',
+        client.request('model.plan-undo', { change, only, overwrite: through, writes: true }, { requestId }),
+      );
+    const first = await ask(0);
+    const through = overwrite ? first.position.index : 0;
+    const { writes, ...asked } = first.mayRun || !overwrite ? first : await ask(through);
+    const state = await readRolloutState(client, given);
+    const unfinished = state.isOverride && !hasAborted ? state.unfinished : null;
+    const inTheWay = asked.obstacles.some(isRolloutLock)
+      ? unfinished?.rollout
+      : rolloutInTheWay(unfinished, given, asked.steps);
+    const plan = inTheWay ? withoutRolloutLocks(asked) : asked;
+    const writePlan = plan.mayRun && !inTheWay ? await planUndo(context, state, given, writes) : { warnings: [] };
+    const { staged, stopping, lostServices } = writePlan;
+    const lines = [...planLines(context, plan), ...stageLines(writePlan)];
+    if (inTheWay && plan.mayRun) lines.push(abortNotice(inTheWay));
+    if (dryRun) {
+      out.result({ ...plan, ...planJson(writePlan) }, () => [...lines, 'Nothing was changed (--dry-run).']);
+      return plan.mayRun ? 0 : 1;
+    }
+    out.note(lines.join('\n'));
+    if (!plan.mayRun) throw refusal(plan);
+    if (out.quiet) for (const warning of undoWarnings(plan)) out.warn(warning);
+    await prepareWait(client, given);
+    if (plan.steps.length > 0 && !yes) await refuseReadOnly(connection, given);
+    if (plan.steps.length > 0 && !hasAborted)
+      await confirm(context, { action: 'undo', word: given.cluster, purpose: `undo it${inTarget(context)}`, yes });
+    const compare = async () => undoDifferences(asked, await ask(through));
+    if (await isOutdated(out, yes || hasAborted, compare)) return undo({ client, connection });
+    if (inTheWay) return abortForOverride(context, state, inTheWay).then(() => undo({ client, connection }, true));
+    if (staged !== undefined) {
+      const { counts, failedBefore } = plan;
+      printCompleted(context, await runStages(context, client, staged), { counts, failedBefore, lostServices });
+      return 0;
+    }
+    const undoing = client.request('model.undo', { change, only, overwrite: through }, { requestId, signal });
+    const done = await out.during('Undoing', undoing);
+    if (!out.json) out.print(outcomeLine(context, done));
+    const routers = await waitForRouters(
+      context,
+      client,
+      { ...given, stopping },
+      done.counts.length === 0 ? null : done.position,
+    );
+    if (out.json)
+      out.printJson({
+        counts: done.counts,
+        position: done.position,
+        routers,
+        failedBefore: plan.failedBefore,
+        lostServices,
+      });
+    return 0;
+  };
+  return withSession(context, { ...given, requestId }, undo);
+}
+
+/**
+ * The stages of the config file do not apply to an undo.
+ * @param writes undefined if the leader has not listed them. It still enforces the policy before its first write.
+ */
+async function planUndo(
+  context: CommandContext,
+  state: RolloutState,
+  given: StageFlags,
+  writes: ApiResult<'model.plan-undo'>['writes'],
+): Promise<WritePlan> {
+  const isLimited = writes?.some(({ kind }) => kind === 'config' || kind === 'router');
+  const staging = stagingOf({ ...given, defaultStages: undefined }, isLimited ? state.policy : null);
+  if (staging === null) return checkedWrites(context, state, given, writes ?? []);
+  if (writes === undefined)
+    throw new QuorateError('check-failed', 'this undo is too large for a rollout, or the leader is too old', {
+      remedy: 'Nothing was changed. Roll out the earlier files with `quorate apply`, in parts if necessary.',
+    });
+  return checkedPlan(context, state, await stepsOfUndo(state.client, writes, context.signal), {
+    staging,
+    retry: given.retry,
+  });
+}
+
+const isRolloutLock = ({ error }: UndoObstacle): boolean => error.code === 'rollout-running';
+
+function withoutRolloutLocks(plan: UndoPlan): UndoPlan {
+  const obstacles = plan.obstacles.filter((each) => !isRolloutLock(each));
+  return { ...plan, obstacles, mayRun: obstacles.length === 0 };
+}
+
+function outcomeLine(context: CommandContext, { counts, position }: ApiResult<'model.undo'>): string {
+  if (counts.length === 0) return 'Nothing was changed: the entities already have their earlier values.';
+  const { out } = context;
+  const at = formatPosition(position);
+  return `${out.style('good', '✔')} ${countsText(counts)}${inTarget(context)}  ${out.style('dim', `position ${at}; to undo it: ${followUp(context, 'model undo', at)}`)}`;
+}
+
+const verbs = { created: 'create', updated: 'update', deleted: 'delete' } as const;
+/** Maximum number of entities that the preview lists. */
+const shownMax = 20;
+
+function planLines(context: CommandContext, plan: UndoPlan): readonly string[] {
+  const { out } = context;
+  const { change, counts, steps, obstacles } = plan;
+  const shown = steps.slice(0, shownMax);
+  const total = counts.reduce((sum, { count }) => sum + count, 0);
+  return [
+    `${out.style('bold', `Undo: ${changeText(change)}`)}${inTarget(context)}`,
+    out.style('dim', `${formatPosition(change.position)}, by ${change.by}, ${formatTime(change.at)}`),
+    '',
+    ...(steps.length === 0 ? ['Nothing would change: the entities already have their earlier values.'] : []),
+    ...shown.map((step) => {
+      const name = (step.before ?? step.after)?.name ?? step.id;
+      const fields = step.type === 'updated' ? `: ${fieldsOfStep(step).map(fieldText).join(', ')}` : '';
+      return `  ${verbs[step.type]} ${step.kind} ${name}${fields}`;
+    }),
+    ...(total > shown.length && shown.length > 0
+      ? [`  ${out.style('dim', `in all: ${countsText(counts, verbs)}`)}`]
+      : []),
+    ...(total > 1 ? [out.style('dim', undoPartsText(total))] : []),
+    ...undoWarnings(plan).map((warning) => `${out.style('warn', '▲')} ${warning}`),
+    ...obstacles.flatMap((each) => obstacleLines(context, each)),
+    '',
+  ];
+}
+
+function obstacleLines({ out }: CommandContext, { error, later }: UndoObstacle): readonly string[] {
+  return [
+    `${out.style('bad', '✖')} ${error.message}`,
+    ...(later === undefined ? [] : [`    ${formatPosition(later.position)} ${later.by}: ${changeText(later)}`]),
+  ];
+}
+
+function refusal({ obstacles }: UndoPlan): QuorateError {
+  const [first] = obstacles;
+  const more = obstacles.length > 1 ? ` (and ${plural(obstacles.length - 1, 'more reason')})` : '';
+  return QuorateError.fromWire({
+    code: first?.error.code ?? 'internal',
+    message: `${first?.error.message ?? 'it cannot be undone'}${more}; nothing was changed`,
+    remedy: first?.error.remedy ?? '',
+    details: { obstacles },
+  });
+}

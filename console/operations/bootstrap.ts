@@ -1,0 +1,129 @@
+/** Begins a cluster on blank controllers under a name that was used before: from a snapshot, or empty. */
+
+import { resolve } from 'node:path';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { newRequestId } from '../../messaging/wire/identifiers.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import { roundTripMaxMs } from '../admin/cluster-view.js';
+import { begin, blankAmong, collectMs, planBeginning } from '../admin/leaderless.js';
+import { refuseReadOnly } from '../admin/read-only.js';
+import { readLocal } from '../admin/snapshot-upload.js';
+import { listed } from '../presentation/format.js';
+import { successorAmong } from '../presentation/recovery.js';
+import type { ClientSettings, Session } from '../session/session.js';
+import { type ConfirmFlags, confirm, isOutdated, namedInScript, refuseUnnamed } from '../terminal/confirm.js';
+import { type CommandContext, followUp, inTarget } from '../terminal/context.js';
+import { findingLines } from '../terminal/operation-lines.js';
+import { bringFile, takeFrom } from './stage-file.js';
+
+type Given = ClientSettings & ConfirmFlags & { readonly node: string | undefined };
+
+export async function recoverFrom(
+  context: CommandContext,
+  given: Given,
+  { client, connection }: Session,
+  file: string,
+): Promise<void> {
+  const { out } = context;
+  const word = given.cluster;
+  if (!given.dryRun) refuseUnnamed(given, 'replace a cluster', word);
+  await refuseReadOnly(connection, { ...given, dryRunWrites: true });
+  const blanks = blankAmong(await out.during('Asking the controllers', client.collectStatus(collectMs)));
+  const chosen = successorAmong(blanks, given.node);
+  if (chosen === undefined)
+    throw new QuorateError(
+      'check-failed',
+      `no blank controller of version 0.7.0 or later answers${given.node ? ` as ${given.node}` : ''}`,
+      'Start one. On a stopped one, run `quorate restore --from FILE --id ID --data-dir DIR` instead.',
+    );
+  const { node } = chosen;
+  const staging = { ...context, timeoutMs: given.timeoutMs, blank: node, dryRun: given.dryRun };
+  const staged = await (given.node === undefined
+    ? bringFile(staging, client, await readLocal(file, 'give --node ID'), resolve(file))
+    : takeFrom(staging, client, node, file));
+  const parameters = { ...staged, workflow: 'new-cluster', node } as const;
+  const { findings } = await planBeginning(client, parameters);
+  const report = { controllers: [node], signs: [], findings };
+  const preview = findingLines(out, findings).join('\n');
+  if (given.dryRun)
+    return out.json
+      ? out.printJson({ ...report, clusterId: null })
+      : out.print(`${preview}\nNothing was changed (--dry-run).`);
+  out.note(`${preview}\n`);
+  const purpose = `restore ${staged.name}${inTarget(context)}, whose old controllers will never serve again`;
+  await confirm(context, { action: 'restore', word, purpose, yes: given.yes, inScript: namedInScript(word) });
+  await out.during(`Restoring on ${node}`, begin(client, parameters, newRequestId()));
+  const { clusterId } = await client.request('status.get', {}, { node });
+  if (out.json) return out.printJson({ ...report, clusterId });
+  const [joining, others] = [true, false].map((byItself) =>
+    blanks.filter((each) => each !== chosen && (each.bootstrapExpect ?? 0) > 1 === byItself).map((each) => each.node),
+  );
+  out.print(
+    [
+      `${out.style('good', '✔')} ${node} leads the cluster ${word} alone, with the model of ${staged.name}`,
+      ...(joining?.length ? [`  ${listed(joining)} will join without a command.`] : []),
+      ...(others ?? []).map((id) => `  Join ${id}: \`${followUp(context, 'members join', id)}\``),
+      `  To see what is left: \`${followUp(context, 'status')}\``,
+    ].join('\n'),
+  );
+}
+
+export async function beginEmpty(
+  context: CommandContext,
+  given: Given,
+  { client, connection }: Session,
+): Promise<void> {
+  const { out, signal } = context;
+  await refuseReadOnly(connection, given);
+  const waiting = waitingAmong(await out.during('Asking the controllers', client.collectStatus(roundTripMaxMs)));
+  const controllers = waiting.map(({ node }) => node);
+  const signs = signsOf(waiting);
+  const preview = [
+    ...signs.map((sign) => `${out.style('warn', '▲')} ${sign}`),
+    `${listed(controllers)} would begin an empty cluster. It holds none of the earlier one's entities.`,
+  ].join('\n');
+  if (given.dryRun) {
+    if (out.json) return out.printJson({ controllers, signs, clusterId: null });
+    return out.print(`${preview}\nNothing was changed (--dry-run).`);
+  }
+  const word = given.cluster;
+  refuseUnnamed(given, 'begin an empty cluster', word);
+  out.note(`${preview}\n`);
+  const purpose = `begin an empty cluster${inTarget(context)}`;
+  await confirm(context, { action: 'bootstrap', word, purpose, yes: given.yes, inScript: namedInScript(word) });
+  const compare = async () =>
+    signsOf(waitingAmong(await client.collectStatus(roundTripMaxMs))).filter((sign) => !signs.includes(sign));
+  if (await isOutdated(out, given.yes, compare)) return beginEmpty(context, given, { client, connection });
+  await Promise.all(controllers.map((node) => client.request('cluster.bootstrap', {}, { node, signal })));
+  const clusterId = await out.during('Waiting for a leader', clusterIdOfLeader(client, signal));
+  out.result(
+    { controllers, signs, clusterId },
+    () => `${out.style('good', '✔')} the cluster ${word} has begun (cluster id ${clusterId})`,
+  );
+}
+
+/**
+ * Returns the blank controllers that are waiting to form a cluster.
+ * @throws QuorateError if too few controllers are waiting, or if a member of an existing cluster has answered.
+ */
+function waitingAmong(heard: readonly NodeStatus[]): readonly NodeStatus[] {
+  const waiting = blankAmong(heard).filter(({ bootstrapExpect }) => bootstrapExpect !== null);
+  const groups = Map.groupBy(waiting, ({ bootstrapExpect }) => bootstrapExpect ?? 0);
+  if ([...groups].some(([expected, { length }]) => length >= expected)) return waiting;
+  throw new QuorateError('check-failed', 'too few blank controllers with --bootstrap-expect are reachable', {
+    remedy: 'Start N controllers with --bootstrap-expect N; `quorate status` lists the reachable ones.',
+  });
+}
+
+function signsOf(waiting: readonly NodeStatus[]): readonly string[] {
+  return waiting.flatMap(({ alarms }) =>
+    alarms.flatMap(({ code, message }) => (code === 'earlier-cluster' ? [message] : [])),
+  );
+}
+
+async function clusterIdOfLeader(client: ApiClient, signal: AbortSignal): Promise<string | null> {
+  // Only a leader that has committed an entry answers this request.
+  const { leader } = await client.request('members.list', {}, { signal });
+  return (await client.request('status.get', {}, { node: leader, signal })).clusterId;
+}

@@ -1,0 +1,166 @@
+/** Asks routers for another attempt at rejected changes and drifted files, and reports the outcome. */
+
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { judgeReports } from '../../messaging/rules/rollout/report-verdict.js';
+import {
+  healthReasonOf,
+  isUnhealthyAgent,
+  namesText,
+  needsRetry,
+  reasonsText,
+} from '../../messaging/rules/rollout/reports.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { retriedAtOnceMax } from '../../messaging/wire/schemas/rollout.js';
+import type { RouterView } from '../../messaging/wire/schemas/router.js';
+import { formatDuration } from '../cli/config/setting.js';
+import { allRouters } from '../model-files/cluster/read-routers.js';
+import { hasDrifted } from '../presentation/columns/routers.js';
+import { plural } from '../presentation/format.js';
+import { clean } from '../presentation/text.js';
+import { waitDefaultMs } from '../rollout/flows/wait.js';
+import { pollReports } from '../rollout/poll-reports.js';
+import type { Session } from '../session/session.js';
+import type { CommandContext } from '../terminal/context.js';
+import { done } from '../terminal/output.js';
+
+/** Each attempt lists all routers. */
+const pauseMinMs = 250;
+/** How long to wait for an older agent, which does not report the end of its reload. */
+const unreportedReloadMs = 5_000;
+
+interface Outcome {
+  readonly applied: string[];
+  readonly rejected: { readonly router: string; readonly reason: string; readonly reverted?: boolean | undefined }[];
+  readonly pending: string[];
+  /** The pending routers that still report drift. The reason names the files. */
+  readonly drifted: { readonly router: string; readonly reason: string }[];
+  /** The agents that were asked only to reload. They reject nothing, so they do not fail the command. */
+  readonly reloading: string[];
+  readonly unhealthy: { readonly router: string; readonly reason: string }[];
+}
+
+export async function retryRouters(
+  { out, signal }: CommandContext,
+  given: { readonly id?: string; readonly waitTimeoutMs?: number },
+  { client }: Session,
+): Promise<void> {
+  const timeoutMs = given.waitTimeoutMs ?? waitDefaultMs;
+
+  const before = routersToRetry(await allRouters(client), given.id);
+  for (const line of editLines(before)) out.warn(line);
+  await ask(client, before);
+  const outcome = await out.during(
+    'Waiting for the routers',
+    pollReports<Outcome>(
+      async (elapsedMs) => {
+        const result = outcomeOf(before, await allRouters(client), elapsedMs());
+        const dueInMs = timeoutMs - elapsedMs();
+        return result.pending.length + result.reloading.length === 0 || dueInMs <= 0 ? { result } : { dueInMs };
+      },
+      { signal, pauseMinMs },
+    ),
+  );
+  refuseFailure(outcome, timeoutMs);
+  const { applied, unhealthy } = outcome;
+  for (const { router, reason } of unhealthy) out.warn(clean(`${router} is still unhealthy: ${reason}`));
+  const edits = editsOf(before);
+  const repaired = edits.length > 0 ? '; the drift is gone' : '';
+  out.result({ applied, ...(edits.length > 0 && { edits }) }, () =>
+    applied.length > 0
+      ? done(out, `applied by ${namesText(applied, applied.length)}${repaired}`)
+      : given.id === undefined
+        ? 'No online router rejects a change or reports drift.'
+        : `${given.id} rejects nothing and reports no drift.`,
+  );
+}
+
+function editsOf(routers: readonly RouterView[]) {
+  return routers
+    .filter(hasDrifted)
+    .map(({ id, applied }) => ({ router: id, files: applied?.drift ?? [], keptIn: applied?.editsKeptIn }));
+}
+
+function editLines(routers: readonly RouterView[]): readonly string[] {
+  return editsOf(routers).map(({ router, files, keptIn }) => {
+    const copy = keptIn
+      ? `it keeps edited contents in ${keptIn.join(', ')}`
+      : 'an agent older than 0.6.0 keeps no copy';
+    return clean(`${router} will replace the changes made by hand to ${files.join(', ')}; ${copy}`);
+  });
+}
+
+function routersToRetry(routers: readonly RouterView[], id: string | undefined): readonly RouterView[] {
+  const named = routers.filter((each) => each.online && (id === undefined || each.id === id));
+  if (id !== undefined && named.length === 0)
+    throw new QuorateError('not-found', `no router with the id ${id} is online`, { remedy: 'See `quorate routers`.' });
+  return named.filter(({ applied }) => needsRetry(applied) || (id !== undefined && isUnhealthyAgent(applied)));
+}
+
+async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<void> {
+  const ids = routers.map(({ id }) => id);
+  for (let from = 0; from < ids.length; from += retriedAtOnceMax)
+    await client.request('routers.retry', { routers: ids.slice(from, from + retriedAtOnceMax) });
+}
+
+/** A router keeps a rejection in its report during the attempt, and then removes it or counts the attempt. */
+function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[], elapsedMs: number): Outcome {
+  const reports = new Map(routers.filter(({ online }) => online).map(({ id, applied }) => [id, applied]));
+  const outcome: Outcome = { applied: [], rejected: [], pending: [], drifted: [], reloading: [], unhealthy: [] };
+  for (const { id: router, applied: before } of asked) {
+    const report = reports.get(router);
+    const again = report?.rejected.find(
+      ({ kind, id, attempts }) =>
+        !before?.rejected.some((each) => each.kind === kind && each.id === id && each.attempts === attempts),
+    );
+    if ((report ?? before)?.health?.healthy === false)
+      outcome.unhealthy.push({ router, reason: healthReasonOf(report ?? before) });
+    if (again !== undefined) outcome.rejected.push({ router, reason: again.reason, reverted: again.reverted });
+    else if (!needsRetry(before) && report?.health?.healthy !== true) {
+      const isDone =
+        before?.retries === undefined ? elapsedMs >= unreportedReloadMs : report?.retries !== before.retries;
+      if (!isDone) outcome.reloading.push(router);
+    }
+    // A process that has just started reports no rejections until it has handled its model.
+    else if (report?.position != null && !needsRetry(report)) outcome.applied.push(router);
+    else {
+      outcome.pending.push(router);
+      if (report?.drift?.length) outcome.drifted.push({ router, reason: report.drift.join(', ') });
+    }
+  }
+  return outcome;
+}
+
+function refuseFailure(outcome: Outcome, timeoutMs: number): void {
+  const { applied, rejected, pending, drifted } = outcome;
+  const { verdict } = judgeReports({
+    counts: { applied: applied.length, rejected: rejected.length, pending: pending.length, received: 0, offline: 0 },
+    // These routers have made the attempt that the command waits for.
+    rejections: rejected.map((each) => ({ ...each, final: true })),
+  });
+  const details = { applied, rejected, pending, drifted };
+  if (verdict === 'rejected')
+    throw new QuorateError(
+      'change-rejected',
+      clean(
+        `${plural(rejected.length, 'router')} rejected the change again (${reasonsText(rejected, rejected.length)})`,
+      ),
+      { remedy: 'Remove the cause, or correct the change. See `quorate status`.', details },
+    );
+  if (verdict === 'pending' && drifted.length > 0)
+    throw new QuorateError(
+      'timeout',
+      clean(
+        `${plural(drifted.length, 'router')} still reported drift after ${formatDuration(timeoutMs)} (${reasonsText(drifted, drifted.length)})`,
+      ),
+      { remedy: "Read the agent's log, and check that no other program writes these files.", details },
+    );
+  if (verdict === 'pending')
+    throw new QuorateError(
+      'timeout',
+      `no new attempt was reported within ${formatDuration(timeoutMs)} by ${namesText(pending, pending.length)}`,
+      {
+        remedy: 'See `quorate routers`. A router older than 0.4.0 retries by itself, and reports no attempts.',
+        details,
+      },
+    );
+}

@@ -1,0 +1,194 @@
+/** Downloads a snapshot from a controller, and verifies it locally. */
+
+import { createHash } from 'node:crypto';
+import { lstatSync, rmSync, statSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { renameDurably } from '../../messaging/files/atomic-file.js';
+import { shellOption } from '../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { newRequestId } from '../../messaging/wire/identifiers.js';
+import { formatPosition } from '../../messaging/wire/position.js';
+import { type ApiResult, sinceOf } from '../../messaging/wire/schemas/api.js';
+import { readCluster } from '../admin/cluster-view.js';
+import { isReadOnly } from '../admin/read-only.js';
+import { formatBytes } from '../presentation/format.js';
+import { type ClientSettings, withSession } from '../session/session.js';
+import { type CommandContext, inTarget, usageError } from '../terminal/context.js';
+import { ProgressLine } from '../terminal/progress.js';
+import { wholeFileMaxMs } from './snapshots.js';
+
+export interface SaveOptions extends ClientSettings {
+  readonly file: string;
+  readonly force: boolean;
+  readonly node?: string;
+  readonly name?: string;
+}
+
+export async function saveSnapshot(context: CommandContext, given: SaveOptions): Promise<void> {
+  const { out } = context;
+  const path = resolve(given.file);
+  refuseTarget(given.file, path, given.force);
+  const unfinished = `${path}.${process.pid}.unfinished`;
+  // Create the file first, so that the controller does no work if the path is not writable.
+  const file = await open(unfinished, 'wx', 0o600).catch((error: unknown) => {
+    throw toQuorateError(Object.assign(error as Error, { path }));
+  });
+  // Also delete the file on exit, because a signal may end the process while it waits for the controller, and
+  // `finally` then never runs.
+  const discard = (): void => rmSync(unfinished, { force: true });
+  process.once('exit', discard);
+  try {
+    const { node, sizeBytes, sha256, position } = await fetchInto(file, context, given);
+    await file.sync();
+    await verify(context, unfinished);
+    renameDurably(unfinished, path);
+    if (out.json) return out.printJson({ node, path, sizeBytes, sha256, position });
+    const about = `from ${node}${inTarget(context)}, ${formatBytes(sizeBytes)}, position ${formatPosition(position)}`;
+    out.print(`${out.style('good', '✔')} ${path} is saved and verified  ${out.style('dim', about)}`);
+    out.print(`  ${out.style('dim', `sha256 ${sha256}`)}`);
+  } finally {
+    await file.close();
+    process.off('exit', discard);
+    discard();
+  }
+}
+
+function refuseTarget(given: string, path: string, force: boolean): void {
+  if (given === '-') throw usageError('a snapshot cannot be written to stdout', 'It is verified on disk: give a file.');
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() === false || given.endsWith('/'))
+    throw new QuorateError('invalid-path', `${path} is not a file`, {
+      remedy: 'Give the name of a file, such as backup.snapshot.',
+    });
+  if (!force && lstatSync(path, { throwIfNoEntry: false }) !== undefined)
+    throw new QuorateError('already-exists', `${path} exists already`, {
+      remedy: 'Choose another name, or replace the file with --force.',
+    });
+}
+
+/** A controller with an older protocol version would ignore the name, and send a new snapshot. */
+const byNameSince = 11;
+
+type Download = ApiResult<'snapshot.open'> & { readonly node: string };
+
+function fetchInto(file: FileHandle, context: CommandContext, given: SaveOptions): Promise<Download> {
+  return withSession(context, given, async ({ client, connection }) => {
+    const explain = async (error: unknown): Promise<never> => {
+      if (toQuorateError(error).code !== 'nats-refused' || !(await isReadOnly(connection, given)))
+        return notSaved(error);
+      throw new QuorateError('nats-refused', `the permissions of ${given.as} do not include snapshots`, {
+        remedy: 'Renew the permissions with `quorate auth push`, or use the credentials of an administrator.',
+      });
+    };
+    const node = await chooseController(
+      client,
+      given.cluster,
+      given.node,
+      given.name === undefined ? sinceOf('snapshot.open') : byNameSince,
+    );
+    const options = { node, timeoutMs: wholeFileMaxMs, attemptMs: wholeFileMaxMs, signal: context.signal };
+    const opening = client.request('snapshot.open', { stale: given.node !== undefined, name: given.name }, options);
+    const download = {
+      ...(await context.out
+        .during(`${given.name === undefined ? 'Writing' : 'Reading'} a snapshot on ${node}`, opening)
+        .catch(explain)),
+      node,
+    };
+    try {
+      await receive(file, context, client, download);
+      return download;
+    } finally {
+      // Reading at the end of the file lets the controller delete its copy now. If this request is lost, the controller
+      // deletes the copy after a minute.
+      const end = { id: download.id, offset: download.sizeBytes };
+      await client.request('snapshot.read', end, { node, retry: false, timeoutMs: 1_000 }).catch(() => undefined);
+    }
+  });
+}
+
+async function chooseController(
+  client: ApiClient,
+  cluster: string,
+  wanted: string | undefined,
+  since: number,
+): Promise<string> {
+  const heard = (await readCluster(client, cluster)).rows.filter(({ record }) => record !== null);
+  if (heard.length === 0) throw new QuorateError('no-responders');
+  const row = heard.find(({ id, leads, record }) =>
+    wanted === undefined ? leads || record?.status.state === 'standalone' : id === wanted,
+  );
+  const remedy = `Give --node with a reachable controller: ${heard.map(({ id }) => id).join(', ')}.`;
+  if (row === undefined)
+    throw wanted === undefined
+      ? new QuorateError('no-leader', 'the cluster has no leader', { remedy })
+      : new QuorateError('no-responders', `${wanted} does not answer`, { remedy });
+  if ((row.record?.status.protocol.max ?? 0) < since)
+    throw new QuorateError(
+      'unsupported-version',
+      `${row.id} runs an older version, which cannot send ${since === byNameSince ? 'stored ' : ''}snapshots`,
+      `Upgrade it, or run \`quorate snapshot create ${shellOption('node', row.id)}\` and copy the file from its host.`,
+    );
+  return row.id;
+}
+
+async function receive(
+  file: FileHandle,
+  { out, signal }: CommandContext,
+  client: ApiClient,
+  { id, node, sizeBytes, sha256 }: Download,
+): Promise<void> {
+  const progress = new ProgressLine(out, `Receiving from ${node}`, formatBytes);
+  const hash = createHash('sha256');
+  try {
+    for (let offset = 0; offset < sizeBytes; ) {
+      signal.throwIfAborted();
+      const options = { node, signal, requestId: newRequestId(), attemptMs: pieceAttemptMs };
+      const { data } = await client.request('snapshot.read', { id, offset }, options).catch(notSaved);
+      const bytes = Buffer.from(data, 'base64');
+      if (bytes.length === 0) break;
+      await file.writeFile(bytes);
+      hash.update(bytes);
+      offset += bytes.length;
+      progress.show(offset, sizeBytes);
+    }
+  } finally {
+    progress.end();
+  }
+  if (hash.digest('hex') !== sha256)
+    throw new QuorateError(
+      'snapshot-invalid',
+      `the snapshot from ${node} does not match its checksum; nothing was saved`,
+      `Try again. If this happens again, check the disk of ${node}, and ask another controller with --node ID.`,
+    );
+}
+
+/** If no answer to the request for a chunk arrives within this time, the chunk is requested again. */
+const pieceAttemptMs = 3_000;
+
+/**
+ * Rethrows the error of an unanswered request as a plain timeout. These requests have no lasting effect, so the usual
+ * advice on how to check their outcome does not apply.
+ */
+function notSaved(error: unknown): never {
+  const { details, message } = toQuorateError(error);
+  if (details?.['mayBeDone'] !== true) throw error;
+  throw new QuorateError('timeout', 'the controller stopped answering; nothing was saved', {
+    remedy: 'Check the cluster with `quorate status`, and save the snapshot again.',
+    details: { cause: message },
+  });
+}
+
+/**
+ * Reads and verifies the whole snapshot. The checksum of the transfer does not show whether the controller wrote a
+ * valid file.
+ */
+async function verify({ out }: CommandContext, path: string): Promise<void> {
+  const { inspectSnapshot } = await import('../../node/storage/snapshots/inspect.js');
+  try {
+    inspectSnapshot(path);
+  } catch (error) {
+    if (toQuorateError(error).code !== 'newer-schema') throw error;
+    out.warn('the controller is newer than this program, so only the checksum of the file was verified');
+  }
+}

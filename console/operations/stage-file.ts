@@ -1,0 +1,80 @@
+/** Brings the file of a restore to the controller that checks it. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { askAgainMs, type RestoreParameters, upload } from '../admin/snapshot-upload.js';
+import { stagingOf, takeParams } from '../presentation/snapshots.js';
+import { harmless } from '../presentation/text.js';
+import type { CommandContext } from '../terminal/context.js';
+
+/** Time limit for a controller to read and hash one of its snapshots, on a busy machine. */
+const takeMaxMs = 15 * 60_000;
+
+type StagingContext = Pick<CommandContext, 'out' | 'signal'> & {
+  readonly timeoutMs: number;
+  /** The blank controller that gets the file instead of the leader. */
+  readonly blank?: string;
+  readonly dryRun: boolean;
+};
+
+export async function bringFile(
+  context: StagingContext,
+  client: ApiClient,
+  parameters: RestoreParameters,
+  path: string,
+): Promise<RestoreParameters> {
+  const { out, signal, blank, dryRun } = context;
+  await out.during(
+    `Sending ${parameters.name} to ${blank ?? 'the leader'}`,
+    upload(client, { ...parameters, dryRun }, path, signal, undefined, blank),
+  );
+  await untilReady(context, client, parameters);
+  return parameters;
+}
+
+export async function takeFrom(
+  context: StagingContext,
+  client: ApiClient,
+  node: string,
+  name: string,
+): Promise<RestoreParameters> {
+  const { out, dryRun } = context;
+  const taken = await out.during(
+    `Reading ${harmless(name)} on ${node}`,
+    client.request('restore.take', { ...takeParams(name), dryRun }, { node, timeoutMs: takeMaxMs }),
+  );
+  const parameters: RestoreParameters = {
+    workflow: 'restore',
+    sha256: taken.sha256,
+    sizeBytes: taken.sizeBytes,
+    name: harmless(name),
+  };
+  await untilReady(context, client, parameters);
+  return parameters;
+}
+
+async function untilReady(
+  { out, signal, timeoutMs, blank, dryRun }: StagingContext,
+  client: ApiClient,
+  { sha256, sizeBytes, name }: RestoreParameters,
+): Promise<void> {
+  const wait = async (): Promise<void> => {
+    let [movedAt, last] = [performance.now(), ''];
+    for (;;) {
+      signal.throwIfAborted();
+      const answer = await client.request('restore.stage', { sha256, sizeBytes, dryRun }, { signal, node: blank });
+      const staging = stagingOf(answer, { name, sizeBytes });
+      if (staging.type === 'ready') return;
+      if (staging.type === 'failed') throw staging.error;
+      const seen = `${answer.node} ${answer.receivedBytes}`;
+      if (seen !== last || staging.isWorking) [movedAt, last] = [performance.now(), seen];
+      if (performance.now() - movedAt > timeoutMs)
+        throw new QuorateError(
+          'timeout',
+          `the transfer of ${name} to ${blank ?? 'the leader'} has stalled: ${staging.progress}`,
+        );
+      await sleep(askAgainMs);
+    }
+  };
+  await out.during(`Verifying the file on ${blank ?? 'the leader'}`, wait());
+}

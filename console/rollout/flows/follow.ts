@@ -1,0 +1,172 @@
+/** Drives a staged rollout from the command line, and prints its progress and its outcome. */
+
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { excusedText, judgeReports } from '../../../messaging/rules/rollout/report-verdict.js';
+import { namesText, outcomeText } from '../../../messaging/rules/rollout/reports.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
+import { earlyRouters, isPaused, isUnfinished, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import { plural } from '../../presentation/format.js';
+import { causeText, progressText, rollCallText, sparedText, stageText, undoneText } from '../../presentation/stages.js';
+import { clean } from '../../presentation/text.js';
+import { type CommandContext, followUp, inTarget } from '../../terminal/context.js';
+import { StatusLine } from '../../terminal/progress.js';
+import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultMs } from '../drive.js';
+import { followWrite } from '../follow-write.js';
+import { withRetryFlag } from '../refusal-text.js';
+import { requireStages, type UnfinishedRollout } from '../start.js';
+import { ifInterrupted, takeBack } from './wait.js';
+
+type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
+
+export interface CompletedRollout {
+  readonly rollout: StagedRollout;
+  /** The state of the routers when the last stage passed. Absent if another operator completed the rollout. */
+  readonly routers: ReportSummary | undefined;
+}
+
+/** How long to wait for the routers to confirm the state after an undo. */
+const restoredMaxMs = 20_000;
+
+/** Returns a command of the group `rollout` that reaches the same cluster. */
+export function rolloutCommand(context: Pick<CommandContext, 'target'>, verb: string): string {
+  return followUp(context, `rollout ${verb}`);
+}
+
+/**
+ * Drives the rollout until it is complete, paused or detached.
+ * @param stages the routers of each stage
+ * @throws QuorateError `rollout-failed` if it was undone
+ */
+export async function followRollout(
+  context: Context,
+  client: ApiClient,
+  { rollout, stages }: { readonly rollout: StagedRollout; readonly stages: readonly (readonly string[])[] },
+  { timeoutMs = stageTimeoutDefaultMs, detach, untilStage }: DriveSettings,
+): Promise<CompletedRollout> {
+  const { out, signal } = context;
+  if (detach || untilStage !== undefined)
+    requireStages(await client.request('status.get', {}, { node: 'leader' }), { detach, untilStage });
+  const line = new StatusLine(out);
+  const print = (text: string): void => {
+    line.end();
+    if (!out.json) out.print(text);
+  };
+  let [routers, hasFailed]: [ReportSummary | undefined, boolean] = [undefined, false];
+  const onEvent = (event: DriveEvent): void => {
+    if (event.type === 'failed') {
+      hasFailed = true;
+      print(`  ${out.style('bad', '✖')} ${clean(event.reason)}`);
+    } else if (event.type === 'roll-call') {
+      print(`  ${rollCallText}`);
+    } else if (event.type === 'stage') {
+      const early = new Set(earlyRouters(event.rollout));
+      const added = (stages[event.rollout.stage - 1] ?? []).filter((id) => !early.has(id));
+      print(
+        `  ${stageText(event.rollout.stage, stages.length)}: ${namesText(added, added.length) || 'no further routers'}`,
+      );
+    } else if (event.type === 'canaries') {
+      print(`  the change is not fully tested yet; adding ${namesText(event.routers, event.routers.length)}`);
+    } else if (event.type === 'passed') {
+      if (event.rollout.stage === stages.length || isPaused(event.rollout)) routers = event.progress.routers;
+      print(`  ${out.style('good', '✔')} ${clean(outcomeText(event.progress.routers))}`);
+    } else line.showText(progressText(event.progress));
+  };
+  const remedy = `Continue it with the same command or with \`${rolloutCommand(context, 'resume')}\`, or undo it with \`${rolloutCommand(context, 'abort')}\`.`;
+  const ended = await ifInterrupted(context, 'the rollout stays where it is', remedy, () =>
+    driveRollout(client, rollout, { timeoutMs, detach, untilStage, signal, onEvent }),
+  )
+    .catch((error: unknown) => {
+      const { code, message } = toQuorateError(error);
+      if (signal.aborted || code === 'rollout-failed') throw error;
+      throw QuorateError.fromWire({ code, message: `the rollout stays where it is: ${message}`, remedy });
+    })
+    .finally(() => line.end());
+  if (ended.state === 'running') return { rollout: ended, routers };
+  if (ended.state === 'completed') {
+    if (hasFailed)
+      throw new QuorateError(
+        'rollout-failed',
+        `a stage has failed, but ${ended.endedBy} completed the rollout at that moment`,
+        ended.position === null ? undefined : takeBack(context, ended.position),
+      );
+    if (routers === undefined)
+      out.warn(`${ended.endedBy} completed the rollout; this command did not see its last stage pass`);
+    return { rollout: ended, routers };
+  }
+  if (!hasFailed) print(`  ${out.style('bad', '✖')} ${clean(causeText(ended))}`);
+  const restored = await followUndo(context, client, ended, stages);
+  const hadNoHealthyCanary =
+    ended.reason !== undefined && ended.stage === 1 && stages[0]?.every((id) => ended.unhealthy?.includes(id));
+  const flag = await client.request('status.get', {}, { node: 'leader' }).then(withRetryFlag, () => '');
+  const advice = hadNoHealthyCanary
+    ? `Correct the change. If these routers have a fault of their own, repeat it${flag}, and begin \`--stages\` with the name of another (\`@ID\`).`
+    : `Remove the cause, and make the change again${flag}.`;
+  throw new QuorateError('rollout-failed', `the rollout was stopped and ${undoneText(ended)}; ${sparedText(ended)}`, {
+    remedy: `${restored.text} ${advice}`,
+    details: { rollout: ended, restored: restored.routers },
+  });
+}
+
+/** Warns about the changes that an undo had to keep, and says whether the routers of the stages accepted the undo. */
+export async function followUndo(
+  { out, signal }: Context,
+  client: ApiClient,
+  { position, stage, early, kept = [] }: StagedRollout,
+  stages: readonly (readonly string[])[],
+): Promise<{ readonly text: string; readonly routers: ReportSummary | null; readonly isConfirmed: boolean }> {
+  for (const cause of kept) out.warn(`not undone: ${clean(cause)}`);
+  if (position === null) return { text: 'Nothing had been written.', routers: null, isConfirmed: true };
+  const following = followWrite(client, {
+    position,
+    timeoutMs: restoredMaxMs,
+    signal,
+    routers: [...new Set([...stages.slice(0, stage).flat(), ...earlyRouters({ early })])],
+  });
+  const outcome = await out.during('Waiting for the routers', following).catch(() => null);
+  if (outcome === null)
+    return { text: "The routers' reports cannot be read; see `quorate routers`.", routers: null, isConfirmed: false };
+  const { counts, unhealthy } = outcome.summary;
+  const isConfirmed = judgeReports(outcome.summary).verdict === 'confirmed' && counts.offline === 0;
+  const sick = unhealthy === undefined ? '' : `; ${plural(unhealthy.count, 'router')} still unhealthy`;
+  const text = isConfirmed
+    ? `The previous state is confirmed by ${plural(counts.applied + counts.received, 'router')}.`
+    : `After the undo: ${clean(outcomeText(outcome.summary))}${sick}. See \`quorate routers${counts.offline > 0 ? ' --offline' : ''}\`.`;
+  return { text, routers: outcome.summary, isConfirmed };
+}
+
+/** Continues the rollout that an earlier run of the same command left unfinished. */
+export function continueRollout(
+  context: CommandContext,
+  client: ApiClient,
+  { rollout, details }: UnfinishedRollout,
+  settings: DriveSettings,
+): Promise<CompletedRollout> {
+  const at = stageText(rollout.stage, rollout.stages.length);
+  context.out.note(`Continuing the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.`);
+  return followRollout(context, client, { rollout, stages: details.stages }, settings);
+}
+
+/** Prints the outcome of a rollout that is complete, paused or detached. `more` is added to the JSON. */
+export function printCompleted(
+  context: CommandContext,
+  { rollout, routers }: CompletedRollout,
+  more: object = {},
+): void {
+  const { out } = context;
+  const { position, title } = rollout;
+  if (out.json) return out.printJson({ ...more, position, routers, rollout });
+  if (rollout.excused !== undefined) out.print(`  ${out.style('warn', '!')} ${clean(excusedText(rollout.excused))}`);
+  if (isUnfinished(rollout)) {
+    const what = `The rollout of ${clean(title)}`;
+    return out.print(
+      isPaused(rollout)
+        ? `${out.style('good', '✔')} ${what} is paused after ${stageText(rollout.stage, rollout.stages.length)}${inTarget(context)}\n  Continue it: ${rolloutCommand(context, 'resume')}`
+        : `  ${what} continues on the leader${inTarget(context)}\n  Follow it: ${rolloutCommand(context, 'status --watch')}`,
+    );
+  }
+  out.print(
+    `${routers === undefined ? ' ' : out.style('good', '✔')} The rollout of ${clean(title)} is complete${inTarget(context)}`,
+  );
+  if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
+}

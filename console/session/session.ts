@@ -1,0 +1,172 @@
+/** A connection to NATS with an API client, for the duration of a command. */
+
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { readTextFile } from '../../messaging/files/text-file.js';
+import { sortOutAddresses } from '../../messaging/nats/address.js';
+import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
+import { lackSentence, lacksOf } from '../../messaging/nats/security.js';
+import { withClusterName } from '../../messaging/rules/rollout-policy/override-remedy.js';
+import { listed } from '../../messaging/util/words.js';
+import { errorTable, QuorateError } from '../../messaging/wire/errors.js';
+import { subjectsOf } from '../../messaging/wire/subjects.js';
+import { folderFlags } from '../admin/auth/folder-flags.js';
+import { refuseReadOnly } from '../admin/read-only.js';
+import { originOf } from '../local/user.js';
+import { refuseWrongName } from '../terminal/confirm.js';
+import type { CommandContext } from '../terminal/context.js';
+
+export interface Session {
+  readonly client: ApiClient;
+  readonly connection: NatsConnection;
+}
+
+export interface ClientSettings extends ConnectionSettings {
+  /** Name of the operator. */
+  readonly as: string;
+  readonly timeoutMs: number;
+}
+
+export interface ConnectionSettings {
+  readonly nats: string[];
+  readonly cluster: string;
+  readonly user?: string;
+  readonly password?: string;
+  readonly passwordFile?: string;
+  readonly token?: string;
+  readonly tokenFile?: string;
+  readonly nkeySeedFile?: string;
+  readonly credsFile?: string;
+  readonly tlsCa?: string;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly tlsFirst: boolean;
+  readonly insecure: boolean;
+}
+
+/** Connects, runs `work`, and closes the connection, also after an error or an interruption. */
+export async function withSession<T>(
+  context: Pick<CommandContext, 'out'>,
+  given: ClientSettings & {
+    readonly requestId?: string | undefined;
+    readonly overridePolicy?: string | undefined;
+    readonly speaksAs?: 'controller';
+  },
+  work: (session: Session) => Promise<T>,
+): Promise<T> {
+  refuseWrongName(given.overridePolicy, given.cluster);
+  // Loaded on demand, so that `--help` and completion start faster.
+  const [{ openPastLeafNodes }, { createApiClient }, { withRequestIds }, { withPatience }] = await Promise.all([
+    import('../../messaging/nats/past-leaf-nodes.js'),
+    import('../../messaging/clients/api/client.js'),
+    import('./request-ids.js'),
+    import('./patience.js'),
+  ]);
+  boundNameLookups(given.timeoutMs);
+  const options: ConnectionOptions = {
+    ...connectionOptions(given),
+    name: `quorate ${given.as}`,
+    inbox: subjectsOf(given.cluster).inbox(given.speaksAs ?? 'operator', given.as),
+    waitMs: given.timeoutMs,
+  };
+  const missing = lacksOf(options.servers, options);
+  // Printed with --quiet too, because it is a warning about security.
+  if (missing.length > 0)
+    context.out.io.stderr.write(
+      `${context.out.style('bad', `INSECURE: NATS is used ${lackSentence(missing)}`, context.out.io.stderr)}\n`,
+    );
+  const what = `Waiting up to ${given.timeoutMs / 1_000} s for a NATS server at ${given.nats.join(', ')}`;
+  const connection = await context.out
+    .during(what, (context.out.io.connect ?? openPastLeafNodes)(options))
+    .catch((error: unknown) => Promise.reject(withLostHostsAdvice(error, given.tlsCa)));
+  try {
+    const client = createApiClient({
+      connection,
+      cluster: given.cluster,
+      from: given.as,
+      origin: originOf(),
+      timeoutMs: given.timeoutMs,
+    });
+    return await work({
+      client: withRequestIds(withPatience(client, given.timeoutMs), given.requestId, given.overridePolicy),
+      connection,
+    });
+  } catch (error) {
+    // NATS does not say why it refuses a request, so the advice would be to check credentials that are correct.
+    if (error instanceof QuorateError && error.remedy.includes(errorTable['nats-refused'].remedy))
+      await refuseReadOnly(connection, { cluster: given.cluster, as: given.as });
+    throw withClusterName(error, given.cluster);
+  } finally {
+    await connection.close();
+  }
+}
+
+/** Adds the way out of a disaster if no host answers, and the authority is that of a folder with bundles. */
+function withLostHostsAdvice(error: unknown, authorityFile: string | undefined): unknown {
+  const isSilent = error instanceof QuorateError && error.message.startsWith('no NATS server answers');
+  if (!isSilent || authorityFile === undefined) return error;
+  const directory = dirname(dirname(authorityFile));
+  if (!existsSync(join(directory, 'bundles'))) return error;
+  const plan = `quorate deploy plan --hosts HOST,... --i-understand CLUSTER${folderFlags({ directory }).dir}`;
+  const remedy = `${error.remedy} Start the hosts if they are down. Only if all are lost, plan hosts at the same or at new addresses: \`${plan}\``;
+  return Object.assign(error, { remedy });
+}
+
+/**
+ * Limits the time for DNS lookups. A process cannot exit during a lookup, which takes 10 s or more if no name server
+ * answers. The C library reads its limits from RES_OPTIONS; a value set by the user is kept.
+ */
+function boundNameLookups(timeoutMs: number): void {
+  const attempts = 2;
+  const seconds = Math.min(5, Math.max(1, Math.floor(timeoutMs / 1_000 / attempts)));
+  process.env['RES_OPTIONS'] ??= `timeout:${seconds} attempts:${attempts}`;
+}
+
+/** @throws QuorateError `insecure`, or `invalid-config` if the credentials contradict each other or a file cannot be read. */
+export function connectionOptions(given: ConnectionSettings): Omit<ConnectionOptions, 'name'> {
+  const password = given.password ?? secretFrom(given.passwordFile, '--password-file');
+  const token = given.token ?? secretFrom(given.tokenFile, '--token-file');
+  refuseSeveralCredentials(given, token);
+  if (given.user !== undefined && password === undefined) {
+    throw new QuorateError('invalid-config', `user ${given.user} is given without a password`, {
+      remedy: 'Give it with --password-file or QUORATE_PASSWORD.',
+    });
+  }
+  const { tlsCa, tlsCert, tlsKey, tlsFirst } = given;
+  const options: Omit<ConnectionOptions, 'name'> = {
+    servers: given.nats,
+    user: given.user,
+    password,
+    token,
+    passwordFile: given.password === undefined && given.user !== undefined ? given.passwordFile : undefined,
+    tokenFile: given.token === undefined ? given.tokenFile : undefined,
+    nkeySeedFile: given.nkeySeedFile,
+    credsFile: given.credsFile,
+    tls:
+      tlsCa === undefined && tlsCert === undefined && tlsKey === undefined && !tlsFirst
+        ? undefined
+        : { caFile: tlsCa, certFile: tlsCert, keyFile: tlsKey, handshakeFirst: tlsFirst || undefined },
+  };
+  const missing = lacksOf(sortOutAddresses(options.servers).usable, options);
+  if (missing.length > 0 && !given.insecure)
+    throw new QuorateError('insecure', `${options.servers.join(', ')} would be used ${lackSentence(missing)}`);
+  return options;
+}
+
+function refuseSeveralCredentials(given: ConnectionSettings, token: string | undefined): void {
+  const ways = [
+    given.user === undefined ? '' : 'a user',
+    token === undefined ? '' : 'a token',
+    given.nkeySeedFile === undefined ? '' : 'an NKey seed',
+    given.credsFile === undefined ? '' : 'a creds file',
+  ].filter((way) => way !== '');
+  if (ways.length < 2) return;
+  throw new QuorateError('invalid-config', `${listed(ways)} are given, but NATS accepts only one kind of credentials`, {
+    remedy: 'Give only one of them; also check the environment and the config file.',
+  });
+}
+
+function secretFrom(path: string | undefined, flag: string): string | undefined {
+  return path === undefined ? undefined : readTextFile(path, { remedy: `Correct the path given with ${flag}.` }).trim();
+}

@@ -1,0 +1,236 @@
+/**
+ * Output of commands: results go to stdout, progress and notes to stderr. Colours appear only on terminals. With --json, stdout
+ * contains nothing but JSON.
+ */
+import { styleText } from 'node:util';
+import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
+import { type QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { toJson, toYaml } from '../model-files/formats/serialize.js';
+import { aimedText } from '../presentation/aimed-commands.js';
+import type { Emphasis } from '../presentation/operation.js';
+import { clean, harmless, harmlessLines, wrap } from '../presentation/text.js';
+
+export interface Stream {
+  write(text: string): unknown;
+  readonly isTTY?: boolean;
+  readonly columns?: number;
+  readonly rows?: number;
+}
+
+export interface Io {
+  readonly stdin: NodeJS.ReadStream;
+  readonly stdout: Stream;
+  readonly stderr: Stream;
+  readonly env: NodeJS.ProcessEnv;
+  /** Aborted, with the error as its reason, once stdout cannot be written. */
+  readonly stdoutLost?: AbortSignal;
+  /** Waits until everything that was written has left the process. */
+  readonly flush?: () => Promise<void>;
+  /** Opens the connection of a session, in place of the NATS client. */
+  readonly connect?: (options: ConnectionOptions) => Promise<NatsConnection>;
+}
+
+export type Style = 'good' | 'warn' | 'bad' | 'dim' | 'bold' | 'accent';
+
+const styles: Readonly<Record<Emphasis, Style>> = { ok: 'good', info: 'accent', warn: 'warn', bad: 'bad', dim: 'dim' };
+
+export function styleOf(emphasis: Emphasis): Style {
+  return styles[emphasis];
+}
+
+const formats = { good: 'green', warn: 'yellow', bad: 'red', dim: 'dim', bold: 'bold', accent: 'cyan' } as const;
+
+/** Line breaks, tabs, and the escape sequences of `formats`. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern is about escape sequences
+const layoutAndStyles = /([\n\t]|\u001b\[(?:1|2|22|3[12369])m)/;
+
+/** `text`: tables and sentences. `wide`: the same, without cutting. `name`: only the names from a table. */
+export type OutputFormat = 'text' | 'json' | 'yaml' | 'wide' | 'name';
+
+export interface OutputOptions {
+  readonly format?: Exclude<OutputFormat, 'text'> | undefined;
+  readonly json: boolean;
+  readonly quiet: boolean;
+  readonly noColor: boolean;
+}
+
+/** Progress is shown only for work that takes longer than this. */
+const progressAfterMs = 1000;
+const messageLengthMax = 2_000;
+const spinner = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'];
+
+export class Output {
+  /** Whether the output is for a program: JSON or YAML. */
+  readonly json: boolean;
+  readonly format: OutputFormat;
+  readonly quiet: boolean;
+  readonly io: Io;
+  readonly #noColor: boolean;
+
+  constructor(io: Io, options: OutputOptions) {
+    this.io = io;
+    this.format = options.json ? 'json' : (options.format ?? 'text');
+    this.json = this.format === 'json' || this.format === 'yaml';
+    this.quiet = options.quiet;
+    this.#noColor = options.noColor;
+  }
+
+  /** Width of the terminal; null if stdout is not a terminal, so that nothing is cut. */
+  get columns(): number | null {
+    return this.io.stdout.isTTY === true ? (this.io.stdout.columns ?? 80) : null;
+  }
+
+  /** Width at which text is wrapped; very large without a terminal, so that lines stay whole. */
+  get wrapWidth(): number {
+    return this.columns ?? 1000;
+  }
+
+  get isTerminal(): boolean {
+    return this.io.stdout.isTTY === true;
+  }
+
+  /** Whether an operator can answer a question on this terminal. */
+  get canAsk(): boolean {
+    return this.io.stdin.isTTY && this.io.stderr.isTTY === true && !this.json;
+  }
+
+  /**
+   * Returns a signal that is aborted when `signal` is, or when stdout can no longer be written. Used by commands that
+   * print until they are stopped.
+   */
+  whileRead(signal: AbortSignal): AbortSignal {
+    const { stdoutLost } = this.io;
+    return stdoutLost === undefined ? signal : AbortSignal.any([signal, stdoutLost]);
+  }
+
+  style(style: Style, text: string, stream: Stream = this.io.stdout): string {
+    if (!this.#hasColors(stream)) return text;
+    return styleText(formats[style], text, { validateStream: false });
+  }
+
+  #hasColors(stream: Stream): boolean {
+    return !this.#noColor && stream.isTTY === true && this.io.env['TERM'] !== 'dumb';
+  }
+
+  /**
+   * Makes control characters harmless, except for layout and styles. The text may come from a file or from the network,
+   * and must not be able to control the terminal.
+   */
+  asText(text: string, stream: Stream): string {
+    return harmlessLines(text, this.#hasColors(stream) ? layoutAndStyles : undefined);
+  }
+
+  print(text: string): void {
+    this.io.stdout.write(`${this.asText(text, this.io.stdout)}\n`);
+  }
+
+  /** Replaces the previous lines. Each line is cleared only after its new text, which avoids flicker. */
+  redraw(lines: readonly string[]): void {
+    const shown = lines.slice(0, Math.max(1, (this.io.stdout.rows ?? 24) - 1));
+    this.io.stdout.write(
+      `\u001b[H${shown.map((line) => `${this.asText(line, this.io.stdout)}\u001b[K\n`).join('')}\u001b[J`,
+    );
+  }
+
+  /** Prints a single document, indented for readability. */
+  printJson(value: unknown): void {
+    this.io.stdout.write(this.format === 'yaml' ? toYaml(value) : `${toJson(value, 2)}\n`);
+  }
+
+  /** Prints the result of a command: `json` for a program, and otherwise the text or the lines that `describe` returns. */
+  result(json: unknown, describe: () => string | readonly string[]): void {
+    if (this.json) this.printJson(json);
+    else this.print([describe()].flat().join('\n'));
+  }
+
+  /** Prints one of several documents; as JSON, each takes one line. */
+  printJsonLine(value: unknown): void {
+    this.io.stdout.write(this.format === 'yaml' ? `---\n${toYaml(value)}` : `${toJson(value)}\n`);
+  }
+
+  /** Prints additional information on stderr; not with --quiet or --json. */
+  note(text: string): void {
+    if (!this.quiet && !this.json) this.io.stderr.write(`${this.asText(text, this.io.stderr)}\n`);
+  }
+
+  warn(text: string): void {
+    if (this.json) return;
+    this.io.stderr.write(`${this.style('warn', 'warning:', this.io.stderr)} ${this.asText(text, this.io.stderr)}\n`);
+  }
+
+  /** The flags that commands in the remedy of an error must repeat. */
+  remedyFlags = '';
+
+  /** Prints an error on stderr: as text, or with --json as an object. */
+  error(thrown: unknown): void {
+    const error = toQuorateError(thrown);
+    const { stderr } = this.io;
+    if (this.json) {
+      stderr.write(`${toJson({ error: error.toWire() })}\n`);
+      return;
+    }
+    const width = stderr.isTTY === true ? (stderr.columns ?? 80) : 1000;
+    const code = this.style('dim', `(${error.code})`, stderr);
+    stderr.write(`${this.style('bad', 'error:', stderr)} ${clean(abridged(error.message))} ${code}\n`);
+    if (error.remedy !== '')
+      stderr.write(
+        `${aimedText(error.remedy, this.remedyFlags)
+          .split('\n')
+          .flatMap((part) => wrap(part, width - 2))
+          .map((line) => `  ${line}\n`)
+          .join('')}`,
+      );
+    if (error.code === 'internal' && this.io.env['QUORATE_DEBUG'] !== undefined) stderr.write(`${debugText(error)}\n`);
+  }
+
+  /** Waits for `work`. After a second, a progress line names what is awaited. */
+  async during<T>(awaited: string, work: Promise<T>): Promise<T> {
+    if (this.quiet || this.json) return work;
+    const what = harmless(awaited);
+    const { stderr } = this.io;
+    const began = performance.now();
+    const draw = (): void => {
+      const seconds = Math.round((performance.now() - began) / 1000);
+      const turn = spinner[Math.floor(performance.now() / 100) % spinner.length] ?? '';
+      stderr.write(
+        `\r${this.style('accent', turn, stderr)} ${what} ${this.style('dim', `${seconds} s`, stderr)}\u001b[K`,
+      );
+    };
+    let ticking: NodeJS.Timeout | undefined;
+    const start = setTimeout(() => {
+      if (stderr.isTTY !== true) stderr.write(`${what} ...\n`);
+      else ticking = setInterval(draw, 100);
+    }, progressAfterMs);
+    try {
+      return await work;
+    } finally {
+      clearTimeout(start);
+      if (ticking !== undefined) {
+        clearInterval(ticking);
+        stderr.write('\r\u001b[K');
+      }
+    }
+  }
+}
+
+/**
+ * Shortens a long message, which may quote a value of any length from a file. The middle is cut, because the beginning
+ * names the location and the end names the cause.
+ */
+function abridged(message: string): string {
+  return message.length <= messageLengthMax
+    ? message
+    : `${message.slice(0, messageLengthMax / 2)} … ${message.slice(-messageLengthMax / 2)}`;
+}
+
+function debugText(error: QuorateError): string {
+  return error.cause instanceof Error ? (error.cause.stack ?? error.cause.message) : (error.stack ?? error.message);
+}
+
+export function done(out: Output, sentence: string): string {
+  return `${out.style('good', '✔')} ${sentence}`;
+}
+
+export function pending(out: Output, sentence: string): string {
+  return `${out.style('warn', '▲')} ${sentence}`;
+}

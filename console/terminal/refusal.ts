@@ -1,0 +1,25 @@
+/** Refusals that come before the first change. */
+
+import { QuorateError } from '../../messaging/wire/errors.js';
+import type { Finding } from '../../messaging/wire/schemas/operations.js';
+import { plural } from '../presentation/format.js';
+import { checkLines } from './operation-lines.js';
+import type { Output } from './output.js';
+
+export function refusal(plan: { readonly findings: readonly Finding[] }): QuorateError {
+  const failed = plan.findings.filter((finding) => finding.outcome === 'fail');
+  const [first] = failed;
+  const more = failed.length > 1 ? ` (and ${plural(failed.length - 1, 'more check')})` : '';
+  return new QuorateError('check-failed', `${first?.sentence ?? 'a check failed'}${more}; nothing was changed`, {
+    remedy: first?.remedy,
+    details: { findings: plan.findings },
+  });
+}
+
+/** Shows the findings. @throws QuorateError `check-failed` with the first one that has failed. */
+export function requireChecks(out: Output, findings: readonly Finding[], verbose: boolean): void {
+  const failed = findings.find(({ outcome }) => outcome === 'fail');
+  const others = findings.filter((each) => each !== failed);
+  for (const line of checkLines(out, others, verbose)) out.note(line);
+  if (failed !== undefined) throw refusal({ findings });
+}
