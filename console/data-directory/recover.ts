@@ -10,7 +10,6 @@ import { isOfService, startService } from '../deploy/own-place.js';
 import { originOf } from '../local/user.js';
 import { afterwards, confirmNode, nothingDone, type RecoverOptions, showSurvivors } from '../operations/recover.js';
 import { mayBeLost, survivorDifferences } from '../presentation/recovery.js';
-import { isOutdated } from '../terminal/confirm.js';
 import type { CommandContext } from '../terminal/context.js';
 import { inUse, noSuchDirectory } from './reset.js';
 
@@ -50,9 +49,9 @@ export async function recoverOffline(
     else out.note('Nothing was changed.');
     return 0;
   }
-  await confirmNode(context, given, node);
-  const compare = async () => survivorDifferences([held], [examineForRecovery(inspect(), owner)]);
-  if (await isOutdated(out, given.yes, compare)) return recoverOffline(context, given, directory);
+  await confirmNode(context, given, node, async () =>
+    survivorDifferences([held], [examineForRecovery(inspect(), owner)]),
+  );
   // Examine the directory again under the lock, because it may have changed since the confirmation.
   const lock = storage.lockDirectory(directory);
   const by = { id: randomUUID(), requestedBy: given.as, origin: originOf() };

@@ -31,7 +31,7 @@ import {
 import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
 import { type RolloutState, readRolloutState, type WritePlan } from '../rollout/plan-write.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
-import { type ConfirmFlags, confirm, isOutdated } from '../terminal/confirm.js';
+import { type ConfirmFlags, confirm, refuseOutdated, replanning } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, followUp, inTarget } from '../terminal/context.js';
 
 export interface UndoOptions extends ClientSettings, StageFlags, WaitSettings, ConfirmFlags {
@@ -74,10 +74,10 @@ export async function undoChange(
     if (out.quiet) for (const warning of undoWarnings(plan)) out.warn(warning);
     await prepareWait(client, given);
     if (plan.steps.length > 0 && !yes) await refuseReadOnly(connection, given);
-    if (plan.steps.length > 0 && !hasAborted)
-      await confirm(context, { action: 'undo', word: given.cluster, purpose: `undo it${inTarget(context)}`, yes });
-    const compare = async () => undoDifferences(asked, await ask(through));
-    if (await isOutdated(out, yes || hasAborted, compare)) return undo({ client, connection });
+    const recheck = async () => undoDifferences(asked, await ask(through));
+    const question = { action: 'undo', word: given.cluster, purpose: `undo it${inTarget(context)}`, recheck };
+    if (!yes && !hasAborted)
+      await (plan.steps.length > 0 ? confirm(context, { ...question, yes }) : refuseOutdated(out, recheck()));
     if (inTheWay) return abortForOverride(context, state, inTheWay).then(() => undo({ client, connection }, true));
     if (staged !== undefined) {
       const { counts, failedBefore } = plan;
@@ -103,7 +103,7 @@ export async function undoChange(
       });
     return 0;
   };
-  return withSession(context, { ...given, requestId }, undo);
+  return withSession(context, { ...given, requestId }, (session) => replanning(() => undo(session)));
 }
 
 /**

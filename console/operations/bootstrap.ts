@@ -12,7 +12,7 @@ import { readLocal } from '../admin/snapshot-upload.js';
 import { listed } from '../presentation/format.js';
 import { successorAmong } from '../presentation/recovery.js';
 import type { ClientSettings, Session } from '../session/session.js';
-import { type ConfirmFlags, confirm, isOutdated, namedInScript, refuseUnnamed } from '../terminal/confirm.js';
+import { type ConfirmFlags, confirm, namedInScript, refuseUnnamed } from '../terminal/confirm.js';
 import { type CommandContext, followUp, inTarget } from '../terminal/context.js';
 import { findingLines } from '../terminal/operation-lines.js';
 import { bringFile, takeFrom } from './stage-file.js';
@@ -91,10 +91,16 @@ export async function beginEmpty(
   refuseUnnamed(given, 'begin an empty cluster', word);
   out.note(`${preview}\n`);
   const purpose = `begin an empty cluster${inTarget(context)}`;
-  await confirm(context, { action: 'bootstrap', word, purpose, yes: given.yes, inScript: namedInScript(word) });
-  const compare = async () =>
+  const recheck = async () =>
     signsOf(waitingAmong(await client.collectStatus(roundTripMaxMs))).filter((sign) => !signs.includes(sign));
-  if (await isOutdated(out, given.yes, compare)) return beginEmpty(context, given, { client, connection });
+  await confirm(context, {
+    action: 'bootstrap',
+    word,
+    purpose,
+    yes: given.yes,
+    inScript: namedInScript(word),
+    recheck,
+  });
   await Promise.all(controllers.map((node) => client.request('cluster.bootstrap', {}, { node, signal })));
   const clusterId = await out.during('Waiting for a leader', clusterIdOfLeader(client, signal));
   out.result(

@@ -19,7 +19,7 @@ import { chooseSurvivor, collectMs, lossesOf, recoveryMaxMs, untilItLeads } from
 import { aimedText } from '../presentation/aimed-commands.js';
 import { formatTime, listed, plural } from '../presentation/format.js';
 import { survivorDifferences } from '../presentation/recovery.js';
-import { type ConfirmFlags, confirm, isOutdated, namedInScript, refuseUnnamed } from '../terminal/confirm.js';
+import { type ConfirmFlags, confirm, namedInScript, type Question, refuseUnnamed } from '../terminal/confirm.js';
 import { type CommandContext, followUp } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
 import { tableLines } from '../terminal/table.js';
@@ -31,10 +31,15 @@ export interface RecoverOptions extends ConfirmFlags {
   readonly requestId: string | undefined;
 }
 
-export async function confirmNode({ out, signal }: CommandContext, given: RecoverOptions, word: string): Promise<void> {
+export async function confirmNode(
+  context: CommandContext,
+  given: RecoverOptions,
+  word: string,
+  recheck: Question['recheck'],
+): Promise<void> {
   refuseUnnamed(given, 'recover a cluster', word);
   const purpose = `continue with ${word} alone and remove all other members`;
-  await confirm({ out, signal }, { action: 'recover', word, purpose, yes: given.yes, inScript: namedInScript(word) });
+  await confirm(context, { action: 'recover', word, purpose, yes: given.yes, inScript: namedInScript(word), recheck });
 }
 
 export async function recoverOnline(context: CommandContext, given: RecoverOptions, client: ApiClient): Promise<0> {
@@ -77,10 +82,9 @@ export async function recoverOnline(context: CommandContext, given: RecoverOptio
     throw new QuorateError('removed', `${chosen.node} was removed from the cluster; nothing was changed`, {
       remedy: `If all current members are permanently lost, or have older logs: \`${commandFor(chosen)}\`.`,
     });
-  if (earlier === null) await confirmNode(context, given, chosen.node);
-  const compare = async () =>
+  const recheck = async () =>
     survivorDifferences(view.survivors, viewOfRecovery(await client.collectStatus(collectMs)).survivors);
-  if (earlier === null && (await isOutdated(out, given.yes, compare))) return recoverOnline(context, given, client);
+  if (earlier === null) await confirmNode(context, given, chosen.node, recheck);
   const result = await out.during(
     `Recovering ${chosen.node} as the only voter`,
     client.request(

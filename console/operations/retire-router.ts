@@ -20,11 +20,10 @@ import { AuthStore } from '../admin/auth/store.js';
 import { refuseReadOnly } from '../admin/read-only.js';
 import { allOfKind } from '../model-files/cluster/read-routers.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
-import { type CheckFlags, confirm, isOutdated } from '../terminal/confirm.js';
+import { type CheckFlags, confirm, replanning } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, inTarget } from '../terminal/context.js';
 import { checkLines } from '../terminal/operation-lines.js';
 import { done } from '../terminal/output.js';
-
 
 export interface RetireOptions extends ClientSettings, CheckFlags, Omit<FolderOptions, 'tlsFirst'> {
   readonly id: string;
@@ -59,17 +58,17 @@ export async function retireRouter(context: CommandContext, given: RetireOptions
         remedy: failed.remedy,
         details: { findings },
       });
+    const recheck = async () => worseFindings(findings, await findingsOf(client, access, id));
     await confirm(context, {
       action: 'retire',
       word: id,
       purpose: `retire this router${inTarget(context)}`,
       yes: given.yes,
+      recheck,
     });
-    const compare = async () => worseFindings(findings, await findingsOf(client, access, id));
-    if (await isOutdated(out, given.yes, compare)) return attempt({ client, connection });
     return retire(context, client, access, id);
   };
-  return withSession(context, given, attempt);
+  return withSession(context, given, (session) => replanning(() => attempt(session)));
 }
 
 /** @throws QuorateError `invalid-config` */

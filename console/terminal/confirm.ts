@@ -18,12 +18,17 @@ export interface Question {
   readonly yes: boolean;
   /** Flags that replace the confirmation in a script. */
   readonly inScript?: string;
+  /**
+   * A prompt can stay open for any time, and covers only what it showed. After the answer, this returns a sentence for
+   * each thing that has changed since. It is not called with `yes`, because no time has passed.
+   */
+  readonly recheck?: () => Promise<readonly string[]>;
 }
 
 /** @throws QuorateError `not-confirmed` if the text differs, or there is no terminal to ask on. */
 export async function confirm(
   { out, signal }: { readonly out: Output; readonly signal: AbortSignal },
-  { action, word, released = word, purpose, yes, inScript = '--yes' }: Question,
+  { action, word, released = word, purpose, yes, inScript = '--yes', recheck }: Question,
 ): Promise<void> {
   if (yes) return;
   if (!out.canAsk) {
@@ -34,24 +39,31 @@ export async function confirm(
   const confirmation = confirmationFor(action, word, released);
   const shown = harmless(quotedConfirmation(confirmation));
   const typed = await ask(out, `Type ${out.style('bold', shown, out.io.stderr)} to ${harmless(purpose)}: `, signal);
-  if (isConfirmed(typed, confirmation)) return;
+  if (isConfirmed(typed, confirmation)) return recheck && refuseOutdated(out, recheck());
   throw new QuorateError('not-confirmed', 'the name does not match; nothing was changed', {
     remedy: `Run it again, and type exactly ${shown}.`,
   });
 }
 
-/**
- * A prompt can stay open for any time, and covers only what it showed. Call this after the answer: if `compare` finds
- * differences, they are printed, and the caller must show its plan and ask again. With --yes, no time has passed.
- */
-export async function isOutdated(
-  out: Output,
-  yes: boolean,
-  compare: () => Promise<readonly string[]>,
-): Promise<boolean> {
-  const differences = yes ? [] : await out.during('Checking again', compare());
-  if (differences.length > 0) showDifferences(out, differences);
-  return differences.length > 0;
+class OutdatedPlan extends QuorateError {}
+
+/** Prints the differences, if there are any, and makes {@link replanning} start again. */
+export async function refuseOutdated(out: Output, found: Promise<readonly string[]>): Promise<void> {
+  const differences = await out.during('Checking again', found);
+  if (differences.length === 0) return;
+  showDifferences(out, differences);
+  throw new OutdatedPlan('plan-changed');
+}
+
+/** Runs a flow that plans, asks and acts. Whenever its recheck finds a difference, it plans and asks again. */
+export async function replanning<Result>(flow: () => Promise<Result>): Promise<Result> {
+  for (;;) {
+    try {
+      return await flow();
+    } catch (error) {
+      if (!(error instanceof OutdatedPlan)) throw error;
+    }
+  }
 }
 
 export function showDifferences(out: Output, differences: readonly string[]): void {

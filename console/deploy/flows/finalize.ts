@@ -6,7 +6,7 @@ import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { isConfirmed, testedSentence } from '../../admin/auth/effect.js';
 import { folderFlags } from '../../admin/auth/folder-flags.js';
 import { openKeys } from '../../admin/auth/keys.js';
-import { confirm, isOutdated } from '../../terminal/confirm.js';
+import { confirm } from '../../terminal/confirm.js';
 import { type CommandContext, inTarget } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { requireChecks } from '../../terminal/refusal.js';
@@ -73,9 +73,14 @@ export async function confirmAndFinalize(
   ];
   requireChecks(out, findings, given.verbose);
   if (!given.dryRun) {
-    await confirm(context, { action: 'finalize', word: given.cluster, purpose: finalPurpose(context), yes: given.yes });
-    const compare = async () => worseFindings(findings, await findingsOf(run, [], await readMembers(run.session, ids)));
-    if (await isOutdated(out, given.yes, compare)) return confirmAndFinalize(context, given, run);
+    const recheck = async () => worseFindings(findings, await findingsOf(run, [], await readMembers(run.session, ids)));
+    await confirm(context, {
+      action: 'finalize',
+      word: given.cluster,
+      purpose: finalPurpose(context),
+      yes: given.yes,
+      recheck,
+    });
     await finalize(context, given, run);
   }
   const version = members.statuses.get(members.leader ?? '')?.version ?? null;

@@ -7,7 +7,7 @@ import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { nameOfGiven, readGiven } from '../../local/given-file.js';
-import { type CheckFlags, confirm, isOutdated, namedInScript, refuseUnnamed } from '../../terminal/confirm.js';
+import { type CheckFlags, confirm, namedInScript, refuseUnnamed, replanning } from '../../terminal/confirm.js';
 import { type Bundle, bundleBytesMax, decodeBundle } from '../bundle.js';
 import { certificateFindings, natsConfigFindings } from '../bundle-checks.js';
 import { changesFor } from '../changes.js';
@@ -115,21 +115,14 @@ export async function uninstall(
   if (!given.dryRun && changes.length > 0) {
     refuseUnnamed({ ...given, yes: yes && deletesData }, 'delete the data of a controller', id);
     const purpose = `uninstall ${id}, and ${deletesData ? 'delete' : 'keep'} its data`;
-    const compare = async () => {
+    const recheck = async () => {
       const shown = quorum;
       quorum = await quorumFindings(context, id, changes, given.acceptsDowntime);
       report.require(quorum.filter(({ outcome }) => outcome === 'fail'));
       return worseFindings(shown, quorum);
     };
-    do
-      await confirm(context, {
-        action: 'uninstall',
-        word: id,
-        purpose,
-        yes,
-        inScript: deletesData ? namedInScript(id) : '--yes',
-      });
-    while (await isOutdated(out, yes, compare));
+    const inScript = deletesData ? namedInScript(id) : '--yes';
+    await replanning(() => confirm(context, { action: 'uninstall', word: id, purpose, yes, inScript, recheck }));
   }
   await withReservation(
     context,

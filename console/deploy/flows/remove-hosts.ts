@@ -22,7 +22,7 @@ import {
 import { AuthStore } from '../../admin/auth/store.js';
 import { runOperation } from '../../operations/run.js';
 import { type ClientSettings, withSession } from '../../session/session.js';
-import { type CheckFlags, confirm, isOutdated } from '../../terminal/confirm.js';
+import { type CheckFlags, confirm, replanning } from '../../terminal/confirm.js';
 import type { CommandContext, ExitCode } from '../../terminal/context.js';
 import { done, Output } from '../../terminal/output.js';
 import { plannedHost, withoutHost } from '../plan.js';
@@ -56,7 +56,7 @@ export async function removeHosts(
   let code: ExitCode = 0;
   for (const host of hosts) {
     const understood = given.understood?.split(',').includes(host.id) ? host.id : given.understood;
-    code = (await leaveCluster(context, { ...narrowed, understood }, host).catch(keep)) ?? 1;
+    code = (await replanning(() => leaveCluster(context, { ...narrowed, understood }, host)).catch(keep)) ?? 1;
     if (code !== 0) break;
     leaving.push(host.id);
   }
@@ -79,10 +79,9 @@ async function leaveCluster(
   { id, address }: PlannedHost,
 ): Promise<ExitCode> {
   const { out } = context;
-  const remove = () => runWorkflow(context, given, { workflow: 'remove', node: id });
   const isMember = async () => (await memberIds(context, given)).includes(id);
   if (await isMember()) {
-    const code = await remove();
+    const code = await runWorkflow(context, given, { workflow: 'remove', node: id });
     if (given.dryRun && !out.json) out.print(`Afterwards it would revoke the key of ${id}, which cannot be undone.`);
     return code;
   }
@@ -91,9 +90,9 @@ async function leaveCluster(
     if (!out.json) out.print(`Nothing was changed (--dry-run). It would ${purpose}.`);
     return 0;
   }
-  await confirm(context, { action: 'remove', word: id, purpose, yes: given.yes });
-  const compare = async () => ((await isMember()) ? [`${id} has become a member`] : []);
-  return (await isOutdated(out, given.yes, compare)) ? remove() : 0;
+  const recheck = async () => ((await isMember()) ? [`${id} has become a member`] : []);
+  await confirm(context, { action: 'remove', word: id, purpose, yes: given.yes, recheck });
+  return 0;
 }
 export function memberIds(context: CommandContext, given: HostOptions): Promise<readonly string[]> {
   return withSession(context, given, async ({ client }) =>

@@ -9,7 +9,7 @@ import { inOperatorMode } from '../../admin/auth/deployment.js';
 import { type HostsPlan, type PlannedHost, readHostsPlan } from '../../admin/auth/plan-file.js';
 import { AuthStore } from '../../admin/auth/store.js';
 import { withSession } from '../../session/session.js';
-import { confirm, isOutdated } from '../../terminal/confirm.js';
+import { confirm, replanning } from '../../terminal/confirm.js';
 import { type CommandContext, inTarget } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { requireChecks } from '../../terminal/refusal.js';
@@ -71,7 +71,7 @@ export async function rollBackHosts(
   try {
     for (const planned of chosen) await reach(context, given, { ...planned, account }, reached);
     const leftOut = idsOf(chosen).filter((id) => !idsOf(reached.facts).includes(id));
-    await checkAndRollBack(context, given, rollbackOf(plan), reached, leftOut);
+    await replanning(() => checkAndRollBack(context, given, rollbackOf(plan), reached, leftOut));
   } finally {
     for (const host of reached.hosts) host.unlock();
   }
@@ -130,9 +130,8 @@ async function checkAndRollBack(
   else {
     out.note(preview);
     const purpose = `take ${plural(due.length, 'host')} back${inTarget(context)}`;
-    await confirm(context, { action: 'roll back', word: given.cluster, purpose, yes: given.yes });
-    if (await isOutdated(out, given.yes, async () => worseFindings(findings, await restarts())))
-      return checkAndRollBack(context, given, run, reached, leftOut);
+    const recheck = async () => worseFindings(findings, await restarts());
+    await confirm(context, { action: 'roll back', word: given.cluster, purpose, yes: given.yes, recheck });
     const after = await rollBack(
       run,
       run.hosts.filter(({ id }) => ids.includes(id)),

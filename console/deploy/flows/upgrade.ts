@@ -9,7 +9,7 @@ import { accessTo } from '../../admin/auth/access.js';
 import { AuthStore } from '../../admin/auth/store.js';
 import { refuseReadOnly } from '../../admin/read-only.js';
 import { withSession } from '../../session/session.js';
-import { confirm, isOutdated } from '../../terminal/confirm.js';
+import { confirm, replanning } from '../../terminal/confirm.js';
 import { type CommandContext, inTarget } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { requireChecks } from '../../terminal/refusal.js';
@@ -39,11 +39,13 @@ export function changeHosts(
   given: RemoteOptions & Finality,
   target: PackageFile | null,
 ): Promise<void> {
-  return withHosts(context, given, target, (run, planChecked) => checkAndChange(context, given, run, planChecked));
+  return withHosts(context, given, target, (run, planChecked) =>
+    replanning(() => checkAndChange(context, given, run, planChecked)),
+  );
 }
 
 export function finalizeHosts(context: CommandContext, given: RemoteOptions & Finality): Promise<void> {
-  return withHosts(context, given, null, (run) => confirmAndFinalize(context, given, run));
+  return withHosts(context, given, null, (run) => replanning(() => confirmAndFinalize(context, given, run)));
 }
 
 async function withHosts(
@@ -140,17 +142,11 @@ async function checkAndChange(
   else {
     out.note(preview);
     const finalizes = target !== null && given.noFinalize !== true && hosts.some(({ facts }) => facts.isPending);
-    if (due.length > 0 || finalizes)
-      await confirm(context, {
-        action,
-        word: given.cluster,
-        purpose: due.length > 0 ? purpose : finalPurpose(context),
-        yes: given.yes,
-      });
-    const compare = async () =>
+    const recheck = async () =>
       worseFindings(checked, await findingsOf(run, due, await readMembers(session, idsOf(hosts))));
-    if (due.length > 0 && (await isOutdated(out, given.yes, compare)))
-      return checkAndChange(context, given, run, planChecked);
+    const question = { action, word: given.cluster, yes: given.yes };
+    if (due.length > 0) await confirm(context, { ...question, purpose, recheck });
+    else if (finalizes) await confirm(context, { ...question, purpose: finalPurpose(context) });
     if (abandoned !== undefined) await cancelOperation(session, abandoned);
     await changeAll(run, due, members);
   }

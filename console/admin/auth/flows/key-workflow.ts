@@ -9,7 +9,14 @@ import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { Finding, KeyParameters, OperationPlan } from '../../../../messaging/wire/schemas/operations.js';
 import { originOf } from '../../../local/user.js';
-import { type CheckFlags, confirm, isOutdated, namedInScript, refuseUnnamed } from '../../../terminal/confirm.js';
+import {
+  type CheckFlags,
+  confirm,
+  namedInScript,
+  refuseOutdated,
+  refuseUnnamed,
+  replanning,
+} from '../../../terminal/confirm.js';
 import type { CommandContext, ExitCode } from '../../../terminal/context.js';
 import { checkLines, planLines } from '../../../terminal/operation-lines.js';
 import type { Output } from '../../../terminal/output.js';
@@ -125,31 +132,37 @@ export function refuseFailed({ understood }: CheckFlags, { findings, parameters,
 }
 
 /**
- * Returns the plan that has replaced the confirmed one, if any.
+ * Returns the plan that the operator has confirmed, which is a later one if `first` has become outdated.
  * @throws QuorateError `check-failed`, `not-confirmed`
  */
-async function passChecks(
+function passChecks(
   { out, signal }: CommandContext,
   access: Access,
   given: CheckFlags,
-  plan: KeyPlan,
-): Promise<KeyPlan | null> {
-  const { findings, parameters } = plan;
-  const { node } = parameters;
-  out.note(linesOf(out, access, given.verbose, plan).join('\n'));
-  refuseFailed(given, plan);
-  refuseUnnamed({ yes: false, understood: given.understood }, 'cut off a controller', node);
-  if (findings.every(({ outcome }) => outcome === 'ok')) return null;
-  // With static keys, scripts do not need --yes unless a check has failed, so that existing scripts keep working.
-  const yes = given.yes || (failureIn(findings) === undefined && !out.canAsk && modeOf(access).reloadsServers);
-  await confirm({ out, signal }, { action: 'revoke', word: node, purpose: `cut ${node} off`, yes });
-  if (yes || plan.again === undefined) return null;
-  const now = { ...plan, ...(await plan.again()) };
-  const effects =
-    typeof plan.operation === 'string' || typeof now.operation === 'string'
-      ? []
-      : effectDifferences(plan.operation, now.operation);
-  return (await isOutdated(out, yes, async () => [...effects, ...worseFindings(findings, now.findings)])) ? now : null;
+  first: KeyPlan,
+): Promise<KeyPlan> {
+  let now = first;
+  return replanning(async () => {
+    const plan = now;
+    const { findings, parameters } = plan;
+    const { node } = parameters;
+    out.note(linesOf(out, access, given.verbose, plan).join('\n'));
+    refuseFailed(given, plan);
+    refuseUnnamed({ yes: false, understood: given.understood }, 'cut off a controller', node);
+    if (findings.every(({ outcome }) => outcome === 'ok')) return plan;
+    // With static keys, scripts do not need --yes unless a check has failed, so that existing scripts keep working.
+    const yes = given.yes || (failureIn(findings) === undefined && !out.canAsk && modeOf(access).reloadsServers);
+    await confirm({ out, signal }, { action: 'revoke', word: node, purpose: `cut ${node} off`, yes });
+    if (yes || plan.again === undefined) return plan;
+    // These checks show their own progress, so they run before the recheck does.
+    now = { ...plan, ...(await plan.again()) };
+    const effects =
+      typeof plan.operation === 'string' || typeof now.operation === 'string'
+        ? []
+        : effectDifferences(plan.operation, now.operation);
+    await refuseOutdated(out, Promise.resolve([...effects, ...worseFindings(findings, now.findings)]));
+    return plan;
+  });
 }
 
 /**
@@ -160,12 +173,11 @@ export async function takeKey<Result extends Applied>(
   context: CommandContext,
   access: Access,
   given: CheckFlags,
-  plan: KeyPlan,
+  first: KeyPlan,
   change: (access: Access) => Promise<Result>,
 ): Promise<Recorded<Result>> {
   const { out, signal } = context;
-  const changed = await passChecks(context, access, given, plan);
-  if (changed !== null) return takeKey(context, access, given, changed, change);
+  const plan = await passChecks(context, access, given, first);
   const push = `quorate auth push${flagsOf(access).dirAndNats}`;
   const warn = (): void =>
     out.warn(`the key of ${plan.parameters.node} may be revoked already; \`${push}\` completes that`);

@@ -2,6 +2,7 @@
 
 import { beginEmpty, recoverFrom } from '../../../operations/bootstrap.js';
 import { withSession } from '../../../session/session.js';
+import { replanning } from '../../../terminal/confirm.js';
 import { usageError } from '../../../terminal/context.js';
 import { clientSettings, dryRunSetting, fileSetting, nodeSetting } from '../../config/common.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';
@@ -36,6 +37,6 @@ export const bootstrapCommand = defineCommand({
     const { recoverFrom: file } = given;
     if (file !== undefined) return withSession(context, given, (session) => recoverFrom(context, given, session, file));
     if (given.node !== undefined) throw usageError('--node is for --recover-from', 'Give --recover-from NAME too.');
-    return withSession(context, given, (session) => beginEmpty(context, given, session));
+    return withSession(context, given, (session) => replanning(() => beginEmpty(context, given, session)));
   },
 });

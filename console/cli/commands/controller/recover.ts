@@ -5,6 +5,7 @@ import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/ident
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { recoverOnline } from '../../../operations/recover.js';
 import { withSession } from '../../../session/session.js';
+import { replanning } from '../../../terminal/confirm.js';
 import {
   clientSettings,
   dataDirectorySetting,
@@ -82,15 +83,14 @@ export const recoverCommand = defineCommand({
     'In a script': 'quorate recover ctrl3 --yes --i-understand ctrl3',
     'On the directory of a stopped controller': 'quorate recover --data-dir /var/lib/quorate',
   },
-  run: async (context, given) =>
-    given.dataDirectory === undefined
-      ? withSession(context, given, async ({ client, connection }) => {
-          await refuseReadOnly(connection, given);
-          return recoverOnline(context, given, client);
-        })
-      : (await import('../../../data-directory/recover.js')).recoverOffline(
-          context,
-          given,
-          resolve(given.dataDirectory),
-        ),
+  async run(context, given) {
+    const { dataDirectory } = given;
+    if (dataDirectory === undefined)
+      return withSession(context, given, async ({ client, connection }) => {
+        await refuseReadOnly(connection, given);
+        return replanning(() => recoverOnline(context, given, client));
+      });
+    const { recoverOffline } = await import('../../../data-directory/recover.js');
+    return replanning(() => recoverOffline(context, given, resolve(dataDirectory)));
+  },
 });
