@@ -3,8 +3,6 @@ import { type RunningProcess, startProcess, withoutOwnSettings } from '../../mes
 import { pollUntil } from '../../messaging/util/poll.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 
-export { isAlive };
-
 export interface ChildOptions {
   readonly id: string;
   /** Name for messages, such as `controller ctrl1`. */

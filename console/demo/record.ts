@@ -3,13 +3,13 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
+import { isAlive } from '../../messaging/testing/children.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { commandLineOf } from '../local/command-line.js';
 import { userFolder } from '../local/user-folders.js';
 import { toYaml } from '../model-files/formats/serialize.js';
-import { isAlive } from './processes.js';
 
 const recordSchema = z.object({
   /** Process id of the demo itself. */

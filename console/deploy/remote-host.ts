@@ -2,6 +2,7 @@
  * A host during an upgrade or a renewal, on which the steps of `deploy/ssh/host.sh` are run. One ssh session stays open
  * and locks the host. The lock excludes commands from any machine and folder, and ends when this process does.
  */
+
 import { join } from 'node:path';
 import * as z from 'zod';
 import { readTextFile } from '../../messaging/files/text-file.js';
@@ -11,6 +12,7 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import { nodeStatusSchema } from '../../messaging/wire/schemas/status.js';
 import type { PlannedHost } from '../admin/auth/plan-file.js';
 import { packageRoot } from '../place.js';
+import { NothingChanged } from '../terminal/refusal.js';
 import { recordSchema } from './host-checks.js';
 import { savedFolder } from './layout.js';
 import type { PackageFile } from './package-file.js';
@@ -123,7 +125,7 @@ export class RemoteHost {
     const { code, failure, stderr } = await session.ended;
     const isRefused = code === refusedExitCode;
     const cause = isRefused ? stderr.split('\n').at(-1) : (failure ?? 'ssh did not run the command');
-    throw new QuorateError('check-failed', `${host.id} on ${host.address}: ${cause}; nothing was changed`, {
+    throw new NothingChanged('check-failed', `${host.id} on ${host.address}: ${cause}`, {
       details: { isLocked: isRefused && stderr.includes('running') },
       remedy: isRefused
         ? 'Run the same command again when the host is installed, and no other command is changing it.'

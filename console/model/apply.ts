@@ -290,10 +290,11 @@ function stopped(
     isOpen || isRetryable(cause)
       ? remedyOfCause(code)
       : `${isRace ? 'The model was changed in the meantime: see `quorate diff`.' : remedy} `;
-  return QuorateError.fromWire({
+  const failure = QuorateError.fromWire({
     code,
     message: `the apply stopped after ${isOpen ? 'at least ' : ''}${formatCount(count)} of ${plural(total, 'change')}: ${message}`,
     remedy: `${first}An apply is not atomic, so what was written stays. Run the same command again to finish it.${position === null ? '' : `\n${takeBack(context, position)}`}`,
     details: { done: count, total, position, ...(isOpen && { mayBeDone: true }) },
   });
+  return Object.assign(failure, { cause });
 }

@@ -9,10 +9,10 @@ import {
   needsRetry,
   reasonsText,
 } from '../../messaging/rules/rollout/reports.js';
+import { exactDuration } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { retriedAtOnceMax } from '../../messaging/wire/schemas/rollout.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
-import { formatDuration } from '../cli/config/setting.js';
 import { allRouters } from '../model-files/cluster/read-routers.js';
 import { hasDrifted } from '../presentation/columns/routers.js';
 import { plural } from '../presentation/format.js';
@@ -150,14 +150,14 @@ function refuseFailure(outcome: Outcome, timeoutMs: number): void {
     throw new QuorateError(
       'timeout',
       clean(
-        `${plural(drifted.length, 'router')} still reported drift after ${formatDuration(timeoutMs)} (${reasonsText(drifted, drifted.length)})`,
+        `${plural(drifted.length, 'router')} still reported drift after ${exactDuration(timeoutMs)} (${reasonsText(drifted, drifted.length)})`,
       ),
       { remedy: "Read the agent's log, and check that no other program writes these files.", details },
     );
   if (verdict === 'pending')
     throw new QuorateError(
       'timeout',
-      `no new attempt was reported within ${formatDuration(timeoutMs)} by ${namesText(pending, pending.length)}`,
+      `no new attempt was reported within ${exactDuration(timeoutMs)} by ${namesText(pending, pending.length)}`,
       {
         remedy: 'See `quorate routers`. A router older than 0.4.0 retries by itself, and reports no attempts.',
         details,

@@ -2,7 +2,7 @@
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { checkVersion } from '../../messaging/rules/model/rules.js';
-import { withClusterName } from '../../messaging/rules/rollout-policy/override-remedy.js';
+import { withClusterName } from '../../messaging/rules/remedy-placeholders.js';
 import type { PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { ModelGraph } from '../../messaging/wire/model/graph.js';

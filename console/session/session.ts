@@ -6,10 +6,11 @@ import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { sortOutAddresses } from '../../messaging/nats/address.js';
 import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
+import { NoServerAnswers, natsFailureOf } from '../../messaging/nats/failure.js';
 import { lackSentence, lacksOf } from '../../messaging/nats/security.js';
-import { withClusterName } from '../../messaging/rules/rollout-policy/override-remedy.js';
+import { withClusterName } from '../../messaging/rules/remedy-placeholders.js';
 import { listed } from '../../messaging/util/words.js';
-import { errorTable, QuorateError } from '../../messaging/wire/errors.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { folderFlags } from '../admin/auth/folder-flags.js';
 import { refuseReadOnly } from '../admin/read-only.js';
@@ -94,7 +95,7 @@ export async function withSession<T>(
     });
   } catch (error) {
     // NATS does not say why it refuses a request, so the advice would be to check credentials that are correct.
-    if (error instanceof QuorateError && error.remedy.includes(errorTable['nats-refused'].remedy))
+    if (error instanceof QuorateError && error.code === 'nats-refused' && natsFailureOf(error) === 'not-permitted')
       await refuseReadOnly(connection, { cluster: given.cluster, as: given.as });
     throw withClusterName(error, given.cluster);
   } finally {
@@ -104,8 +105,7 @@ export async function withSession<T>(
 
 /** Adds the way out of a disaster if no host answers, and the authority is that of a folder with bundles. */
 function withLostHostsAdvice(error: unknown, authorityFile: string | undefined): unknown {
-  const isSilent = error instanceof QuorateError && error.message.startsWith('no NATS server answers');
-  if (!isSilent || authorityFile === undefined) return error;
+  if (!(error instanceof NoServerAnswers) || authorityFile === undefined) return error;
   const directory = dirname(dirname(authorityFile));
   if (!existsSync(join(directory, 'bundles'))) return error;
   const plan = `quorate deploy plan --hosts HOST,... --i-understand CLUSTER${folderFlags({ directory }).dir}`;

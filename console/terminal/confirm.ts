@@ -5,6 +5,7 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import { confirmationFor, isConfirmed, outdatedHeading, quotedConfirmation } from '../presentation/confirmation.js';
 import { harmless } from '../presentation/text.js';
 import type { Output } from './output.js';
+import { NothingChanged } from './refusal.js';
 
 export interface Question {
   /** The verb of the command, which is typed first. */
@@ -40,7 +41,7 @@ export async function confirm(
   const shown = harmless(quotedConfirmation(confirmation));
   const typed = await ask(out, `Type ${out.style('bold', shown, out.io.stderr)} to ${harmless(purpose)}: `, signal);
   if (isConfirmed(typed, confirmation)) return recheck && refuseOutdated(out, recheck());
-  throw new QuorateError('not-confirmed', 'the name does not match; nothing was changed', {
+  throw new NothingChanged('not-confirmed', 'the name does not match', {
     remedy: `Run it again, and type exactly ${shown}.`,
   });
 }
@@ -97,7 +98,7 @@ export function refuseUnnamed(
 /** @throws QuorateError `not-confirmed` if `--i-understand` was given with another name than `word`. */
 export function refuseWrongName(understood: string | undefined, word: string): void {
   if (understood === undefined || understood === word) return;
-  throw new QuorateError('not-confirmed', `the name to confirm is ${word}, not ${understood}; nothing was changed`, {
+  throw new NothingChanged('not-confirmed', `the name to confirm is ${word}, not ${understood}`, {
     remedy: `To continue with ${word}, give ${namedInScript(word)}.`,
   });
 }

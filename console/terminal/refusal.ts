@@ -1,16 +1,29 @@
 /** Refusals that come before the first change. */
 
-import { QuorateError } from '../../messaging/wire/errors.js';
+import { type ErrorCode, QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { plural } from '../presentation/format.js';
 import { checkLines } from './operation-lines.js';
 import type { Output } from './output.js';
 
+/** A flow that has already changed something, or that goes on, reports only the `reason`. */
+export class NothingChanged extends QuorateError {
+  readonly reason: string;
+
+  constructor(code: ErrorCode, reason: string, options: ConstructorParameters<typeof QuorateError>[2]) {
+    super(code, `${reason}; nothing was changed`, options);
+    this.reason = reason;
+  }
+}
+
+export const bareReason = (error: unknown): string =>
+  error instanceof NothingChanged ? error.reason : toQuorateError(error).message;
+
 export function refusal(plan: { readonly findings: readonly Finding[] }): QuorateError {
   const failed = plan.findings.filter((finding) => finding.outcome === 'fail');
   const [first] = failed;
   const more = failed.length > 1 ? ` (and ${plural(failed.length - 1, 'more check')})` : '';
-  return new QuorateError('check-failed', `${first?.sentence ?? 'a check failed'}${more}; nothing was changed`, {
+  return new NothingChanged('check-failed', `${first?.sentence ?? 'a check failed'}${more}`, {
     remedy: first?.remedy,
     details: { findings: plan.findings },
   });

@@ -23,7 +23,7 @@ import { learnRenewals } from './authority-renewal.js';
 import { readCreds, readSecret, readSeed, renewable, tlsMaterial } from './credential-files.js';
 import { parseCreds } from './creds.js';
 import { expiriesOf } from './expiry.js';
-import { exceededLimitOf, natsFailureOf } from './failure.js';
+import { exceededLimitOf, NoServerAnswers, natsFailureOf } from './failure.js';
 import { isHangUp, refusalAfterGreeting } from './hang-up.js';
 import { leaveLameDucks } from './lame-duck.js';
 import { publicKeyOf, signText } from './nkeys.js';
@@ -350,7 +350,7 @@ export function asConnectionError(
       `the certificate of the NATS server at ${where} is not signed by a trusted authority`,
       { remedy: 'Give the certificate of the authority that signed it with --tls-ca.', cause: error },
     );
-  return new QuorateError('nats-unreachable', `no NATS server answers at ${where}: ${reason}`, { cause: error });
+  return new NoServerAnswers('nats-unreachable', `no NATS server answers at ${where}: ${reason}`, { cause: error });
 }
 
 /** TLS reports the expiry of the server's certificate and that of its authority with the same code. */

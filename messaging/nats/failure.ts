@@ -3,6 +3,8 @@
  * application may pass a connection that was made by another version of the library.
  */
 
+import { QuorateError } from '../wire/errors.js';
+
 export type NatsFailure =
   | 'no-responders'
   | 'timeout'
@@ -60,3 +62,6 @@ export function denialOf(error: Error): { readonly operation: string; readonly s
   if (error.name !== 'PermissionViolationError' || !('operation' in error && 'subject' in error)) return undefined;
   return { operation: String(error.operation), subject: String(error.subject) };
 }
+
+/** No server has answered at all. Other errors with this code come from a server that hangs up or is not trusted. */
+export class NoServerAnswers extends QuorateError {}

@@ -2,9 +2,10 @@
  * A setting can be given as a flag, an environment variable or a key of the config file. Commands declare their
  * settings in tables, from which the flags, help, completion, docs/reference/cli.md and validation are generated.
  */
+
 import { join } from 'node:path';
 import * as z from 'zod';
-import { exactDuration as formatDuration } from '../../../messaging/util/words.js';
+import { exactDuration } from '../../../messaging/util/words.js';
 import { homeFolder } from '../../local/user-folders.js';
 import { parseDuration } from '../../presentation/duration.js';
 
@@ -103,7 +104,7 @@ export function durationMs(minMs: number, maxMs: number): z.ZodType<number> {
     const message =
       ms === null
         ? 'must be a time with its unit, such as 500ms, 5s or 2m'
-        : `must be from ${formatDuration(minMs)} to ${formatDuration(maxMs)}`;
+        : `must be from ${exactDuration(minMs)} to ${exactDuration(maxMs)}`;
     context.addIssue({ code: 'custom', message });
     return z.NEVER;
   });
@@ -124,7 +125,7 @@ export function countValue({ min, max, byDefault }: Range) {
 /** The fields of a setting whose value is a duration with a default. The range is in milliseconds. */
 export function timeValue({ min, max, byDefault }: Range) {
   const schema = durationMs(min, max).default(byDefault);
-  return { placeholder: 'TIME', defaultText: formatDuration(byDefault), schema };
+  return { placeholder: 'TIME', defaultText: exactDuration(byDefault), schema };
 }
 
 /** A time in the past, in milliseconds since 1970: `2h` means two hours ago, `2026-12-20T09:30` is local time. */
@@ -203,5 +204,3 @@ export function choice<const Choices extends readonly [string, ...string[]]>(
 ): z.ZodType<Choices[number]> {
   return z.enum(choices, { error: `must be one of ${choices.join(', ')}` });
 }
-
-export { formatDuration };

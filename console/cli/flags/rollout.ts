@@ -2,12 +2,13 @@
 
 import * as z from 'zod';
 import { defaultBakeMs, parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { exactDuration } from '../../../messaging/util/words.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { bakeMsMax, rolloutPolicySchema, toleranceSchema } from '../../../messaging/wire/schemas/rollout-policy.js';
 import { stagesMax } from '../../../messaging/wire/schemas/stages.js';
 import { waitDefaultMs } from '../../rollout/flows/wait.js';
 import { setting, switchSetting, understoodSetting } from '../config/common.js';
-import { durationMs, formatDuration, integer, type SettingTable, text } from '../config/setting.js';
+import { durationMs, integer, type SettingTable, text } from '../config/setting.js';
 
 export const driveSettings = {
   untilStage: setting({
@@ -31,7 +32,7 @@ export const waitSettings = {
     flag: 'wait-timeout',
     placeholder: 'TIME',
     describe: 'Wait for the routers, and fail after this time; --undo-on-reject doubles the default',
-    defaultText: formatDuration(waitDefaultMs),
+    defaultText: exactDuration(waitDefaultMs),
     schema: durationMs(1, 86_400_000).optional(),
   }),
   undoOnReject: switchSetting({
@@ -88,7 +89,7 @@ export const stageSettings = {
     placeholder: 'TIME',
     describe:
       'How long the routers of each stage must stay connected and healthy; a rollout policy replaces the default',
-    defaultText: `rollout.bake in the config file, else ${formatDuration(defaultBakeMs)}`,
+    defaultText: `rollout.bake in the config file, else ${exactDuration(defaultBakeMs)}`,
     schema: bakeSchema,
   }),
   tolerate: setting({

@@ -17,7 +17,7 @@ import { inScriptOf, refuseUnconfirmed } from '../../operations/run.js';
 import { type Session, withSession } from '../../session/session.js';
 import { type CommandContext, type ExitCode, usageError } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
-import { requireChecks } from '../../terminal/refusal.js';
+import { bareReason, requireChecks } from '../../terminal/refusal.js';
 import { newHostFinding } from '../new-host.js';
 import { withHost } from '../plan.js';
 import { staleFolderRemedy } from '../rolling/checks.js';
@@ -136,10 +136,9 @@ async function join(
 /** A workflow that refuses to start has changed nothing, but this command has by then issued a key and installed a host. */
 function notJoined(error: QuorateError, store: AuthStore, { id, address }: PlannedHost): QuorateError {
   if (error.code !== 'check-failed' && error.code !== 'not-confirmed') return error;
-  const cause = error.message.replace('; nothing was changed', '');
   return QuorateError.fromWire({
     ...error.toWire(),
-    message: `${cause}; ${id} has a key and runs on ${address}, but has not joined`,
+    message: `${bareReason(error)}; ${id} has a key and runs on ${address}, but has not joined`,
     remedy: `${error.remedy} To continue, run the same command again. To abandon the host: \`quorate deploy remove ${shellOperands(id, folderFlags(store).dir)}\`.`,
   });
 }

@@ -11,7 +11,7 @@ import type { CheckFlags } from '../../terminal/confirm.js';
 import { type CommandContext, followUp } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { RemoteHost } from '../remote-host.js';
-import type { Progress } from '../rolling/run.js';
+import { type Progress, StoppedWithAdvice } from '../rolling/run.js';
 
 export interface RemoteOptions extends ClientSettings, CheckFlags {
   readonly sshUser: string;
@@ -53,7 +53,7 @@ export function commandTo(
 
 export function withAdvice(error: unknown, prefix: string, advice: string): QuorateError {
   const { code, message, remedy } = toQuorateError(error);
-  return new QuorateError(code === 'check-failed' ? 'check-failed' : 'operation-failed', `${prefix}${message}`, {
+  return new StoppedWithAdvice(code === 'check-failed' ? 'check-failed' : 'operation-failed', `${prefix}${message}`, {
     remedy: `${remedy}\n${advice}`.trim(),
     cause: error,
   });

@@ -12,7 +12,7 @@ import { withSession } from '../../session/session.js';
 import { confirm, replanning } from '../../terminal/confirm.js';
 import { type CommandContext, inTarget } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
-import { requireChecks } from '../../terminal/refusal.js';
+import { bareReason, requireChecks } from '../../terminal/refusal.js';
 import { plannedHost } from '../plan.js';
 import type { RemoteHost } from '../remote-host.js';
 import { staleFolderRemedy } from '../rolling/checks.js';
@@ -94,9 +94,9 @@ async function reach(
         fail('host-ready', `${planned.address} is not the host of ${planned.id} of this deployment`, staleFolderRemedy),
       );
   } catch (error) {
-    const { message, details, remedy } = toQuorateError(error);
+    const { details, remedy } = toQuorateError(error);
     if (context.signal.aborted || details?.['isLocked'] === true) throw error;
-    findings.push(warn('host-ready', `${message.replace('; nothing was changed', '')}; it is left out`, remedy));
+    findings.push(warn('host-ready', `${bareReason(error)}; it is left out`, remedy));
   }
 }
 

@@ -3,7 +3,6 @@
 import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
 import { worseFindings } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { inOrder, plural } from '../../../messaging/util/words.js';
-import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { accessTo } from '../../admin/auth/access.js';
 import { AuthStore } from '../../admin/auth/store.js';
@@ -29,6 +28,7 @@ import {
   isFailed,
   manualProcedure,
   type RollingRun,
+  StoppedWithAdvice,
 } from '../rolling/run.js';
 import { concludeUpgrade, confirmAndFinalize, type Finality, finalPurpose } from './finalize.js';
 import { currentPlan, detourOf, refuseOtherCluster } from './folder.js';
@@ -91,11 +91,7 @@ async function withHosts(
   } catch (error) {
     if (!hasAnswered) out.note(`If the cluster is down or its certificates have expired, ${manualProcedure}`);
     const mayBePending = !hasAnswered || hosts.some((host) => host.mayBeChanged || host.facts.isPending);
-    const { remedy } = toQuorateError(error);
-    const hasAdvice = [rollbackCommand, commandTo('finalize', context, given, store)].some((line) =>
-      remedy.includes(line),
-    );
-    if (target !== null && mayBePending && !hasAdvice)
+    if (target !== null && mayBePending && !(error instanceof StoppedWithAdvice))
       out.note(`To go back from an upgrade that is not final: \`${rollbackCommand}\``);
     throw error;
   } finally {

@@ -199,6 +199,9 @@ async function changeOne(run: RollingRun, host: RemoteHost, members: Members): P
   return awaitRecovery(session, members, host.id, target?.version);
 }
 
+/** An error whose remedy already says how to continue or go back. */
+export class StoppedWithAdvice extends QuorateError {}
+
 /** Returns a handler that adds to an error how far the command has come, and how to continue or go back. */
 function stopAt(
   { session, progress, rollbackCommand, target, hosts }: RollingRun,
@@ -219,7 +222,7 @@ function stopAt(
         ? `To go back on all hosts: \`${rollbackCommand}\``
         : '',
     ];
-    throw new QuorateError(
+    throw new StoppedWithAdvice(
       code === 'check-failed' ? 'check-failed' : 'operation-failed',
       `stopped at ${host.id} on ${host.planned.address}: ${message}`,
       {

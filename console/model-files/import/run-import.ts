@@ -88,10 +88,11 @@ async function importOne(client: ApiClient, wanted: Wanted, options: RequestOpti
 function stopped(error: QuorateError, done: number, total: number): QuorateError {
   const { code, message, remedy } = error.toWire();
   const isOpen = isUncertain(error);
-  return QuorateError.fromWire({
+  const failure = QuorateError.fromWire({
     code,
     message: `the import stopped after ${isOpen ? 'at least ' : ''}${done} of ${total} entities: ${message}`,
     remedy: `${isRetryable(error) ? 'Run' : `${remedy} Then run`} the same import again: it continues where it stopped.`,
     details: { done, total, ...(isOpen && { mayBeDone: true }) },
   });
+  return Object.assign(failure, { cause: error });
 }

@@ -4,12 +4,11 @@ import { createHash } from 'node:crypto';
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { isMerelyUnverified, judgeReports } from '../../../messaging/rules/rollout/report-verdict.js';
 import { outcomeText, reasonsText } from '../../../messaging/rules/rollout/reports.js';
-import { plural } from '../../../messaging/util/words.js';
+import { exactDuration, plural } from '../../../messaging/util/words.js';
 import { ignoring, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { newRequestId, revertIdPrefix } from '../../../messaging/wire/identifiers.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
-import { formatDuration } from '../../cli/config/setting.js';
 import { clean } from '../../presentation/text.js';
 import { type CommandContext, followUp } from '../../terminal/context.js';
 import { StatusLine } from '../../terminal/progress.js';
@@ -104,7 +103,7 @@ export async function waitForRouters(
   if (result === 'timeout')
     throw new QuorateError(
       'timeout',
-      `${plural(routers.counts.pending, 'router')} did not confirm the change within ${formatDuration(timeoutMs)}`,
+      `${plural(routers.counts.pending, 'router')} did not confirm the change within ${exactDuration(timeoutMs)}`,
       {
         remedy: `The change stays in the model. See \`quorate routers\`.${position === null ? '' : `\n${takeBack(context, position)}`}`,
         details,

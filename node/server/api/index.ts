@@ -6,7 +6,7 @@
 import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import { natsFailureOf } from '../../../messaging/nats/failure.js';
-import { withClusterName } from '../../../messaging/rules/rollout-policy/override-remedy.js';
+import { withClusterName } from '../../../messaging/rules/remedy-placeholders.js';
 import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { QuorateError, validate } from '../../../messaging/wire/errors.js';
 import {

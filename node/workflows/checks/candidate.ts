@@ -46,14 +46,16 @@ function ofCandidate(
     answer: (facts, subject) =>
       facts.probe.type === 'answered'
         ? judge(facts.probe, facts, subject)
-        : fail('unknown: the candidate did not answer', candidateReachable.remedy),
+        : fail('unknown: the candidate did not answer', unreachableRemedy),
   };
 }
 
+const unreachableRemedy =
+  'Start the controller with this cluster name and NATS server; `quorate status` lists all reachable controllers.';
+
 export const candidateReachable: Check = {
   name: 'candidate-reachable',
-  remedy:
-    'Start the controller with this cluster name and NATS server; `quorate status` lists all reachable controllers.',
+  remedy: unreachableRemedy,
   ofCandidate: true,
   answer: ({ probe }, { target }) => {
     if (probe.type === 'answered') return ok(`${target} answers`);

@@ -4,6 +4,7 @@
  */
 
 import type { Finding, Impact, WorkflowParameters } from '../../../messaging/index.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { gateRemedy } from '../../../messaging/wire/errors.js';
 import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
@@ -14,7 +15,7 @@ export interface Check {
   readonly name: string;
 
   /** The default remedy. A finding can supply a more specific one. */
-  readonly remedy: string;
+  readonly remedy: string | ((names: Names) => string);
   /** Whether the check is about the new member, and not the target of the workflow. */
   readonly ofCandidate?: true;
   readonly answer: (facts: Facts, subject: Subject) => Answer;
@@ -26,7 +27,14 @@ export interface Subject {
   readonly target: string;
   /** How many failures the cluster tolerates after the operation. */
   readonly after: Impact;
+  /** Id of another controller that is blank and could join, if one is waiting. */
+  readonly blank?: string;
 }
+
+type Names = Pick<Subject, 'target' | 'blank'>;
+
+export const defaultRemedy = ({ remedy }: Check, names: Names): string =>
+  typeof remedy === 'string' ? remedy : remedy(names);
 
 export interface Answer {
   readonly outcome: Finding['outcome'];
@@ -37,6 +45,8 @@ export interface Answer {
 export const ok = (sentence: string): Answer => ({ outcome: 'ok', sentence });
 export const warn = (sentence: string, remedy?: string): Answer => ({ outcome: 'warn', sentence, remedy });
 export const fail = (sentence: string, remedy?: string): Answer => ({ outcome: 'fail', sentence, remedy });
+
+export const joinCommand = ({ blank = 'ID' }: Names): string => `quorate members join ${shellOperands(blank)}`;
 
 /** Describes the quorum, for example `2 of 3 voters are healthy, 2 are needed`. */
 export function quorumInWords({ voters, healthyVoters, quorum }: Impact): string {

@@ -104,10 +104,12 @@ export const oneCluster: Check = {
 };
 
 /** Checks that all members are on the same timeline. A different timeline means that a single member was restored. */
+const timelineRemedy = (node = 'ID'): string =>
+  `The member whose timeline differs may hold changes that the others lack, so save its model with \`quorate snapshot save FILE ${shellOption('node', node)}\`. Then remove it, make it blank with \`quorate reset --data-dir DIR\`, and join it again.`;
+
 export const oneTimeline: Check = {
   name: 'one-timeline',
-  remedy:
-    'The member whose timeline differs may hold changes that the others lack, so save its model with `quorate snapshot save FILE --node ID`. Then remove it, make it blank with `quorate reset --data-dir DIR`, and join it again.',
+  remedy: timelineRemedy(),
   answer: (facts, { target, parameters }) => {
     // Ignore the member that is leaving, because its removal is the remedy for a different timeline.
     const leaving = parameters.workflow === 'remove' || parameters.workflow === 'replace' ? target : undefined;
@@ -127,11 +129,8 @@ export const oneTimeline: Check = {
     );
     const own = members.find(({ status }) => status.node === facts.leader.id)?.status.position?.timeline.id;
     const [odd, ...more] = members.filter(({ status }) => status.position?.timeline.id !== own);
-    const node = shellOption('node', odd !== undefined && more.length === 0 ? odd.status.node : 'ID');
-    return fail(
-      `members are on different timelines: ${named.join(', ')}`,
-      oneTimeline.remedy.replace('--node ID', node),
-    );
+    const node = more.length === 0 ? odd?.status.node : undefined;
+    return fail(`members are on different timelines: ${named.join(', ')}`, timelineRemedy(node));
   },
 };
 

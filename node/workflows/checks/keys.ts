@@ -17,13 +17,12 @@ export const keyOperationsUnderstood = gateCheck(
 
 export const quorumRemains: Check = {
   name: 'quorum-remains',
-  remedy: 'First start the unreachable voters, or remove this controller: `quorate members remove ID`.',
+  remedy: ({ target }) =>
+    `First start the unreachable voters, or remove this controller: \`quorate members remove ${shellOperands(target)}\`.`,
   answer: (facts, { target, parameters, after }) => {
     if (!cutsOff(parameters)) return ok(`${target} stays connected`);
     if (!isVoter(facts.configuration, target)) return ok(`${target} has no vote`);
     const said = `without ${target}, ${quorumInWords(after)}${unableVoters(facts, target)}`;
-    return after.healthyVoters < after.quorum
-      ? fail(said, quorumRemains.remedy.replace('ID', shellOperands(target)))
-      : ok(said);
+    return after.healthyVoters < after.quorum ? fail(said) : ok(said);
   },
 };

@@ -18,7 +18,7 @@ import {
   unableVoters,
 } from '../facts.js';
 import { impactNow, impactWithout } from '../impact.js';
-import { type Check, fail, milliseconds, ok, quorumInWords, warn } from './check.js';
+import { type Check, fail, joinCommand, milliseconds, ok, quorumInWords, warn } from './check.js';
 
 /**
  * Maximum lag, in entries, of the target of a leadership transfer. With a larger lag, writes would stall while the
@@ -77,7 +77,7 @@ export const targetDecides: Check = {
 
 export const votersRemain: Check = {
   name: 'voters-remain',
-  remedy: 'Join another controller as a voter first: `quorate members join ID`.',
+  remedy: (subject) => `Join another controller as a voter first: \`${joinCommand(subject)}\`.`,
   answer: (_facts, { after: { voters } }) => {
     return voters === 0
       ? fail('it is the last voter: the cluster cannot work without one')
@@ -111,7 +111,7 @@ export const quorumWithoutIt: Check = {
 
 export const failuresSurvived: Check = {
   name: 'failures-survived',
-  remedy: 'Join another voter before or soon after: `quorate members join ID`.',
+  remedy: (subject) => `Join another voter before or soon after: \`${joinCommand(subject)}\`.`,
   answer: (facts, { parameters, target, after: { failuresSurvived: after } }) => {
     const before = impactNow(facts).failuresSurvived;
     const said = `the cluster survives ${plural(after, 'failure')} afterwards, ${before} before`;

@@ -2,7 +2,7 @@ import type { IndexType, OperationParameters, WorkflowParameters } from '../../.
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { type Facts, type ModeFacts, rivalRemedy, statusFreshMs } from '../facts.js';
-import { bytes, type Check, fail, gateCheck, milliseconds, ok, warn } from './check.js';
+import { bytes, type Check, fail, gateCheck, joinCommand, milliseconds, ok, warn } from './check.js';
 
 /** Room is needed for the new copy of the model and for the backup, in addition to the current model. */
 const copiesOfModel = 2;
@@ -20,7 +20,7 @@ function withMode(answer: (mode: ModeFacts, facts: Facts) => ReturnType<Check['a
 
 export const isStandalone: Check = {
   name: 'is-standalone',
-  remedy: 'Nothing to migrate: it is in a cluster. Join others with `quorate members join ID`.',
+  remedy: (subject) => `Nothing to migrate: it is in a cluster. Join others with \`${joinCommand(subject)}\`.`,
   answer: withMode(({ standalone }, { leader }) =>
     standalone ? ok(`${leader.id} is standalone`) : fail(`${leader.id} is a member of a cluster already`),
   ),

@@ -1,6 +1,5 @@
 /** Plans an operation before anything changes: its target, the findings of its checks, and its effect. Pure. */
 
-import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type {
@@ -10,6 +9,7 @@ import type {
   WorkflowParameters,
 } from '../../../messaging/wire/schemas/operations.js';
 import { workflowOf } from '../all.js';
+import { defaultRemedy } from '../checks/check.js';
 import type { Check } from '../checks/index.js';
 import { type Facts, heardNow, isMemberNow } from '../facts.js';
 import { impactNow, lossesOf } from '../impact.js';
@@ -25,22 +25,17 @@ function targetOf(parameters: WorkflowParameters, facts: Facts): string {
 export function evaluate(check: Check, facts: Facts, parameters: WorkflowParameters): Finding {
   const workflow = workflowOf(parameters);
   const target = check.ofCandidate === true ? (workflow.candidate?.(parameters) ?? '') : targetOf(parameters, facts);
-  const after = workflow.impact(parameters, facts);
-  const { outcome, sentence, remedy } = check.answer(facts, { parameters, target, after });
+  const blank = heardNow(facts).find(
+    ({ status: { state, node } }) => state === 'blank' && node !== target && !isMemberNow(facts, node),
+  );
+  const subject = { parameters, target, after: workflow.impact(parameters, facts), blank: blank?.status.node };
+  const { outcome, sentence, remedy } = check.answer(facts, subject);
   return {
     check: check.name,
     outcome,
     sentence,
-    remedy: outcome === 'ok' ? '' : withCandidate(remedy ?? check.remedy, facts, target),
+    remedy: outcome === 'ok' ? '' : (remedy ?? defaultRemedy(check, subject)),
   };
-}
-
-/** Where a remedy advises a join, it names a blank controller if one is waiting. */
-function withCandidate(remedy: string, facts: Facts, target: string): string {
-  const blank = heardNow(facts).find(
-    ({ status: { state, node } }) => state === 'blank' && node !== target && !isMemberNow(facts, node),
-  );
-  return remedy.replace('members join ID', `members join ${shellOperands(blank?.status.node ?? 'ID')}`);
 }
 
 /** Runs the workflow's checks on the facts, and returns the plan. If `only` is given, other checks are skipped. */

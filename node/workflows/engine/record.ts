@@ -1,8 +1,6 @@
 /** Pure functions that create and update an operation's record. */
 
 import type { Finding, Operation, OperationParameters, StepRecord, WireError } from '../../../messaging/index.js';
-import { shellOperands } from '../../../messaging/util/shell-word.js';
-import type { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Workflow } from '../definition.js';
 
 export type Phase = 'steps' | 'verifications';
@@ -57,12 +55,4 @@ export function finished(
   error: WireError | null = operation.error,
 ): Operation {
   return { ...operation, state, finishedAt: at, error };
-}
-
-/** Puts the id of the operation into the commands of a remedy. */
-export function withOperationId(id: string, error: QuorateError): WireError {
-  return {
-    ...error.toWire(),
-    remedy: error.remedy.replaceAll(/(?<=quorate operations (?:show|resume) )ID\b/gu, shellOperands(id)),
-  };
 }

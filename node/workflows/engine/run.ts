@@ -4,6 +4,7 @@
  * needs nothing else.
  */
 
+import { withOperationId } from '../../../messaging/rules/remedy-placeholders.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { isAsked, type Operation } from '../../../messaging/wire/schemas/operations.js';
 import type { OperationRecord } from '../../model/index.js';
@@ -21,7 +22,7 @@ import { type Facts, withAnswersOnly } from '../facts.js';
 import { failed, isPassing, memberProgress, waitUntil } from '../steps/waits.js';
 import { attemptOf } from './control.js';
 import { evaluate } from './plan.js';
-import { finished, type Phase, stepOf, stepsOf, withOperationId, withStep } from './record.js';
+import { finished, type Phase, stepOf, stepsOf, withStep } from './record.js';
 
 /**
  * Ends a run because this controller may no longer run the operation: it lost leadership, was told to stop, or another run

@@ -1,6 +1,7 @@
 /** Tests that each check passes, warns and fails on the corresponding facts. */
 import test from 'ava';
 import { byCodeUnit } from '../../../node/model/index.js';
+import { defaultRemedy } from '../../../node/workflows/checks/check.js';
 import { evaluate, workflows } from '../../../node/workflows/index.js';
 import { leaderlessWorkflows } from '../../../node/workflows/leaderless.js';
 import {
@@ -68,7 +69,7 @@ for (const name of Object.keys(all)) {
 
 test('each name of a check, step or verification has the same meaning in all workflows', (t) => {
   const parts = [...Object.values(workflows), ...Object.values(leaderlessWorkflows)].flatMap((workflow) => [
-    ...workflow.checks.map(({ name, remedy }) => [name, remedy] as const),
+    ...workflow.checks.map((check) => [check.name, defaultRemedy(check, { target: 'ID' })] as const),
     ...[...workflow.steps, ...workflow.verifications].map(
       // A step or verification may be shared between the new controller (NEW) and the workflow's target (ID).
       ({ name, title }) => [name, title('ID', workflow.example).replaceAll('NEW', 'ID')] as const,

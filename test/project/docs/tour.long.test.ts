@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { isAlive } from '../../../console/demo/processes.js';
 import { commandLineOf } from '../../../console/local/command-line.js';
+import { isAlive } from '../../../messaging/testing/children.js';
 import { checkoutRoot, findTool } from '../../support/checkout.js';
 import { endWithUs, hasEnded } from '../../support/children.js';
 import { isRefusedByCheck, runQuorate } from '../../support/process.js';

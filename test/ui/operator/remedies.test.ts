@@ -9,6 +9,7 @@ import { parseLine } from '../../../console/cli/framework/parse.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { errorTable } from '../../../messaging/wire/errors.js';
 import { startRules } from '../../../node/member/start/decide-start.js';
+import { defaultRemedy } from '../../../node/workflows/checks/check.js';
 import { workflows } from '../../../node/workflows/index.js';
 import { checkoutRoot } from '../../support/checkout.js';
 
@@ -70,7 +71,7 @@ test('the table of errors, the start-up table and the checks name commands that 
     typeof outcome === 'string' ? [] : [[`start-up: ${name}`, outcome.remedy] as const],
   );
   const checks = Object.values(workflows).flatMap((workflow) =>
-    workflow.checks.map((check) => [`check: ${check.name}`, check.remedy] as const),
+    workflow.checks.map((check) => [`check: ${check.name}`, defaultRemedy(check, { target: 'ID' })] as const),
   );
   const errors = Object.entries(errorTable).map(([code, { remedy }]) => [`error: ${code}`, remedy] as const);
   let named = 0;

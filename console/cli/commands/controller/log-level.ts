@@ -1,10 +1,12 @@
 /** `quorate log-level`: shows or changes the log level of a running controller. */
+
+import { exactDuration } from '../../../../messaging/util/words.js';
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { formatTime } from '../../../presentation/format.js';
 import { withSession } from '../../../session/session.js';
 import { inTarget, usageError } from '../../../terminal/context.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';
-import { choice, durationMs, formatDuration, text } from '../../config/setting.js';
+import { choice, durationMs, text } from '../../config/setting.js';
 import { argument, defineCommand } from '../../framework/command.js';
 
 export const logLevelCommand = defineCommand({
@@ -46,7 +48,7 @@ export const logLevelCommand = defineCommand({
   async run(context, given) {
     const { node, level, forMs } = given;
     if (level === undefined && forMs !== undefined)
-      throw usageError(`--for ${formatDuration(forMs)} is given without a level`, 'Give a level, such as `debug`.');
+      throw usageError(`--for ${exactDuration(forMs)} is given without a level`, 'Give a level, such as `debug`.');
     return withSession(context, given, async ({ client }) => {
       const { out } = context;
       const view = await out.during(`Asking ${node}`, client.request('log.level', { level, forMs }, { node }));
