@@ -1,10 +1,11 @@
 /** A short run of random kills. For a long run, use `npm run faults kill`. */
 import test from 'ava';
+import { runsAll } from '../../support/sample.js';
 import { testSeed } from '../../support/seed.js';
 import { describeRound, describeRounds, type RoundReport } from './report.js';
 import { startKillRun } from './rounds.js';
 
-const rounds = 12;
+const rounds = runsAll ? 12 : 6;
 /** Compare the models in every third round. This divides `rounds`, so that the last round compares them. */
 const hashEvery = 3;
 

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import test from 'ava';
+import { runsAll } from '../../../support/sample.js';
 import { testSeed } from '../../../support/seed.js';
 
 /** The simulator replaces Node's timers, so it needs a process of its own. */
@@ -20,5 +21,6 @@ test.serial(
 
 test.serial('obeying the advice ends with one healthy cluster in a sample of all situations', async (t) => {
   t.timeout(1_800_000);
-  t.is(await obey('--sample', '6'), '6 situations, 0 failed\n');
+  const count = runsAll ? 6 : 2;
+  t.is(await obey('--sample', String(count)), `${count} situations, 0 failed\n`);
 });
