@@ -10,6 +10,8 @@ const programs = {
     writes: { file: 'dist/test/bench/main.js', tool: 'etcd' },
     fleet: { file: 'dist/test/bench/fleet/main.js', tool: 'etcd' },
     sites: { file: 'dist/test/bench/sites/main.js', tool: 'etcd' },
+    servers: { file: 'dist/test/bench/servers/cpu.js', tool: 'etcd' },
+    reconnect: { file: 'dist/test/bench/servers/reconnect.js' },
     idle: { file: 'dist/test/bench/idle.js' },
     link: { file: 'dist/test/bench/link/main.js' },
     limits: { file: 'dist/test/bench/limits.js' },

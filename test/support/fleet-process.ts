@@ -24,6 +24,7 @@ interface Watched {
 const routers: Watched[] = [];
 /** Number of changes that arrived out of order within a timeline. */
 let disorder = 0;
+let disconnects = 0;
 /** When each router received an entity, by its tag `timed` or its id, in milliseconds of the machine's clock. */
 const arrivals = new Map<string, number[]>();
 
@@ -99,6 +100,9 @@ async function start(settings: FleetSettings, ids: readonly string[]): Promise<v
     };
     routers.push(watched);
     client.on('change', (change) => onChange(watched, change));
+    client.on('phase', (phase) => {
+      if (phase === 'disconnected') disconnects += 1;
+    });
     if (settings.reports) client.onApply(() => {});
     if (settings.configType !== undefined)
       client.onConfig(settings.configType, { apply: () => {}, health: () => true });
@@ -122,6 +126,7 @@ function report(): FleetReport {
     entities: routers.reduce((sum, { client }) => sum + client.model.size, 0),
     counted: distinct(routers.map(({ counted }) => counted)),
     disorder,
+    disconnects,
     counters,
     cpuMs: Math.round((usage.userCPUTime + usage.systemCPUTime) / 1000),
     rssMb: Math.round(process.memoryUsage.rss() / 2 ** 20),

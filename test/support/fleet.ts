@@ -50,6 +50,8 @@ export interface FleetReport {
   readonly routers: number;
   readonly live: number;
   readonly connected: number;
+  /** Number of times that a router has lost its connection. */
+  readonly disconnects: number;
   /** The lowest index of any router, or -1 if a router has no model. */
   readonly lowestIndex: number;
   readonly timelines: readonly string[];
@@ -257,6 +259,7 @@ const nobody: FleetReport = {
   routers: 0,
   live: 0,
   connected: 0,
+  disconnects: 0,
   lowestIndex: Number.POSITIVE_INFINITY,
   timelines: [],
   entities: 0,
@@ -275,6 +278,7 @@ function together(one: FleetReport, other: FleetReport): FleetReport {
     routers: one.routers + other.routers,
     live: one.live + other.live,
     connected: one.connected + other.connected,
+    disconnects: one.disconnects + other.disconnects,
     lowestIndex: Math.min(one.lowestIndex, other.lowestIndex),
     timelines: [...new Set([...one.timelines, ...other.timelines])],
     entities: one.entities + other.entities,

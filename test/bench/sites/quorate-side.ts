@@ -17,9 +17,10 @@ const foreignId = 'foreign';
 const foreignChanges = 1_000;
 const trafficWindowMs = 10_000;
 
-const leaderStatus = ({ api }: TestCluster) => api.request('status.get', {}, { node: 'leader', timeoutMs: patienceMs });
+export const leaderStatus = ({ api }: TestCluster) =>
+  api.request('status.get', {}, { node: 'leader', timeoutMs: patienceMs });
 
-async function createModel(cluster: TestCluster, sizes: Sizes): Promise<void> {
+export async function createModel(cluster: TestCluster, sizes: Sizes): Promise<void> {
   const create = (draft: EntityDraft) => cluster.api.request('model.create', draft, { timeoutMs: patienceMs });
   await eventually(async () => (await leaderStatus(cluster)).gates.includes('typed-config'), { what: 'configs' });
   for (const name of ['site.v1', 'shared.v1'])
@@ -31,7 +32,7 @@ async function createModel(cluster: TestCluster, sizes: Sizes): Promise<void> {
   });
 }
 
-function sideOf({ api }: TestCluster, fleet: Fleet): Side {
+export function sideOf({ api }: TestCluster, fleet: Fleet): Side {
   return {
     write(id, round) {
       const { kind, tags, spec } = configOf(id, round);
