@@ -6,6 +6,8 @@
  * yields leadership to another voter, if the other voters form a quorum without it. Repeated attempts to yield back
  * off.
  */
+
+import { backoffMs } from '../../messaging/util/backoff.js';
 import type { NodeId, RaftStatus } from '../raft/index.js';
 import type { Clock } from './clock.js';
 import { syncAllowanceMsOf } from './timing.js';
@@ -88,7 +90,7 @@ export class StalledWrites {
     if (stalledMs < yieldAfterMs + slackMs || nowMs < this.#yieldNotBeforeMs) return;
     const target = successorOf(raft, this.#yields, electionTimeoutTicks);
     if (target === undefined) return;
-    this.#yieldNotBeforeMs = nowMs + Math.min(againLastMs, againFirstMs * 2 ** this.#yields);
+    this.#yieldNotBeforeMs = nowMs + backoffMs(this.#yields, againFirstMs, againLastMs);
     this.#yields += 1;
     yieldTo(target);
   }

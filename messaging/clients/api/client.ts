@@ -6,6 +6,7 @@ import { randomUUID } from 'node:crypto';
 import type { z } from 'zod';
 import { asRequestError, NatsEvents } from '../../nats/connection.js';
 import type { Msg, NatsConnection } from '../../nats/legacy-v2-connection.js';
+import { backoffMs } from '../../util/backoff.js';
 import { tryOr } from '../../util/try-or.js';
 import { isRetryable, QuorateError, toQuorateError, validate } from '../../wire/errors.js';
 import { newRequestId } from '../../wire/identifiers.js';
@@ -141,7 +142,7 @@ function attemptTimeoutOf(verb: ApiVerb, unanswered: number): number {
   const { to, changes } = apiVerbs[verb];
   if (changes && to === 'node') return workTimeoutMs;
   const changesModel = changes && verb.startsWith('model.');
-  return changesModel ? Math.min(changeTimeoutMaxMs, changeTimeoutMs * 2 ** unanswered) : attemptTimeoutMs;
+  return changesModel ? backoffMs(unanswered, changeTimeoutMs, changeTimeoutMaxMs) : attemptTimeoutMs;
 }
 
 /**
@@ -261,7 +262,7 @@ export function createApiClient(
         return (await batches.send({ verb, subject, body, timeoutMs: attemptMs })) as ApiResult<V>;
       } catch (error) {
         const wait = Math.max(
-          Math.min(retryWaitMaxMs, retryWaitMinMs * 2 ** attempt) * (0.5 + Math.random() / 2),
+          backoffMs(attempt, retryWaitMinMs, retryWaitMaxMs) * (0.5 + Math.random() / 2),
           retryAfterOf(error),
         );
         isUncertain = apiVerbs[verb].changes && isUncertainAfter(isUncertain, toQuorateError(error));

@@ -2,6 +2,8 @@
  * The router's queue of alerts for the operator. An alert is retried until a leader accepts it. The queue is bounded,
  * sends one alert at a time, and accepts only one alert of each kind per time window. Pure.
  */
+
+import { backoffMs } from '../../util/backoff.js';
 import { protocolVersion } from '../../wire/protocol.js';
 import type { RouterAlert } from '../../wire/schemas/router.js';
 import { routerLimits as limits } from './limits.js';
@@ -77,6 +79,6 @@ export function answered(
     const pending = alerts.pending.filter((each) => each.id !== id);
     return { alerts: { ...alerts, outstanding: false, attempt: 0, pending }, retryMs: null };
   }
-  const retryMs = Math.min(limits.retryWaitMaxMs, limits.retryWaitMinMs * 2 ** alerts.attempt);
+  const retryMs = backoffMs(alerts.attempt, limits.retryWaitMinMs, limits.retryWaitMaxMs);
   return { alerts: { ...alerts, outstanding: false, attempt: Math.min(alerts.attempt + 1, 32) }, retryMs };
 }

@@ -40,7 +40,7 @@ import type {
 import { type RouterClock, realClock } from './clock.js';
 import type { ConfigHandler } from './config/config-handler.js';
 import { AuthorityKeeper } from './connection/authority-keeper.js';
-import { backoffMs } from './connection/backoff.js';
+import { outageWaitMs } from './connection/backoff.js';
 import { ContactWatch } from './connection/contact.js';
 import { HeartbeatFilter } from './connection/heartbeat-filter.js';
 import { KnownServers } from './connection/known-servers.js';
@@ -689,7 +689,7 @@ class NatsRouterClient implements RouterClient {
       isRefused: hello.refusal !== null,
       keepaliveMs: this.#wantedKeepaliveMs,
     };
-    return minMs + (maxMs - minMs) * this.#clock.random() + backoffMs(maxMs, outage) - maxMs;
+    return minMs + (maxMs - minMs) * this.#clock.random() + outageWaitMs(maxMs, outage) - maxMs;
   }
 
   /** Ends a long wait for the controllers, because a message shows that they are back. */

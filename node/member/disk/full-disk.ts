@@ -6,6 +6,8 @@
  * before the applied index. The member then reapplies the missing entries from the log so that it can serve reads, and
  * retries the transaction with the same backoff. docs/design/storage.md describes the effect on a cluster.
  */
+
+import { backoffMs } from '../../../messaging/util/backoff.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Index, RaftStatus, Ready, Writable } from '../../raft/index.js';
 import type { Clock } from '../clock.js';
@@ -132,7 +134,7 @@ export class FullDisk {
   }
 
   #schedule(): void {
-    const waitMs = Math.min(retryLastMs, retryFirstMs * 2 ** Math.min(this.#attempts, 10));
+    const waitMs = backoffMs(this.#attempts, retryFirstMs, retryLastMs);
     this.#cancel = this.#hooks.clock.after(waitMs, () => void this.#attempt());
   }
 

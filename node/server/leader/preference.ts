@@ -1,4 +1,6 @@
 /** Chooses the member that should lead, by priority and health. Pure; the core acts on the choice (`considerPreferred`). */
+
+import { backoffMs } from '../../../messaging/util/backoff.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { NodeId } from '../../raft/index.js';
 
@@ -25,7 +27,7 @@ export class Probation {
     for (const status of statuses) {
       const held = before.get(status.node);
       if (isSlow(status)) {
-        const doubledMs = Math.min(probationLastMs, held === undefined ? probationFirstMs : 2 * held.forMs);
+        const doubledMs = held === undefined ? probationFirstMs : backoffMs(1, held.forMs, probationLastMs);
         const forMs = held?.isSlow === true ? held.forMs : doubledMs;
         this.#members.set(status.node, { isSlow: true, forMs, untilMs: nowMs + forMs });
       } else if (held !== undefined && nowMs < held.untilMs + probationLastMs)

@@ -4,6 +4,7 @@
  * if its member was restarted before the other members returned.
  */
 import { isRecovering } from '../../../messaging/rules/health/voters.js';
+import { backoffMs } from '../../../messaging/util/backoff.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Clock } from '../../member/clock.js';
 
@@ -68,7 +69,7 @@ export class UnverifiedMembers {
       this.#pausedUntilMs = nowMs + Math.min(this.#pauseMaxMs, (nowMs - beganMs) * pauseFactor);
       for (const [node, { misses }] of covered)
         if (missed.includes(node) && !this.#due.has(node))
-          this.#due.set(node, { atMs: nowMs + firstRetryMs * 2 ** misses, misses: misses + 1 });
+          this.#due.set(node, { atMs: nowMs + backoffMs(misses, firstRetryMs), misses: misses + 1 });
     };
   }
 }

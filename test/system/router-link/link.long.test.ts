@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads';
 import test from 'ava';
 import * as z from 'zod';
 import { realClock } from '../../../messaging/clients/router/clock.js';
-import { backoffMs, ReconnectSchedule, SearchSchedule } from '../../../messaging/clients/router/connection/backoff.js';
+import { outageWaitMs, ReconnectSchedule, SearchSchedule } from '../../../messaging/clients/router/connection/backoff.js';
 import { type LinkOptions, RouterLink } from '../../../messaging/clients/router/connection/link.js';
 import { routesOf } from '../../../messaging/clients/router/connection/servers.js';
 import { contactIn, isWorthMoving, obeys } from '../../../messaging/clients/router/connection/trials.js';
@@ -96,7 +96,7 @@ test('attempts are spaced out only in a long outage of a metered or refused rout
     [24 * hourMs, true, 300_000, 900_000],
   ] as const;
   for (const [lastedMs, isRefused, keepaliveMs, expectedMs] of rows)
-    t.is(backoffMs(5_000, { lastedMs, isRefused, keepaliveMs }), expectedMs);
+    t.is(outageWaitMs(5_000, { lastedMs, isRefused, keepaliveMs }), expectedMs);
 });
 
 test('a metered router with a revoked key connects fewer than 300 times a day', async (t) => {

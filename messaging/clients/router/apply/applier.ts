@@ -6,6 +6,7 @@
  * retried, because the cause may disappear without a change of the model, for example when a port becomes free.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { backoffMs } from '../../../util/backoff.js';
 import { entityKey } from '../../../wire/model/entity-key.js';
 import type { Position } from '../../../wire/position.js';
 import type { Applied } from '../../../wire/schemas/rollout.js';
@@ -51,7 +52,7 @@ export class Applier {
   #addedBytes = 0;
   /** Keys of rejected entities that are due for a retry. New changes take priority over them. */
   #retries: string[] = [];
-  #retryWaitMs: number = limits.applyRetryMinMs;
+  #attempt = 0;
   #retryTimer: { readonly waitMs: number; readonly cancel: () => void } | null = null;
   #hasModel = false;
   #isRunning = false;
@@ -150,7 +151,7 @@ export class Applier {
     const subject = { kind, id, version, position: isInitial ? undefined : change.position };
     const isRetry = this.#rejected.get(key) === offer;
     // Reset the retry delay, because a new change may have removed the cause of a rejection.
-    if (!isRetry) this.#retryWaitMs = limits.applyRetryMinMs;
+    if (!isRetry) this.#attempt = 0;
     try {
       await handler(change);
       this.#verdicts.accepted(subject);
@@ -166,14 +167,15 @@ export class Applier {
   }
 
   #planRetry(): void {
-    const waitMs = this.#retryWaitMs;
+    const attempt = this.#attempt;
+    const waitMs = backoffMs(attempt, limits.applyRetryMinMs, limits.applyRetryMaxMs);
     if (this.#isClosed || (this.#retryTimer !== null && this.#retryTimer.waitMs <= waitMs)) return;
     this.#retryTimer?.cancel();
     this.#retryTimer = null;
     if (this.#rejected.size === 0) return;
     const cancel = this.#options.clock.after(waitMs, () => {
       this.#retryTimer = null;
-      this.#retryWaitMs = Math.min(2 * waitMs, limits.applyRetryMaxMs);
+      this.#attempt = attempt + 1;
       this.retry();
     });
     this.#retryTimer = { waitMs, cancel };

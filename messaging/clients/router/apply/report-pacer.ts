@@ -3,6 +3,8 @@
  * While changes keep coming, the pause between reports doubles, so that routers under constant writes send hardly more
  * than their regular heartbeats.
  */
+
+import { backoffMs } from '../../../util/backoff.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 
@@ -57,7 +59,7 @@ export class ReportPacer {
     this.#cancel = this.#clock.after(waitMs + limits.appliedSpreadMs * this.#clock.random(), () => {
       this.#cancel = null;
       this.#sentAtMs = this.#clock.now();
-      this.#pauseMs = Math.min(limits.appliedPauseMaxMs, Math.max(limits.appliedSpreadMs, 2 * this.#pauseMs));
+      this.#pauseMs = Math.max(limits.appliedSpreadMs, backoffMs(1, this.#pauseMs, limits.appliedPauseMaxMs));
       if (this.#hasNews) this.#send();
     });
   }

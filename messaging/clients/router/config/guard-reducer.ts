@@ -8,6 +8,7 @@
  * Before each call of `apply`, the file names the data as the suspect, so that a restart can count a death against it.
  */
 
+import { backoffMs } from '../../../util/backoff.js';
 import { formatDuration } from '../../../util/words.js';
 import type { RouterHealth } from '../../../wire/schemas/rollout.js';
 import { reasonOf } from '../apply/verdicts.js';
@@ -346,7 +347,7 @@ function failRestore(
   context: GuardContext,
 ): Step {
   const { attempts } = state.restore;
-  const atMs = context.nowMs + Math.min(limits.applyRetryMaxMs, limits.applyRetryMinMs * 2 ** attempts);
+  const atMs = context.nowMs + backoffMs(attempts, limits.applyRetryMinMs, limits.applyRetryMaxMs);
   const failed = { ...withRecord(state, { suspect: null }), restore: { atMs, attempts: attempts + 1, reason, error } };
   const [next, ...verdicts] = endRestore(failed, revert, context);
   const onBase = base.key === state.wanted?.key ? [{ key: base.key, outcome: { reason: error } }] : [];

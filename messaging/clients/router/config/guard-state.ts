@@ -1,4 +1,6 @@
 /** The state of the guard of one config handler, and the records that it keeps of failures. Pure. */
+
+import { backoffMs } from '../../../util/backoff.js';
 import type { Position } from '../../../wire/position.js';
 import type { RouterHealth } from '../../../wire/schemas/rollout.js';
 import { reasonOf } from '../apply/verdicts.js';
@@ -234,8 +236,9 @@ export function withFailure(
 /** The time until the next attempt; undefined if there is none. */
 function retryWaitMs(cause: Failure['cause'], attempts: number, times: GuardContext['times']): number | undefined {
   if (cause === 'threw') return limits.refusedWaitsMs[attempts - 1];
-  if (cause === 'unhealthy') return times.healthIntervalMs * Math.min(2 ** (attempts - 1), limits.healthIntervalsMax);
-  if (cause === 'cut-off' && attempts < limits.cutOffsMax) return times.contactTimeoutMs * 2 ** (attempts - 1);
+  if (cause === 'unhealthy')
+    return backoffMs(attempts - 1, times.healthIntervalMs, times.healthIntervalMs * limits.healthIntervalsMax);
+  if (cause === 'cut-off' && attempts < limits.cutOffsMax) return backoffMs(attempts - 1, times.contactTimeoutMs);
   return undefined;
 }
 

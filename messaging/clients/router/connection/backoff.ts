@@ -1,4 +1,6 @@
 /** Spaces out the attempts of a router during a long outage, because each of them costs traffic. Pure. */
+
+import { backoffMs } from '../../../util/backoff.js';
 import { routerLimits as limits } from '../limits.js';
 
 /** A wait prolongs an outage by at most this share. */
@@ -15,7 +17,7 @@ export interface Outage {
 }
 
 /** The wait before the next attempt, which is `usualMs` during a short outage. */
-export function backoffMs(usualMs: number, { lastedMs, isRefused, keepaliveMs }: Outage): number {
+export function outageWaitMs(usualMs: number, { lastedMs, isRefused, keepaliveMs }: Outage): number {
   const refusedMs = Math.min(refusedWaitMaxMs, refusedIntervals * Math.max(keepaliveMs, limits.connectWaitMaxMs));
   const longestMs = isRefused ? refusedMs : keepaliveMs;
   return Math.max(usualMs, Math.min(longestMs, lastedMs * outageShare));
@@ -70,6 +72,6 @@ export class ReconnectSchedule {
   lost(livedMs: number): number {
     this.#shortLived = livedMs < Math.min(limits.shortLivedMs, this.#spacingMaxMs) ? this.#shortLived + 1 : 0;
     if (this.#shortLived <= limits.repeatsMax) return 0;
-    return Math.max(0, Math.min(this.#spacingMaxMs, limits.connectWaitMinMs * 2 ** this.#shortLived) - livedMs);
+    return Math.max(0, backoffMs(this.#shortLived, limits.connectWaitMinMs, this.#spacingMaxMs) - livedMs);
   }
 }

@@ -11,6 +11,7 @@ import {
 } from '../../../nats/connection.js';
 import { isOwnScopeKey } from '../../../nats/creds.js';
 import { arrivalsOn } from '../../../nats/received-bytes.js';
+import { backoffMs } from '../../../util/backoff.js';
 import { compiled } from '../../../util/compiled-schema.js';
 import { parseOrUndefined } from '../../../util/try-or.js';
 import { toQuorateError } from '../../../wire/errors.js';
@@ -33,7 +34,7 @@ import { Broadcasts } from '../sync/broadcasts.js';
 import type { WireChange } from '../sync/change.js';
 import type { Origin } from '../sync/origin.js';
 import { showsBandwidth } from './answer-size.js';
-import { backoffMs, ReconnectSchedule } from './backoff.js';
+import { outageWaitMs, ReconnectSchedule } from './backoff.js';
 import { CheckSchedule } from './check-schedule.js';
 import { Download } from './download.js';
 import type { Outgoing } from './heartbeat-filter.js';
@@ -348,9 +349,9 @@ export class RouterLink {
       const isSilent = hasTimedOut && this.#attempt > 0 && failure.code === 'nats-unreachable';
       handlers.unreachable(isSilent ? new Error(`${failure.message}; ${silenceCauses}`) : failure);
       this.#connectTimeoutMs = hasTimedOut ? limits.slowConnectTimeoutMs : limits.connectTimeoutMs;
-      const usualMs = Math.min(limits.connectWaitMaxMs, limits.connectWaitMinMs * 2 ** Math.min(this.#attempt, 16));
+      const usualMs = backoffMs(this.#attempt, limits.connectWaitMinMs, limits.connectWaitMaxMs);
       const lastedMs = clock.now() - this.#firstAttemptAtMs;
-      const waitMs = backoffMs(usualMs, { lastedMs, isRefused: failure.code === 'nats-refused', keepaliveMs });
+      const waitMs = outageWaitMs(usualMs, { lastedMs, isRefused: failure.code === 'nats-refused', keepaliveMs });
       this.#attempt += 1;
       this.#cancelWait = clock.after(waitMs * (0.5 + clock.random() / 2), () => void this.#connect());
     }

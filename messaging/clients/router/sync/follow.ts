@@ -10,6 +10,7 @@
  * have been applied.
  */
 
+import { backoffMs } from '../../../util/backoff.js';
 import { continues, type HistoryMark } from '../../../wire/history-mark.js';
 import { formatSum, sumOf } from '../../../wire/model/entity-sum.js';
 import {
@@ -584,7 +585,7 @@ function mayContinue(held: Position, target: Position | null, { pages, needsPage
 }
 
 function retry(follow: Follow, sync: Sync, floorMs: number, out: FollowEffects): Follow {
-  const waitMs = Math.min(limits.retryWaitMaxMs, limits.retryWaitMinMs * 2 ** sync.attempt);
+  const waitMs = backoffMs(sync.attempt, limits.retryWaitMinMs, limits.retryWaitMaxMs);
   out.push(
     { effect: 'count', counter: 'syncRetries' },
     { effect: 'timer', timer: 'sync', minMs: floorMs + waitMs / 4, maxMs: floorMs + waitMs },

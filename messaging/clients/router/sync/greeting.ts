@@ -3,6 +3,7 @@
  * checks versions and timelines, and handles the list of controllers in the answer. Pure.
  */
 import * as z from 'zod';
+import { backoffMs } from '../../../util/backoff.js';
 import { isRetryable, QuorateError, type WireError } from '../../../wire/errors.js';
 import { identifierSchema } from '../../../wire/identifiers.js';
 import { type Position, relateTimelines } from '../../../wire/position.js';
@@ -166,7 +167,7 @@ function onRefused(turn: Turn, error: WireError): void {
 
 function helloAgain(turn: Turn, waitMaxMs: number = limits.retryWaitMaxMs): void {
   const { hello } = turn.state;
-  const waitMs = Math.min(waitMaxMs, limits.retryWaitMinMs * 2 ** hello.attempt);
+  const waitMs = backoffMs(hello.attempt, limits.retryWaitMinMs, waitMaxMs);
   turn.state = { ...turn.state, hello: { ...hello, attempt: Math.min(hello.attempt + 1, 32), others: null } };
   helloIn(turn, 'later', waitMs / 4, waitMs);
 }

@@ -4,6 +4,7 @@
  * paused. A router that follows only its own part of the model is compared with that part.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { backoffMs } from '../../../../messaging/util/backoff.js';
 import { comparable, isSamePosition } from '../../../../messaging/wire/position.js';
 import { byCodeUnit } from '../../../model/store.js';
 import type { RoutersArrived } from '../../../workflows/actions.js';
@@ -184,7 +185,7 @@ export class RouterArrival {
       if (!online || this.#verified.has(id) || (before !== undefined && now - before.atMs < before.waitMs)) continue;
       const answer = service.reportOf(id);
       const isAnswered = before === undefined || answer !== before.answer;
-      const waitMs = isAnswered ? askAgainMs : Math.min(before.waitMs * 2, askAgainMaxMs);
+      const waitMs = isAnswered ? askAgainMs : backoffMs(1, before.waitMs, askAgainMaxMs);
       this.#asked.set(id, { atMs: now, waitMs, answer });
       due.push(id);
     }
