@@ -8,6 +8,7 @@
  */
 import { join } from 'node:path';
 import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
+import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { eventKeyOf, historyKindOf } from '../../../messaging/wire/history-kinds.js';
@@ -214,7 +215,7 @@ export class History {
 }
 
 function parseEvent(text: string): QuorateEvent | undefined {
-  return tryOr(() => eventSchema.safeParse(JSON.parse(text)).data, undefined);
+  return tryOr(() => compiled(eventSchema).safeParse(JSON.parse(text)).data, undefined);
 }
 
 /** Converts an event to a row. `now` is used if the event's timestamp cannot be parsed. */

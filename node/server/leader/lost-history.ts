@@ -48,7 +48,7 @@ export interface LostHistoryDeps {
 const reportedMax = 100_000;
 const lookEveryMs = 500;
 /** A check reads the record of every router, so a large fleet is checked less often while nothing is amiss. */
-const restMsPerRouter = 0.5;
+const restMsPerRouter = 2;
 const restMsMax = 5_000;
 /** A new leader first takes this time to hear from other controllers and their routers. */
 const firstLookMs = 5_000;

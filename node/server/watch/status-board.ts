@@ -4,6 +4,7 @@ import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { Subscription } from '../../../messaging/nats/connection.js';
 import { type ClusterFacts, heard, isOfEarlierDirectory } from '../../../messaging/rules/health/members.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
+import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { type NodeStatus, nodeStatusSchema } from '../../../messaging/wire/schemas/status.js';
 import { subjectToken } from '../../../messaging/wire/subjects.js';
 import { generationOf } from '../../raft/index.js';
@@ -71,7 +72,7 @@ export class StatusBoard {
           this.undecodable += 1;
           return;
         }
-        const parsed = nodeStatusSchema.safeParse(parseJson(message));
+        const parsed = compiled(nodeStatusSchema).safeParse(parseJson(message));
         if (!parsed.success) this.undecodable += 1;
         else if (parsed.data.node !== subjectToken(message.subject, 1))
           this.#deps.senders.mismatch('a status', parsed.data.node, subjectToken(message.subject, 1));

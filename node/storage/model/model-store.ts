@@ -8,6 +8,7 @@ import { promises as fs } from 'node:fs';
 import { dirname } from 'node:path';
 import { boundedCache } from '../../../messaging/util/caches.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity, EntityPatch } from '../../../messaging/wire/schemas/model.js';
 import type { HashedModel } from '../../model/hash.js';
 import { LargeChanges, smallChangeBytesMax } from '../../model/large-changes.js';
@@ -148,6 +149,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
     if (kept === 0 && this.#statements.replace.run(name, body, kind, id).changes === 0) {
       throw new Error(`there is no ${kind} ${id} to replace`);
     }
+    if (this.#hasReferences(kind, id, references)) return;
     this.#dropReferences(entity.kind, entity.id);
     this.#putReferences(entity.kind, entity.id, references);
   }
@@ -484,6 +486,13 @@ export class SqliteModelStore implements SelfDurableModelStore {
     if (references.length > 0) this.#referring.add(kind);
   }
 
+  /** Whether exactly these references are stored. Most changes keep them, and reading is cheaper than rewriting. */
+  #hasReferences(kind: string, id: string, references: readonly EntityReference[]): boolean {
+    const stored = this.#referring.has(kind) ? this.#statements.references.all(kind, id) : [];
+    const wanted = new Set(references.map(entityKey));
+    return stored.length === wanted.size && stored.every((key) => wanted.has(key));
+  }
+
   #dropReferences(kind: string, id: string): void {
     if (this.#referring.has(kind)) this.#statements.dropReferences.run(kind, id);
   }
@@ -595,6 +604,11 @@ function prepare(database: Connection) {
     putReference: database.prepare<[string, string, string, string]>(
       'INSERT OR IGNORE INTO entity_references (target_kind, target_id, kind, id) VALUES (?, ?, ?, ?)',
     ),
+    references: database
+      .prepare<[string, string], string>(
+        "SELECT target_kind || '/' || target_id FROM entity_references WHERE kind = ? AND id = ?",
+      )
+      .pluck(),
     dropReferences: database.prepare<[string, string]>('DELETE FROM entity_references WHERE kind = ? AND id = ?'),
     referrers: database.prepare<[string, string, number], EntityReference>(
       'SELECT kind, id FROM entity_references WHERE target_kind = ? AND target_id = ? ORDER BY kind, id LIMIT ?',

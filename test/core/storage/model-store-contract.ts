@@ -219,6 +219,26 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
     }
   });
 
+  test(title('a replaced entity has exactly its new references'), (t) => {
+    const store = makeSetting().store();
+    const targets = ['service/a', 'service/b', 'identity/a'];
+    const referenceOf = (key: string) => ({ kind: key.slice(0, -2), id: key.slice(-1) });
+    const isReferred = (key: string): boolean =>
+      store.referrers(referenceOf(key).kind, referenceOf(key).id, 1).length > 0;
+    store.transaction(() => store.insert(entity('policy', 'p1'), []));
+    for (const keys of [
+      ['service/a'],
+      ['service/a'],
+      ['identity/a'],
+      targets,
+      ['service/b', 'service/b', 'service/b'],
+      [],
+    ]) {
+      store.transaction(() => store.replace(entity('policy', 'p1'), keys.map(referenceOf)));
+      t.deepEqual(targets.filter(isReferred), [...new Set(keys)]);
+    }
+  });
+
   test(title('the journal is queried by request id and by index, with or without refusals'), (t) => {
     const setting = makeSetting();
     const rows = [
