@@ -68,12 +68,12 @@ const trialsMax = 12;
 
 /** @throws QuorateError `nats-unreachable`, `nats-refused` or `invalid-config`. */
 export async function openConnection(options: ConnectionOptions): Promise<NatsConnection> {
-  const { servers, onConnectFailure: report } = options;
+  const { servers, onConnectFailure: report, explainsFailures: isWanted } = options;
   const failureAt = (server: string): Promise<QuorateError | null> => tryServer(server, options);
   await learnRenewals(options, Date.now());
   const beganAtMs = performance.now();
   const connecting = connectAs(options);
-  if (report !== undefined) void explainOutages(connecting, { servers, failureAt, report });
+  if (report !== undefined) void explainOutages(connecting, { servers, failureAt, isWanted, report });
   try {
     const connection = await connecting;
     void watchOver(
@@ -211,7 +211,7 @@ export function toNatsOptions(options: ConnectionOptions): NatsOptions {
   const servers = options.inOrder === true ? ownFirst(usable) : usable;
   return {
     servers: [...servers],
-    ...(options.inOrder === true ? { noRandomize: true, reconnectToServer: inOrder(servers) } : {}),
+    ...(options.inOrder === true ? { noRandomize: true, reconnectToServer: inOrder(servers, options.pauseMs) } : {}),
     name: options.name,
     user: options.passwordFile === undefined ? options.user : undefined,
     pass: options.passwordFile === undefined ? options.password : undefined,

@@ -34,6 +34,8 @@ export interface ConnectionOptions {
   readonly tlsNamesOf?: (host: string) => readonly string[];
   /** Prefers servers on this machine, then the others in the order given, instead of a random order. */
   readonly inOrder?: boolean;
+  /** With `inOrder`, returns a further pause before an attempt to connect. `servers` is the number of known servers. */
+  readonly pauseMs?: (servers: number) => number;
   /**
    * Keep trying until a server answers, instead of failing at the first attempt. Once connected, also keep trying when the
    * credentials are refused: the server may accept them again.
@@ -75,4 +77,6 @@ export interface ConnectionOptions {
    * for each server with the reason why that server cannot be used, and again whenever the reason changes.
    */
   readonly onConnectFailure?: (failure: QuorateError) => void;
+  /** While this returns false, no trial connections are made to find those reasons. */
+  readonly explainsFailures?: () => boolean;
 }

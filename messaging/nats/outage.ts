@@ -14,6 +14,7 @@ export interface OutageOptions {
   readonly servers: readonly string[];
   /** Makes a trial connection, and returns its error; null if the server accepted it. */
   readonly failureAt: (server: string) => Promise<QuorateError | null>;
+  readonly isWanted?: () => boolean;
   readonly report: (failure: QuorateError) => void;
 }
 
@@ -36,7 +37,10 @@ function beginOutage(options: OutageOptions): () => void {
 }
 
 /** Reports the failure of each server once, and again when it changes. */
-async function reportFailures({ servers, failureAt, report }: OutageOptions, signal: AbortSignal): Promise<void> {
+async function reportFailures(
+  { servers, failureAt, isWanted, report }: OutageOptions,
+  signal: AbortSignal,
+): Promise<void> {
   const reported = new Map<string, string>();
   const tryServer = async (server: string): Promise<void> => {
     const failure = await failureAt(server);
@@ -46,6 +50,6 @@ async function reportFailures({ servers, failureAt, report }: OutageOptions, sig
   };
   for (let waitMs = firstTrialAfterMs; ; waitMs = trialEveryMs) {
     await sleep(waitMs, undefined, { signal, ref: false });
-    await Promise.all(servers.map(tryServer));
+    if (isWanted?.() !== false) await Promise.all(servers.map(tryServer));
   }
 }

@@ -33,6 +33,7 @@ function ownAddresses(): ReadonlySet<string> {
  */
 export function inOrder(
   servers: readonly string[],
+  pauseMs?: (servers: number) => number,
   now: () => number = () => performance.now(),
 ): ReconnectToServerHandler {
   const order = new Map(servers.map((server, place) => [addressOf(server), place]));
@@ -46,6 +47,7 @@ export function inOrder(
     const byPlace = [...pool].sort((one, other) => placeOf(one) - placeOf(other));
     const rested = byPlace.find((server) => now() - endOf(server) > restMs);
     last = rested ?? byPlace.toSorted((one, other) => endOf(one) - endOf(other))[0];
-    return last ?? null;
+    const delay = pauseMs?.(pool.length) ?? 0;
+    return last !== undefined && delay > 0 ? { server: last, delay } : (last ?? null);
   };
 }

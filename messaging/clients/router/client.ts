@@ -658,6 +658,7 @@ class NatsRouterClient implements RouterClient {
       return this.#greet(request, hello, reply.controller);
     }
     if (reply?.ok && request === newest.request) this.#model.extendReach(reply.position, reply.reachIndex);
+    if (reply?.ok) this.#link.spread.agree(reply.reconnectSpreadMs);
     this.#dispatch({ input: 'hello-answered', request, reply });
     if (reply === null || this.#state.session === null) this.#link.searchIfDue(body).catch(() => {});
   }

@@ -76,6 +76,8 @@ export const routerLimits = {
   /** Waits between attempts to connect to NATS before the first success. */
   connectWaitMinMs: 250,
   connectWaitMaxMs: 5_000,
+  /** Limit on the time over which controllers may have a large fleet spread its attempts to reconnect. */
+  reconnectSpreadMaxMs: 10_000,
   /** Time limit of a connection attempt. After one has timed out, the longer limit applies, because the link may be slow. */
   connectTimeoutMs: 5_000,
   slowConnectTimeoutMs: 15_000,

@@ -106,6 +106,8 @@ export const helloReplySchema = z.discriminatedUnion('ok', [
     heartbeatMs: z.number(),
     /** Present if the router may send keepalives, at this interval, while its heartbeat does not change. */
     keepaliveMs: z.number().optional(),
+    /** Present in a large fleet. While NATS is down, a router tries to reconnect once in this time, at a random offset. */
+    reconnectSpreadMs: z.number().optional(),
     /**
      * The list of controllers. It is validated separately, so that an invalid list does not invalidate the whole
      * answer. Absent if the router has a newer list.

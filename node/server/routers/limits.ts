@@ -4,6 +4,8 @@ export const serviceLimits = {
   heartbeatsMissedMax: 3,
   /** Grace period in which thousands of routers can reconnect after a NATS server has come back. */
   reconnectGraceMs: 10_000,
+  /** The routers of a large fleet spread their attempts to reconnect over this time for each of them. */
+  reconnectMsPerRouter: 1,
   routersMax: 100_000,
   /** Maximum size of a page or of an answer with changes. It is well below NATS's default message limit of 1 MiB. */
   replyBytesMax: 256 * 1024,

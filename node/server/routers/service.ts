@@ -460,6 +460,7 @@ export class RouterService {
   #facts(hello: HelloRequest): HelloFacts {
     return {
       isTwin: this.#presence.isTwin(hello),
+      fleetSize: this.roster.size,
       controller: this.#options.nodeId,
       heartbeatMs: this.#heartbeatMs,
       fullHeartbeats: this.#options.fullHeartbeats,

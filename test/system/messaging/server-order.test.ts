@@ -19,7 +19,7 @@ const pool = ['c:4222', 'other:1', 'a:4222', 'b:4222'].map(serverAt);
 
 test('servers are tried in the listed order, and the first is preferred again after a delay', (t) => {
   let now = 0;
-  const choose = inOrder(['nats://a:4222', 'tls://b', 'c:4222'], () => now);
+  const choose = inOrder(['nats://a:4222', 'tls://b', 'c:4222'], undefined, () => now);
   const next = (): string => {
     const chosen = choose(pool, null);
     return chosen !== null && 'listen' in chosen ? chosen.listen : 'none';
@@ -34,6 +34,10 @@ test('servers are tried in the listed order, and the first is preferred again af
   t.is(next(), 'b:4222');
   now += 60_000;
   t.is(next(), 'a:4222');
+});
+
+test('a pause is passed to the library with the chosen server', (t) => {
+  t.like(inOrder(['a:4222'], (servers) => 100 * servers)(pool, null), { server: { listen: 'a:4222' }, delay: 400 });
 });
 
 test('a server at an address of this machine comes first, wherever it is listed', (t) => {

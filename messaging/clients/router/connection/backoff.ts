@@ -1,6 +1,7 @@
 /** Spaces out the attempts of a router during a long outage, because each of them costs traffic. Pure. */
 
 import { backoffMs } from '../../../util/backoff.js';
+import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 
 /** A wait prolongs an outage by at most this share. */
@@ -51,6 +52,40 @@ export class SearchSchedule {
     const { first, doubledMax, max } = searchWaitMs;
     const doubledMs = Math.min(first + lastedMs, Math.max(doubledMax, 1.5 * this.#keepaliveMs));
     return Math.max(doubledMs, Math.min(lastedMs * outageShare, Math.max(max, 12 * this.#keepaliveMs)));
+  }
+}
+
+/**
+ * Spreads the attempts of a large fleet to reconnect. If all routers arrived at once, their logins would time out, and
+ * be repeated. Each router tries at its own offset in every period, so they arrive evenly whenever the server returns.
+ */
+export class FleetSpread {
+  readonly #clock: Pick<RouterClock, 'now' | 'random'>;
+  #periodMs = 0;
+  #offsetMs = 0;
+
+  constructor(clock: Pick<RouterClock, 'now' | 'random'>) {
+    this.#clock = clock;
+  }
+
+  get isActive(): boolean {
+    return this.#periodMs > 0;
+  }
+
+  /** Takes the period from the answer to a hello. */
+  agree(periodMs = 0): void {
+    this.#periodMs = Math.min(limits.reconnectSpreadMaxMs, periodMs);
+    if (this.isActive) this.#offsetMs = this.#periodMs * this.#clock.random();
+  }
+
+  /** The pause after so many failed attempts. Every route is tried without one, so a move to another server is quick. */
+  pauseMs(failures: number, routes: number): number {
+    return failures > 0 && failures % routes === 0 ? this.untilTurnMs() : 0;
+  }
+
+  /** 0 in a small fleet. */
+  untilTurnMs(): number {
+    return this.isActive ? this.#periodMs - ((this.#clock.now() + this.#offsetMs) % this.#periodMs) : 0;
   }
 }
 

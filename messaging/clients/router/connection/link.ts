@@ -34,7 +34,7 @@ import { Broadcasts } from '../sync/broadcasts.js';
 import type { WireChange } from '../sync/change.js';
 import type { Origin } from '../sync/origin.js';
 import { showsBandwidth } from './answer-size.js';
-import { outageWaitMs, ReconnectSchedule } from './backoff.js';
+import { FleetSpread, outageWaitMs, ReconnectSchedule } from './backoff.js';
 import { CheckSchedule } from './check-schedule.js';
 import { Download } from './download.js';
 import type { Outgoing } from './heartbeat-filter.js';
@@ -91,6 +91,7 @@ export class RouterLink {
   readonly quality: LinkQuality;
   readonly download: Download;
   readonly search: Search;
+  readonly spread: FleetSpread;
   readonly #options: LinkOptions;
   readonly #subjects;
   #connection: NatsConnection | null = null;
@@ -109,6 +110,8 @@ export class RouterLink {
   readonly #trials: TrialOptions;
   readonly #reconnects: ReconnectSchedule;
   #connectedAtMs = 0;
+  /** Number of the library's attempts to reconnect in this outage. */
+  #redials = 0;
 
   constructor(options: LinkOptions) {
     this.#options = options;
@@ -117,6 +120,7 @@ export class RouterLink {
     this.#broadcasts = new Broadcasts(options.router);
     this.download = new Download((body, controller) => this.#sendSync(body, controller), options.clock);
     this.quality = new LinkQuality(options.clock, () => options.handlers.congested?.());
+    this.spread = new FleetSpread(options.clock);
     this.#reconnects = new ReconnectSchedule(options.keepaliveMs);
     this.#trials = {
       router: options.router,
@@ -331,7 +335,9 @@ export class RouterLink {
         slowLink: this.quality.forWatchdog,
         untilNextCheck: () => this.#checks.pause(),
         patienceMs: () => limits.provenEveryMs,
-        // Report only outages of an established connection here. The `catch` below reports a failed initial attempt.
+        pauseMs: (count) => (this.#connection === null ? 0 : this.spread.pauseMs(this.#redials++, count)),
+        // The `catch` below reports a failed initial attempt. In a large fleet, trials would double the logins.
+        explainsFailures: () => this.#connection !== null && !this.spread.isActive,
         onConnectFailure: (failure) => {
           if (this.#connection !== null && !this.#closed) handlers.unreachable(failure);
         },
@@ -353,13 +359,16 @@ export class RouterLink {
       const lastedMs = clock.now() - this.#firstAttemptAtMs;
       const waitMs = outageWaitMs(usualMs, { lastedMs, isRefused: failure.code === 'nats-refused', keepaliveMs });
       this.#attempt += 1;
-      this.#cancelWait = clock.after(waitMs * (0.5 + clock.random() / 2), () => void this.#connect());
+      const drawnMs = waitMs * (0.5 + clock.random() / 2);
+      const turnMs = this.spread.pauseMs(this.#attempt, lists.length);
+      this.#cancelWait = clock.after(Math.max(drawnMs, turnMs), () => void this.#connect());
     }
   }
 
   /** Reports the link as connected, after a flush has confirmed that the server has processed the subscriptions. */
   async #up(connection: NatsConnection): Promise<void> {
     this.#connectedAtMs = this.#options.clock.now();
+    this.#redials = 0;
     await connection.flush().catch(() => {});
     this.quality.connected(this.#options.clock.now() - this.#connectedAtMs);
     if (connection !== this.#connection || connection.isClosed()) return;
@@ -403,7 +412,7 @@ export class RouterLink {
     const isOutdated =
       servers.length !== this.#serversInUse.length || servers.some((server) => !this.#serversInUse.includes(server));
     const replace = (): void => {
-      if (!this.#isUp) this.#replace(connection);
+      if (!this.#isUp) this.#replace(connection, this.spread.untilTurnMs());
     };
     if (isOutdated) replace();
     // The library also keeps its first time limit, which is too short if the link has become slower, and never backs off.

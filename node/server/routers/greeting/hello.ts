@@ -20,6 +20,7 @@ import {
   keepaliveMaxMs,
   understandKeepalives,
 } from '../../../../messaging/wire/schemas/router.js';
+import { serviceLimits as limits } from '../limits.js';
 import type { RouterModelReader } from '../model-reader.js';
 
 export interface HelloFacts {
@@ -36,6 +37,7 @@ export interface HelloFacts {
   readonly endpoints: EndpointList | null;
   /** Whether another process with this id came online first. */
   readonly isTwin?: boolean;
+  readonly fleetSize?: number;
 }
 
 /**
@@ -151,6 +153,7 @@ export function answerHello(hello: HelloRequest, facts: HelloFacts): HelloReply 
       error: new QuorateError('behind', 'this controller is not yet a member, or has no model yet').toWire(),
     };
   }
+  const { fleetSize = 0 } = facts;
   return {
     v: protocolVersion,
     ok: true,
@@ -158,6 +161,7 @@ export function answerHello(hello: HelloRequest, facts: HelloFacts): HelloReply 
     protocolVersion: agreed,
     heartbeatMs: facts.heartbeatMs,
     ...keepalivesFor(hello, facts),
+    ...(fleetSize >= limits.largeFleetMin && { reconnectSpreadMs: fleetSize * limits.reconnectMsPerRouter }),
     ...(holdsNewerThan(facts.endpoints, hello) ? {} : { endpoints: facts.endpoints }),
     position: facts.position,
     ...(hello.directed === true && offersDirected(facts) && { directed: true }),
