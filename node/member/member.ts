@@ -70,6 +70,8 @@ export interface MemberOptions {
   readonly random: () => number;
   readonly listener: MemberListener;
   readonly timing?: MemberTiming;
+  /** The silence of other members that this member's own loss of NATS excuses at present. */
+  readonly graceMs?: () => number;
   readonly compaction?: CompactionLimits;
   readonly limits?: Partial<RaftLimits>;
   /**
@@ -225,6 +227,7 @@ export class Member implements Replica {
       tickMs: timing.tickMs,
       electionTimeoutTicks: timing.electionTimeoutTicks,
       status: () => this.status(),
+      graceMs: this.#options.graceMs,
       renew: () => transport.renew?.(),
       yieldTo: (id) => this.#guard(() => this.core.yieldTo(id)),
       changed: (stalled) => this.#options.listener.writesStalled?.(stalled),
@@ -235,6 +238,7 @@ export class Member implements Replica {
 
   #tick(tickMs: number): void {
     this.core.setSyncTicks(syncTicksOf(Math.max(this.slowSyncMs, this.#othersSyncMs), tickMs));
+    this.core.setGraceTicks(Math.ceil((this.#options.graceMs?.() ?? 0) / tickMs));
     this.core.tick();
   }
 

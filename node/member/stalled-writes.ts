@@ -17,6 +17,8 @@ export interface StalledWritesHooks {
   readonly tickMs: number;
   readonly electionTimeoutTicks: number;
   readonly status: () => RaftStatus;
+  /** A stall up to this length is explained by a loss of NATS, against which no escalation helps. */
+  readonly graceMs?: () => number;
   /** Opens a new connection for entries. */
   readonly renew: () => void;
   readonly yieldTo: (id: NodeId) => void;
@@ -83,6 +85,7 @@ export class StalledWrites {
       if (stalledMs >= refuseAfterMs) refuseWaiting();
       return;
     }
+    if (stalledMs < (this.#hooks.graceMs?.() ?? 0)) return;
     if (!this.#isRenewed && stalledMs >= renewAfterMs + slackMs) {
       this.#isRenewed = true;
       renew();

@@ -26,6 +26,7 @@ export function tickElection(s: MemberState): void {
   if (s.electionElapsed === s.limits.electionTimeoutTicks) answerHeldPreVote(s);
   const yieldedTicks = s.hasYielded ? yieldedPeriods * s.limits.electionTimeoutTicks : 0;
   if (s.electionElapsed < s.electionTimeout + extraElectionTicks(s) + yieldedTicks) return;
+  if (s.leader !== undefined && s.electionElapsed < s.electionTimeout + s.graceTicks) return;
   s.electionElapsed = 0;
   if (s.electable) campaign(s);
   else if (s.role === 'follower') {

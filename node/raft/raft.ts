@@ -262,6 +262,14 @@ export class Raft {
     this.#state.syncTicks = ticks;
   }
 
+  /**
+   * Sets the silence that this member puts down to its own connection. Within it, a leader does not step down, and a
+   * follower does not campaign against its leader, but still votes for a member that does. Safety does not depend on it.
+   */
+  setGraceTicks(ticks: number): void {
+    this.#state.graceTicks = ticks;
+  }
+
   /** The required log end of this member; see `RequiredLogEnd`. */
   get requiredLogEnd(): RequiredLogEnd | undefined {
     return this.#state.requiredLogEnd;

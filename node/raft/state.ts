@@ -152,6 +152,8 @@ export class MemberState {
   hasYielded = false;
   /** Duration of a sync on the slowest member. */
   syncTicks = 0;
+  /** See `Raft.setGraceTicks`. */
+  graceTicks = 0;
   /** A pre-vote that arrived during the leader's lease. It is answered if the lease ends without a message from the leader. */
   heldPreVote: PreVote | undefined;
   /** Ticks since the start. */

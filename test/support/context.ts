@@ -31,6 +31,7 @@ export function fakeContext(given: Given<Context> = {}): Context {
     nodeId: 'n1',
     config: {},
     state: {},
+    outage: { graceMs: 0 },
     protocol: supportedVersions,
     subjects: subjectsOf(cluster),
     clock,

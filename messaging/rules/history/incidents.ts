@@ -25,7 +25,7 @@ export interface Incident {
   readonly startedAt: number;
   /** Null while the incident is ongoing. */
   readonly endedAt: number | null;
-  /** How long writes waited for a new leader; null if no leader has measured a wait. */
+  /** How long writes waited for a leader; null if no leader has measured a wait. */
   readonly writesWaitedMs: number | null;
   /** Oldest first. */
   readonly events: readonly QuorateEvent[];
@@ -66,7 +66,7 @@ export function incidentsOf(events: readonly QuorateEvent[]): readonly Incident[
     if (event.namespace === 'alert') readAlarm(groups, event, at);
   }
   return groups.all
-    .filter(({ troubles }) => troubles.some((trouble) => !isBriefDisconnect(trouble)))
+    .filter(({ troubles, events }) => !troubles.every(isBriefDisconnect) || waitedForNatsMs(events) !== null)
     .map(asIncident)
     .sort((a, b) => b.startedAt - a.startedAt);
 }
@@ -252,6 +252,14 @@ function isBriefDisconnect(trouble: Trouble): boolean {
   return isDisconnect(trouble) && (trouble.endedAt ?? 0) - trouble.startedAt < outageMs;
 }
 
+/** How long writes waited for a leader that lost NATS and stayed in office; null if there was no such wait. */
+function waitedForNatsMs(events: Iterable<QuorateEvent>): number | null {
+  const ofLeader = [...events].map((event) =>
+    event.namespace === 'cluster' && event.eventType === 'nats.reconnected' && event.leaderId ? (event.downMs ?? 0) : 0,
+  );
+  return ofLeader.some((ms) => ms >= noticedAfterMs / 2) ? ofLeader.reduce((sum, ms) => sum + ms) : null;
+}
+
 /** A controller can report a lost connection only afterwards, so the trouble begins and ends with one event. */
 function readReconnect(groups: Groups, event: ClusterEvent, at: number): void {
   const { event_src_id: id, downMs = 0 } = event;
@@ -380,7 +388,7 @@ function asIncident({ troubles, events, writesWaitedMs }: Group): Incident {
     ),
     startedAt: Math.min(...troubles.map(({ startedAt }) => startedAt)),
     endedAt: ends.includes(null) ? null : Math.max(...ends.map((each) => each ?? 0)),
-    writesWaitedMs,
+    writesWaitedMs: writesWaitedMs ?? waitedForNatsMs(events),
     events: [...events],
   };
 }
@@ -394,7 +402,7 @@ const threatsToWrites: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Describes the incident's effect on writes, as the end of the sentence "writes …". Only a newly elected leader
+ * Describes the incident's effect on writes, as the end of the sentence "writes …". Only a new or reconnected leader
  * measures a wait, so a missing value does not prove that writes continued.
  */
 export function writesDuring({ writesWaitedMs, events }: Incident): string {

@@ -17,6 +17,7 @@ import type { LogLevels } from '../log/levels.js';
 import { Alarms } from '../publish/alarms.js';
 import { EventPublisher } from '../publish/events.js';
 import { serviceLimits } from '../routers/index.js';
+import { NatsOutage } from './nats-outage.js';
 import { Signals } from './signals.js';
 import { ControllerState } from './state.js';
 
@@ -74,6 +75,7 @@ export interface Context extends ControllerOptions {
   readonly transport: NatsTransport;
   readonly signals: Signals;
   readonly state: ControllerState;
+  readonly outage: NatsOutage;
   readonly events: EventPublisher;
   readonly alarms: Alarms;
 }
@@ -125,6 +127,7 @@ export function createContext(options: ControllerOptions): Context {
     transport,
     signals,
     state,
+    outage: new NatsOutage(clock),
     events,
     alarms: new Alarms(clock, () => signals.emit('statusChanged'), { log, events }),
   };

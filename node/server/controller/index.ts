@@ -49,9 +49,6 @@ export class Controller {
   readonly #replica: LocalReplica;
   readonly #services: Services;
   #hasRenewedIncarnation = false;
-  /** The connections to NATS that are down, and when the first of them was lost. */
-  readonly #lost = new Set<ConnectionName>();
-  #lostAtMs = 0;
 
   constructor(options: ControllerOptions) {
     const context = createContext(options);
@@ -248,8 +245,7 @@ export class Controller {
   }
 
   connectionLost(name: ConnectionName): void {
-    if (this.#lost.size === 0) this.#lostAtMs = this.#context.clock.monotonicMs();
-    this.#lost.add(name);
+    this.#context.outage.lost(name, this.routersOnline);
     this.#watches.subscriptions.disconnected(name);
     if (name === 'service') this.#deps.api.connectionLost();
   }
@@ -257,8 +253,8 @@ export class Controller {
   /** Called when a connection to NATS is back after an interruption. */
   connectionRestored(name: ConnectionName): void {
     if (name === 'service') this.#services.connectionRestored();
-    if (this.#lost.delete(name) && this.#lost.size === 0)
-      this.#context.events.reconnected(Math.round(this.#context.clock.monotonicMs() - this.#lostAtMs));
+    const downMs = this.#context.outage.restored(name);
+    if (downMs !== undefined) this.#context.events.reconnected(downMs, this.#context.state.isLeading);
     this.#deps.history.connectionRestored();
     this.#watches.payload.look();
     this.#replica.member?.connectionRestored();

@@ -180,7 +180,7 @@ export class LeaderDuties {
   }
 
   #watchPeers(): void {
-    const { events, nodeId, tickMs, signals } = this.#context;
+    const { events, nodeId, tickMs, signals, outage } = this.#context;
     const { replica } = this.#deps;
     const raft = replica.status();
     if (raft === null) return;
@@ -188,10 +188,14 @@ export class LeaderDuties {
     const answered = members.filter(({ everHeard }) => everHeard).length;
     if (answered !== this.#answered) signals.emit('statusChanged');
     this.#answered = answered;
+    // A leader that hears nobody after it has lost NATS must not blame the others.
+    const isCutOff = members.every((each) => each.id === nodeId || !isActive(each, raft, tickMs));
+    if (isCutOff && outage.graceMs > 0) return;
     for (const progress of members) {
       const { id } = progress;
       if (id === nodeId) continue;
       const isConnected = isActive(progress, raft, tickMs);
+      if (!isConnected && progress.silentTicks * tickMs < outage.graceMs) continue;
       const was = this.#connected.get(id);
       // A new leader also reports the first answer of each member, because an earlier leader may have reported it as away.
       if (was === isConnected || (isConnected && !progress.everHeard)) continue;

@@ -174,9 +174,10 @@ export class EventPublisher {
   }
 
   /** Publishes that this controller has its connections to NATS again, which explains why it was unreachable. */
-  reconnected(downMs: number): void {
-    const message = `${this.#options.nodeId} is connected to NATS again, after ${formatDuration(downMs)}`;
-    this.cluster('nats.reconnected', { downMs, message });
+  reconnected(downMs: number, isLeading: boolean): void {
+    const { nodeId } = this.#options;
+    const message = `${nodeId} is connected to NATS again, after ${formatDuration(downMs)}`;
+    this.cluster('nats.reconnected', { downMs, message, ...(isLeading && { leaderId: nodeId }) });
   }
 
   /** Publishes that an alarm of this controller was raised or has ended. */

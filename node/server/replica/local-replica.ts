@@ -84,6 +84,7 @@ export class LocalReplica {
       random: Math.random,
       listener: this.#listener,
       timing: config.timing,
+      graceMs: () => this.#context.outage.graceMs,
       compaction: config.compaction,
       protocol,
     });

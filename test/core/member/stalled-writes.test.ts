@@ -10,6 +10,7 @@ interface Stall {
   /** Followers that answer heartbeats. */
   readonly heard?: readonly string[];
   readonly syncTicks?: number;
+  readonly graceMs?: number;
   readonly stopsAtEnd?: boolean;
 }
 
@@ -44,6 +45,7 @@ function stepsDuring(stall: Stall): Record<string, number> {
     ...defaultTiming,
     clock,
     status: () => ({ ...leader, stalledTicks: nowMs / defaultTiming.tickMs }) as unknown as RaftStatus,
+    graceMs: () => stall.graceMs ?? 0,
     renew: () => take('renew'),
     changed: (stalled) => take(stalled ? 'report' : 'report the end'),
     yieldTo: (id) => take(`yield to ${id}`),
@@ -65,6 +67,10 @@ test('on slow disks, a stalled leader delays each escalation step by two sync ti
 
 test('a stalled leader does not yield if the reachable followers are not a quorum without it', (t) => {
   t.deepEqual(stepsDuring({ heard: ['n2'] }), { renew: 700, report: 1_000 });
+});
+
+test('a stall that a loss of NATS explains is reported, but the leader neither reconnects nor yields for it', (t) => {
+  t.deepEqual(stepsDuring({ graceMs: 2_500 }), { report: 1_000, renew: 2_500, 'yield to n2': 2_500 });
 });
 
 test('a stall ends when the member stops, for example because its data is damaged', (t) => {

@@ -42,11 +42,42 @@ const divergedBehindUncommitted: Episode = async (fleet) => {
     site.violate('status silent', `no alarm says that ${holder.id} holds other data`);
 };
 
+/** All controllers lose NATS for longer than an election timeout, and reconnect one after another. */
+const natsRestarts: Episode = async (fleet) => {
+  const { clients, site } = fleet;
+  const machines = fleet.shuffled();
+  const terms = (): string => machines.map(({ facts }) => facts?.status.raft?.term).join();
+  await clients.write();
+  await fleet.wait(2, 2);
+  const before = terms();
+  for (const machine of machines) machine.setConnected(false);
+  await fleet.wait(3, 3);
+  for (const machine of machines) {
+    machine.setConnected(true);
+    await site.time.sleep(100);
+  }
+  await clients.write();
+  await fleet.wait(5, 5);
+  if (terms() !== before) site.violate('needless election', `the terms went from ${before} to ${terms()}`);
+};
+
 function settling(episode: Episode): Episode {
   return (fleet) => episode(fleet).then(() => fleet.settle());
 }
 
 export const scripts: readonly Script[] = [
+  {
+    title: 'a brief restart of NATS causes no election',
+    play: settling(natsRestarts),
+    check: 'needless election',
+    bug: {
+      name: 'a controller blames the others for its own loss of NATS',
+      file: 'node/server/replica/local-replica.js',
+      find: 'this.#context.outage.graceMs',
+      replace: '0',
+      why: 'A new leader compares all members and routers while the fleet is still returning.',
+    },
+  },
   {
     title: 'a follower with lost writes is reported even if the leader cannot commit without it',
     play: divergedBehindUncommitted,
