@@ -4,6 +4,7 @@
  */
 
 import type { ClusterFacts } from '../../messaging/rules/health/members.js';
+import { ownValue } from '../../messaging/rules/model/patch.js';
 import { type Moment, wallTime } from '../../messaging/util/steady-time.js';
 import type {
   Finding,
@@ -13,7 +14,6 @@ import type {
   StepRecord,
 } from '../../messaging/wire/schemas/operations.js';
 import { capital, formatCount, formatDuration, formatTime, plural } from './format.js';
-import { ofName } from './of-name.js';
 import { glyphs, type Level } from './tones.js';
 import { operationTitle } from './workflow-names.js';
 
@@ -48,7 +48,7 @@ const stateLevels: Readonly<Record<string, Level>> = {
 };
 
 export function levelOfOperation({ state }: OperationView): Level {
-  return ofName(stateLevels, state) ?? 'info';
+  return ownValue(stateLevels, state) ?? 'info';
 }
 
 /** The state with its glyph, e.g. `● done`. */
@@ -85,7 +85,7 @@ export function shownFindings(findings: readonly Finding[]): readonly ShownFindi
     return [
       {
         outcome,
-        level: ofName(outcomeLevels, outcome) ?? 'info',
+        level: ownValue(outcomeLevels, outcome) ?? 'info',
         sentence,
         remedy: outcome === 'ok' ? '' : first.remedy,
       },
@@ -144,7 +144,7 @@ export interface ShownStep extends Pick<StepRecord, 'detail'> {
 
 /** The duration of a running step is measured up to `now`. If `now` is null, only finished steps show a duration. */
 export function shownStep({ state, detail, startedAt, finishedAt }: StepRecord, now: number | null): ShownStep {
-  const tone = ofName(stepTones, state) ?? 'info';
+  const tone = ownValue(stepTones, state) ?? 'info';
   const until = finishedAt ?? (state === 'running' ? now : null);
   // The record has no state for this, because older members could not read it.
   const undone = state === 'skipped' ? /^undone: (.*)/su.exec(detail)?.[1] : undefined;
@@ -152,7 +152,7 @@ export function shownStep({ state, detail, startedAt, finishedAt }: StepRecord, 
     state: undone === undefined ? state : 'undone',
     detail: undone ?? detail,
     tone,
-    glyph: ofName(stepGlyphs, state) ?? glyphs[tone === 'dim' ? 'info' : tone],
+    glyph: ownValue(stepGlyphs, state) ?? glyphs[tone === 'dim' ? 'info' : tone],
     took: startedAt === null || until === null ? '' : formatDuration(until - startedAt),
   };
 }
@@ -193,7 +193,7 @@ export function trailOf(operation: OperationView): readonly TrailEntry[] {
   ];
   for (const { by, origin: from, at, how, after } of resumptions) {
     if (after !== null) trail.push({ text: `failed: ${after.message}`, level: 'bad' });
-    trail.push({ text: `resumed ${byWhom(by, from, at)}: ${ofName(resumedWords, how) ?? how}`, level: 'info' });
+    trail.push({ text: `resumed ${byWhom(by, from, at)}: ${ownValue(resumedWords, how) ?? how}`, level: 'info' });
   }
   if (cancellation !== undefined) {
     const { by, origin: from, at } = cancellation;

@@ -2,7 +2,7 @@
  * Builds the title of an operation from its parameters, so that workflows that a later version adds also get a title.
  */
 import type { ParametersView } from '../../messaging/index.js';
-import { ofName } from './of-name.js';
+import { ownValue } from '../../messaging/rules/model/patch.js';
 import { harmless } from './text.js';
 
 /** Verbs for the workflows whose name alone does not describe the action. */
@@ -46,17 +46,17 @@ export function operationTitle(operation: { readonly parameters: ParametersView;
 
 function phraseOf(parameters: ParametersView): string {
   const { workflow } = parameters;
-  const ending = ofName(becomes, workflow);
+  const ending = ownValue(becomes, workflow);
   const phrases = Object.entries(parameters).flatMap(([name, value]: [string, unknown]) => {
-    const end = name === 'node' && ending !== undefined ? [ending] : [];
+    const end = name === 'node' && ending !== null ? [ending] : [];
     if (unnamed.has(name) || value === null || value === undefined || value === false) return end;
-    const before = ofName(prepositions, name) ?? wordsOf(name);
+    const before = ownValue(prepositions, name) ?? wordsOf(name);
     if (value === true) return [before];
     if (Array.isArray(value) ? value.length === 0 : typeof value === 'object') return [];
     const shown = Array.isArray(value) ? value.join(', ') : String(value);
     return [before === '' ? shown : `${before} ${shown}`, ...end];
   });
-  return [ofName(verbs, workflow) ?? wordsOf(workflow), ...phrases].join(' ');
+  return [ownValue(verbs, workflow) ?? wordsOf(workflow), ...phrases].join(' ');
 }
 
 /** Converts `rollBack` and `roll-back` to `roll back`. */

@@ -5,6 +5,7 @@ import { existsSync, promises, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { replaceFile } from '../../messaging/files/atomic-file.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { userFolder } from '../local/user-folders.js';
 import { invisibleCause, parseYaml, yamlError } from '../model-files/yaml/typed-yaml.js';
@@ -52,13 +53,7 @@ export function historyPath(env: Environment): string {
 
 /** Reads the palette's history, which has one command per line, newest last. An unreadable file counts as empty. */
 export function readHistory(path: string): readonly string[] {
-  let text = '';
-  try {
-    text = readFileSync(path, 'utf8');
-  } catch {
-    // There is no history yet, or it cannot be read.
-  }
-  return text
+  return tryOr(() => readFileSync(path, 'utf8'), '')
     .split('\n')
     .filter((line) => line !== '')
     .slice(-historyMax);

@@ -4,33 +4,7 @@
  * may assign other keys to the actions, but cannot add actions.
  */
 
-export const contexts = [
-  'everywhere',
-  'list',
-  'overview',
-  'members',
-  'model',
-  'entity',
-  'changes',
-  'rollout',
-  'events',
-  'history',
-  'operations',
-  'backups',
-  'metrics',
-  'text',
-  'line',
-  'palette',
-  'menu',
-  'confirm',
-  'change',
-  'stages',
-  'progress',
-  'help',
-] as const;
-export type KeyContext = (typeof contexts)[number];
-
-export const contextTitles: Readonly<Record<KeyContext, string>> = {
+export const contextTitles = {
   everywhere: 'On every screen',
   list: 'In lists',
   overview: 'On the overview',
@@ -54,6 +28,8 @@ export const contextTitles: Readonly<Record<KeyContext, string>> = {
   progress: 'While an operation runs',
   help: 'In this help',
 };
+export type KeyContext = keyof typeof contextTitles;
+export const contexts = Object.keys(contextTitles) as readonly KeyContext[];
 
 export type Action =
   | 'up'

@@ -4,22 +4,14 @@ import { softwareVersion } from '../../messaging/version.js';
 import type { StageFlags } from '../rollout/flows/plan.js';
 import type { Session } from '../session/session.js';
 import type { CommandContext } from '../terminal/context.js';
-import type { Clusters, Origin } from './state/clusters.js';
-import type { ProcessControl } from './state/processes.js';
+import type { ConsoleOptions } from './screens/app.js';
+import type { ThemeName } from './theme.js';
 
-export const themes = ['dark', 'light', 'colour-blind', 'none'] as const;
-
-export interface ConsoleCluster extends Session {
-  readonly cluster: string;
-  readonly operator: string;
-  readonly origin?: Origin;
-  readonly clusters?: Clusters;
-  readonly processControl?: ProcessControl;
-}
+type ConsoleCluster = Session & Pick<ConsoleOptions, 'cluster' | 'operator' | 'origin' | 'clusters' | 'processControl'>;
 
 export interface ConsoleLook extends Pick<StageFlags, 'defaultStages' | 'defaultBakeMs'> {
   readonly readOnly: boolean;
-  readonly theme?: (typeof themes)[number];
+  readonly theme?: ThemeName;
   readonly noMouse: boolean;
   readonly keys?: string;
 }

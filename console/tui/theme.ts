@@ -123,24 +123,26 @@ const palettes: Readonly<Record<Coloured, Palette>> = {
   },
 };
 
+const darkOf16: Palette = {
+  ok: 'green',
+  info: 'blueBright',
+  warn: 'yellow',
+  bad: 'redBright',
+  accent: 'cyan',
+  dim: null,
+  rule: 'gray',
+  onBadge: 'black',
+  selection: null,
+  onSelection: null,
+  chart: 'cyan',
+};
+
 /**
  * Palettes for terminals with sixteen colours. Users configure these colours themselves, so the palettes use only those
  * that are legible in all common colour schemes.
  */
 const palettesOf16: Readonly<Record<Coloured, Palette>> = {
-  dark: {
-    ok: 'green',
-    info: 'blueBright',
-    warn: 'yellow',
-    bad: 'redBright',
-    accent: 'cyan',
-    dim: null,
-    rule: 'gray',
-    onBadge: 'black',
-    selection: null,
-    onSelection: null,
-    chart: 'cyan',
-  },
+  dark: darkOf16,
   light: {
     ok: 'green',
     info: 'blue',
@@ -154,19 +156,7 @@ const palettesOf16: Readonly<Record<Coloured, Palette>> = {
     onSelection: null,
     chart: 'blue',
   },
-  'colour-blind': {
-    ok: 'cyan',
-    info: 'white',
-    warn: 'yellowBright',
-    bad: 'redBright',
-    accent: 'cyan',
-    dim: null,
-    rule: 'gray',
-    onBadge: 'black',
-    selection: null,
-    onSelection: null,
-    chart: 'cyan',
-  },
+  'colour-blind': { ...darkOf16, ok: 'cyan', info: 'white', warn: 'yellowBright' },
 };
 
 /** The theme without colours, in which bold text, inversion and words carry the meaning. */

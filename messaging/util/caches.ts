@@ -25,7 +25,7 @@ export function sizedCache<Key extends {}, Value extends {}>(
 }
 
 export function cached<Key extends {}, Value extends {}>(
-  cache: Cache<Key, Value>,
+  cache: Cache<Key, Value> | Map<Key, Value>,
   key: Key,
   make: (key: Key) => Value,
 ): Value {

@@ -2,7 +2,8 @@
 
 import { type ClientSettings, withSession } from '../../session/session.js';
 import { aborted, usageError } from '../../terminal/context.js';
-import { showConsole, themes } from '../../tui/open.js';
+import { showConsole } from '../../tui/open.js';
+import { themeNames } from '../../tui/theme.js';
 import { clientSettings, fileSetting, setting, switchSetting } from '../config/common.js';
 import { choice, type SettingTable, settingNames } from '../config/setting.js';
 import { stageDefaults } from '../flags/rollout.js';
@@ -16,10 +17,10 @@ export const consoleSettings = {
   theme: setting({
     ...settingNames('theme', 'console.theme'),
     placeholder: 'THEME',
-    choices: themes,
+    choices: themeNames,
     describe: 'dark, light, colour-blind or none',
     defaultText: 'dark; light where the terminal says so (COLORFGBG)',
-    schema: choice(themes).optional(),
+    schema: choice(themeNames).optional(),
   }),
   noMouse: switchSetting({
     ...settingNames('no-mouse', 'console.noMouse'),

@@ -3,7 +3,7 @@
 import { type ClusterFacts, isFresh, type MemberRow } from '../../../messaging/rules/health/members.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatBytes, formatDuration } from '../format.js';
-import { type Cell, type Column, none, numberCell, stateCell } from './column.js';
+import { type Cell, type Column, none, numberCell, sortedNumber, stateCell } from './column.js';
 import { memberColumns } from './members.js';
 
 type Backup = NonNullable<NonNullable<MemberRow['record']>['status']['backup']>;
@@ -58,11 +58,7 @@ export const backupColumns: readonly Column<MemberRow, ClusterFacts>[] = [
     title: 'Size',
     width: 9,
     align: 'right',
-    cell: (row) => {
-      const last = backupOf(row)?.last ?? null;
-      return last === null ? none : { text: formatBytes(last.sizeBytes) };
-    },
-    by: (row) => backupOf(row)?.last?.sizeBytes ?? -1,
+    ...sortedNumber((row) => backupOf(row)?.last?.sizeBytes, formatBytes),
   },
   {
     key: 'next',
@@ -84,11 +80,7 @@ export const backupColumns: readonly Column<MemberRow, ClusterFacts>[] = [
     width: 7,
     align: 'right',
     dropOrder: 4,
-    cell: (row) => {
-      const backup = backupOf(row);
-      return backup === null ? none : { text: formatDuration(backup.everyMs) };
-    },
-    by: (row) => backupOf(row)?.everyMs ?? 0,
+    ...sortedNumber((row) => backupOf(row)?.everyMs, formatDuration),
   },
   {
     key: 'keep',

@@ -5,7 +5,7 @@ import { formatPosition } from '../../../messaging/wire/position.js';
 import type { PastChange } from '../../../messaging/wire/schemas/changes.js';
 import { formatAge, formatTime } from '../format.js';
 import { changeText } from '../past-changes.js';
-import { type Columns, keyedByName, none } from './column.js';
+import { type Columns, keyedByName, none, sortedNumber, sortedText } from './column.js';
 
 export const changeColumns = keyedByName({
   position: {
@@ -17,13 +17,7 @@ export const changeColumns = keyedByName({
     // Sort by the epoch first, because indexes restart after a migration.
     by: ({ position }) => [position.timeline.epoch, position.index].map((n) => String(n).padStart(16, '0')).join(),
   },
-  when: {
-    title: 'When',
-    width: 19,
-    dropOrder: 2,
-    cell: (row) => ({ text: formatTime(row.at), tone: 'dim' }),
-    by: (row) => row.at,
-  },
+  when: { title: 'When', width: 19, dropOrder: 2, ...sortedNumber((row) => row.at, formatTime, 'dim') },
   age: {
     restless: true,
     title: 'Ago',
@@ -40,11 +34,5 @@ export const changeColumns = keyedByName({
     cell: (row) => (row.by === '' ? { ...none, plain: '' } : { text: row.by }),
     by: (row) => row.by,
   },
-  what: {
-    title: 'What',
-    width: 36,
-    widthMax: 200,
-    cell: (row) => ({ text: changeText(row) }),
-    by: changeText,
-  },
+  what: { title: 'What', width: 36, widthMax: 200, ...sortedText(changeText) },
 } satisfies Columns<PastChange, Moment>);

@@ -6,7 +6,7 @@
 import type { Phrase } from '../../../messaging/util/phrase.js';
 import type { Position } from '../../../messaging/wire/position.js';
 import type { ColumnHead } from '../fit-columns.js';
-import { formatCount, positionPhrase } from '../format.js';
+import { formatCount, formatTime, positionPhrase } from '../format.js';
 import { glyphs, type Level, type Tone } from '../tones.js';
 
 export interface Cell extends Phrase {
@@ -69,3 +69,27 @@ export function numberCell(value: number | null | undefined, tone?: Tone): Cell 
 export function stateCell(level: Level, word: string, tone: Tone = level): Cell {
   return { text: `${glyphs[level]} ${word}`, plain: word, tone };
 }
+
+/** The cell and the order of a column that is sorted by the text that it shows. */
+export function sortedText<Row>(by: (row: Row) => string, tone?: Tone) {
+  return { by, cell: (row: Row): Cell => ({ text: by(row), tone }) };
+}
+
+/** The cell and the order of a column that shows a number in some format. A row without one is sorted first. */
+export function sortedNumber<Row>(
+  read: (row: Row) => number | undefined,
+  format: (value: number) => string,
+  tone?: Tone,
+) {
+  const cellOf = (value?: number): Cell => (value === undefined ? none : { text: format(value), tone });
+  return { by: (row: Row) => read(row) ?? -1, cell: (row: Row) => cellOf(read(row)) };
+}
+
+/** Omits the year, which is the only part that an operator does not need. */
+export const dayAndTimeColumn: Column<{ readonly at: number }> = {
+  key: 'at',
+  title: 'Time',
+  width: 14,
+  cell: ({ at }) => ({ text: formatTime(at).slice(5), tone: 'dim' }),
+  by: ({ at }) => at,
+};

@@ -3,7 +3,7 @@
 import { type Labels, labelOf } from '../../../messaging/rules/model/selector.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { formatTime } from '../format.js';
-import { type Column, type Columns, keyedByName, none, numberCell } from './column.js';
+import { type Column, type Columns, keyedByName, none, numberCell, sortedNumber, sortedText } from './column.js';
 
 /**
  * The columns for entities of one kind. The columns for `tags` come after the name, and are dropped last on a narrow
@@ -61,22 +61,8 @@ function inline(fields: Readonly<Record<string, unknown>>): string {
 }
 
 export const entityFieldColumns = keyedByName({
-  name: {
-    title: 'Name',
-    names: true,
-    width: 18,
-    widthMax: 40,
-    cell: (row) => ({ text: row.name, tone: 'strong' }),
-    by: (row) => row.name,
-  },
-  id: {
-    title: 'Id',
-    names: true,
-    width: 16,
-    widthMax: 40,
-    cell: (row) => ({ text: row.id }),
-    by: (row) => row.id,
-  },
+  name: { title: 'Name', names: true, width: 18, widthMax: 40, ...sortedText((row) => row.name, 'strong') },
+  id: { title: 'Id', names: true, width: 16, widthMax: 40, ...sortedText((row) => row.id) },
   version: {
     title: 'Version',
     width: 7,
@@ -84,12 +70,7 @@ export const entityFieldColumns = keyedByName({
     cell: (row) => numberCell(row.version),
     by: (row) => row.version,
   },
-  updated: {
-    title: 'Updated',
-    width: 19,
-    cell: (row) => ({ text: formatTime(row.updatedAt), tone: 'dim' }),
-    by: (row) => row.updatedAt,
-  },
+  updated: { title: 'Updated', width: 19, ...sortedNumber((row) => row.updatedAt, formatTime, 'dim') },
   tags: {
     title: 'Tags',
     width: 12,

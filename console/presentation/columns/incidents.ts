@@ -3,16 +3,10 @@
 import { type Incident, inSeconds, isOutage } from '../../../messaging/rules/history/incidents.js';
 import { type Moment, wallTime } from '../../../messaging/util/steady-time.js';
 import { formatDuration, formatTime } from '../format.js';
-import type { Column } from './column.js';
+import { type Column, sortedNumber } from './column.js';
 
 export const incidentColumns: readonly Column<Incident, Moment>[] = [
-  {
-    key: 'started',
-    title: 'Started',
-    width: 19,
-    cell: (row) => ({ text: formatTime(row.startedAt) }),
-    by: (row) => row.startedAt,
-  },
+  { key: 'started', title: 'Started', width: 19, ...sortedNumber((row) => row.startedAt, formatTime) },
   {
     key: 'took',
     title: 'Took',

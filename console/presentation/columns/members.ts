@@ -3,7 +3,7 @@ import { lagEntriesMax, staleAfterMs } from '../../../messaging/rules/health/lim
 import { type ClusterFacts, isFresh, lagOf, type MemberRow } from '../../../messaging/rules/health/members.js';
 import { isFullBy, isRecovering, isStalled, lacksSpace } from '../../../messaging/rules/health/voters.js';
 import { formatDuration } from '../format.js';
-import { type Cell, type Columns, keyedByName, none, numberCell, stateCell } from './column.js';
+import { type Cell, type Columns, keyedByName, none, numberCell, sortedText, stateCell } from './column.js';
 
 /** Dims a value from a status that is older than two seconds. The last column shows the age of the status. */
 const said = (row: MemberRow, facts: ClusterFacts, cell: Cell): Cell =>
@@ -90,8 +90,7 @@ export const memberColumns = keyedByName({
     names: true,
     width: 10,
     widthMax: 24,
-    cell: (row) => ({ text: row.id, tone: 'strong' }),
-    by: (row) => row.id,
+    ...sortedText((row) => row.id, 'strong'),
   },
   state: {
     title: 'State',

@@ -3,7 +3,7 @@ import type { OperationView } from '../../../messaging/wire/schemas/operations.j
 import { formatDuration, formatTime } from '../format.js';
 import { currentStep, knownUntil, type Observation, operationState, titleOf } from '../operation.js';
 import { operationTitle, shortId } from '../workflow-names.js';
-import { type Cell, type Columns, keyedByName } from './column.js';
+import { type Cell, type Columns, keyedByName, sortedNumber, sortedText } from './column.js';
 
 /** The command line prints a duration only for a finished operation. */
 function tookCell({ startedAt, finishedAt }: OperationView, observation: Observation): Cell {
@@ -12,12 +12,7 @@ function tookCell({ startedAt, finishedAt }: OperationView, observation: Observa
 }
 
 export const operationColumns = keyedByName({
-  started: {
-    title: 'Started',
-    width: 19,
-    cell: (row) => ({ text: formatTime(row.startedAt), tone: 'dim' }),
-    by: (row) => row.startedAt,
-  },
+  started: { title: 'Started', width: 19, ...sortedNumber((row) => row.startedAt, formatTime, 'dim') },
   what: {
     title: 'Operation',
     width: 22,
@@ -41,14 +36,7 @@ export const operationColumns = keyedByName({
     cell: tookCell,
     by: (row) => (row.finishedAt ?? Number.MAX_SAFE_INTEGER) - row.startedAt,
   },
-  by: {
-    title: 'By',
-    width: 10,
-    widthMax: 24,
-    dropOrder: 4,
-    cell: (row) => ({ text: row.requestedBy }),
-    by: (row) => row.requestedBy,
-  },
+  by: { title: 'By', width: 10, widthMax: 24, dropOrder: 4, ...sortedText((row) => row.requestedBy) },
   step: {
     title: 'Step',
     width: 16,

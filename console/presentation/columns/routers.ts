@@ -6,7 +6,16 @@ import { comparable, type Position } from '../../../messaging/wire/position.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { formatAge, formatDuration } from '../format.js';
 import type { Level } from '../tones.js';
-import { type Cell, type Columns, keyedByName, none, numberCell, positionColumn, stateCell } from './column.js';
+import {
+  type Cell,
+  type Columns,
+  keyedByName,
+  none,
+  numberCell,
+  positionColumn,
+  sortedText,
+  stateCell,
+} from './column.js';
 
 /** The present time, and the time at which the list of routers was read. */
 export interface RouterReading {
@@ -119,6 +128,11 @@ function asRead({ now, routers: { readAt } }: RouterReading, cell: Cell): Cell {
   return readAt !== null && now - readAt <= staleAfterMs ? cell : { ...cell, tone: 'dim' };
 }
 
+const sortedState = (stateOf: (router: RouterView) => Cell) => ({
+  cell: (row: RouterView, reading: RouterReading) => asRead(reading, stateOf(row)),
+  by: (row: RouterView) => stateOf(row).text,
+});
+
 /** Time since the router's last message, including the age of the list. */
 function contactCell(row: RouterView, { now, routers: { readAt } }: RouterReading): Cell {
   if (row.missing === true) return none;
@@ -127,21 +141,8 @@ function contactCell(row: RouterView, { now, routers: { readAt } }: RouterReadin
 }
 
 export const routerColumns = keyedByName({
-  id: {
-    title: 'Router',
-    header: 'ID',
-    names: true,
-    width: 12,
-    widthMax: 32,
-    cell: (row) => ({ text: row.id, tone: 'strong' }),
-    by: (row) => row.id,
-  },
-  state: {
-    title: 'State',
-    width: 10,
-    cell: (row, reading) => asRead(reading, routerState(row)),
-    by: (row) => routerState(row).text,
-  },
+  id: { title: 'Router', header: 'ID', names: true, width: 12, widthMax: 32, ...sortedText((row) => row.id, 'strong') },
+  state: { title: 'State', width: 10, ...sortedState(routerState) },
   sync: {
     title: 'Model',
     header: 'SYNC',
@@ -149,12 +150,7 @@ export const routerColumns = keyedByName({
     cell: (row, reading) => asRead(reading, { ...routerSync(row), plain: syncWord(row) }),
     by: (row) => routerSync(row).text,
   },
-  applied: {
-    title: 'Changes',
-    width: 10,
-    cell: (row, reading) => asRead(reading, routerApplied(row)),
-    by: (row) => routerApplied(row).text,
-  },
+  applied: { title: 'Changes', width: 10, ...sortedState(routerApplied) },
   rejected: {
     title: 'Rejected',
     width: 10,
@@ -162,25 +158,11 @@ export const routerColumns = keyedByName({
     dropOrder: 1,
     cell: (row) => ({ text: rejectionText(row), tone: 'bad' }),
   },
-  health: {
-    title: 'Health',
-    width: 11,
-    widthMax: 120,
-    cell: (row, reading) => asRead(reading, routerHealth(row)),
-    by: (row) => routerHealth(row).text,
-  },
+  health: { title: 'Health', width: 11, widthMax: 120, ...sortedState(routerHealth) },
   position: positionColumn,
-  version: {
-    title: 'Version',
-    width: 9,
-    widthMax: 14,
-    dropOrder: 2,
-    cell: (row) => ({ text: row.version }),
-    by: (row) => row.version,
-  },
+  version: { title: 'Version', width: 9, widthMax: 14, dropOrder: 2, ...sortedText((row) => row.version) },
   controller: {
     title: 'Controller',
-    header: 'CONTROLLER',
     width: 10,
     widthMax: 20,
     dropOrder: 4,

@@ -3,7 +3,7 @@
 import { formatBytes, formatTime } from '../format.js';
 import type { ListedSnapshot } from '../snapshots.js';
 import { glyphs } from '../tones.js';
-import { type Columns, keyedByName, none, positionColumn } from './column.js';
+import { type Columns, keyedByName, none, positionColumn, sortedNumber, sortedText } from './column.js';
 
 export const snapshotColumns = keyedByName({
   created: {
@@ -23,17 +23,10 @@ export const snapshotColumns = keyedByName({
     names: true,
     width: 8,
     widthMax: 20,
-    cell: (row) => ({ text: row.node, tone: 'strong' }),
-    by: (row) => row.node,
+    ...sortedText((row) => row.node, 'strong'),
   },
   position: positionColumn,
-  size: {
-    title: 'Size',
-    width: 9,
-    align: 'right',
-    cell: (row) => ({ text: formatBytes(row.sizeBytes) }),
-    by: (row) => row.sizeBytes,
-  },
+  size: { title: 'Size', width: 9, align: 'right', ...sortedNumber((row) => row.sizeBytes, formatBytes) },
   origin: {
     title: 'Origin',
     width: 9,
@@ -47,7 +40,6 @@ export const snapshotColumns = keyedByName({
   name: {
     title: 'Name',
     names: true,
-    header: 'NAME',
     width: 16,
     widthMax: 80,
     cell: (row) =>

@@ -9,7 +9,7 @@ import type { QuickFix } from '../state/actions/quick-fixes.js';
 import type { Facts } from '../state/state.js';
 import { unheardText } from '../state/unknown.js';
 import { headingSpans } from './components/heading.js';
-import { justify, type Spans } from './components/line.js';
+import { dim, justify, type Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { remedyLines, sentenceLines, TextScreen } from './text.js';
 
@@ -19,7 +19,7 @@ export function Attention({ facts, quickFixes }: { readonly facts: Facts; readon
     quickFixes.length === 0
       ? (unheardText(facts) ?? 'no problems')
       : `${quickFixes.length}, worst first; ${viewport.keyOf('mend')} shows fixes`;
-  const title = headingSpans({ title: 'Attention', info: [{ text: count, tone: 'dim' }], width: viewport.width });
+  const title = headingSpans({ title: 'Attention', info: [dim(count)], width: viewport.width });
   return <TextScreen lines={[title, ...quickFixes.flatMap((quickFix) => quickFixLines(viewport, quickFix))]} />;
 }
 

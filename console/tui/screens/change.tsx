@@ -3,6 +3,7 @@ import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import { entityYaml } from '../../model-files/formats/entity-document.js';
 import { type FieldChange, fieldChanges, inDetail } from '../../presentation/field-changes.js';
 import { capital, formatCount, plural } from '../../presentation/format.js';
+import { valueText } from '../../presentation/past-changes.js';
 import { glyphs } from '../../presentation/tones.js';
 import { textLines } from '../../presentation/yaml.js';
 import type { Reach } from '../../rollout/check-write.js';
@@ -11,8 +12,8 @@ import { offersStages } from '../state/actions/stages.js';
 import type { ChangeOverlay } from '../state/overlays.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
-import { headingSpans, waitingSpan } from './components/heading.js';
-import type { Spans } from './components/line.js';
+import { dialogHeading, waitingSpan } from './components/heading.js';
+import { dim, type Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { errorLines } from './details.js';
 import { keyLine, sentenceLines } from './text.js';
@@ -28,15 +29,8 @@ const purposes = { create: 'create it', update: 'change it', delete: 'confirm' }
 
 function promptSpans(viewport: Viewport, target: Target, dialog: ChangeOverlay): Spans | null {
   if (dialog.phase.step !== 'shown') return null;
-  const { barred } = target;
-  if (barred !== null) return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${barred}`, tone: 'warn' }];
-  return confirmationSpans(
-    viewport,
-    target,
-    confirmationOf(dialog, target.cluster),
-    purposes[dialog.aim],
-    dialog.input,
-  );
+  const confirmation = confirmationOf(dialog, target.cluster);
+  return confirmationSpans(viewport, target, confirmation, purposes[dialog.aim], dialog.input);
 }
 
 const titles = { create: 'Create', update: 'Change', delete: 'Delete' } as const;
@@ -45,28 +39,23 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
   const { width } = viewport;
   const { phase, base } = dialog;
   const what = `${titles[dialog.aim]} ${dialog.entityKind} ${nameOf(dialog)}`.trimEnd();
-  const title = (info: Spans): Spans => headingSpans({ title: what, info, width });
+  const title = dialogHeading(what, width);
   switch (phase.step) {
     case 'editing':
-      return [title([{ text: 'in your editor', tone: 'info' }])];
+      return [title('in your editor', 'info')];
     case 'invalid':
       return [
-        title([{ text: 'this cannot be saved', tone: 'bad' }]),
+        title('this cannot be saved', 'bad'),
         ...errorLines(phase.error, width),
         keyLine(viewport.keyOf('edit'), 'open the editor again; your text is kept'),
       ];
     case 'checking':
-      return [title([waitingSpan('validating it', viewport.now - phase.since)]), ...fieldLinesOf(dialog, width)];
+      return [title(waitingSpan('validating it', viewport.now - phase.since)), ...fieldLinesOf(dialog, width)];
     case 'reading':
-      return [title([{ text: 'reading the current version', tone: 'info' }]), ...fieldLinesOf(dialog, width)];
+      return [title('reading the current version', 'info'), ...fieldLinesOf(dialog, width)];
     case 'shown':
       return [
-        title([
-          {
-            text: base === null ? 'nothing is saved yet' : `version ${base.version}; nothing is saved yet`,
-            tone: 'dim',
-          },
-        ]),
+        title(base === null ? 'nothing is saved yet' : `version ${base.version}; nothing is saved yet`, 'dim'),
         ...sentenceLines(glyphs.ok, reachText(viewport, phase.reach), width, 'plain', 'ok'),
         ...warningLines(phase.reach.warnings, width),
         ...(phase.reach.forbidden === undefined ? [] : overrideLines(phase.reach.forbidden, width)),
@@ -78,7 +67,7 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
       ];
     case 'conflict':
       return [
-        title([{ text: `${plural(phase.conflicts.length, 'conflict')}; nothing is saved`, tone: 'bad' }]),
+        title(`${plural(phase.conflicts.length, 'conflict')}; nothing is saved`, 'bad'),
         ...sentenceLines(
           glyphs.bad,
           'Somebody else has changed these values too. All others were merged.',
@@ -91,17 +80,12 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
       ];
     case 'writing':
       return [
-        title([waitingSpan('saving it on the leader', viewport.now - phase.since)]),
+        title(waitingSpan('saving it on the leader', viewport.now - phase.since)),
         ...fieldLinesOf(dialog, width),
       ];
     case 'refused':
       return [
-        title([
-          {
-            text: phase.requestId === null ? 'was not saved' : 'unknown: the change may or may not be saved',
-            tone: 'bad',
-          },
-        ]),
+        title(phase.requestId === null ? 'was not saved' : 'unknown: the change may or may not be saved', 'bad'),
         ...errorLines(phase.error, width),
         ...retryLines(viewport, dialog, phase.requestId !== null),
       ];
@@ -152,21 +136,17 @@ export function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: numb
   if (document === null) return [];
   const changes = inDetail(fieldChanges(base, document));
   return [
-    [
-      { text: ` ${plural(changes.length, 'field')}`, tone: 'strong' },
-      { text: base === null ? '' : ' would change', tone: 'dim' },
-    ],
+    [{ text: ` ${plural(changes.length, 'field')}`, tone: 'strong' }, dim(base === null ? '' : ' would change')],
     ...changes.flatMap((change) => changeOfField(change, width)),
   ];
 }
 
 /** Shows the old value above the new one, marked with `-` and `+` so that they can be told apart without colour. */
 export function changeOfField({ field, before, after }: FieldChange, width: number): readonly Spans[] {
-  const shown = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value));
   return [
     [],
     [{ text: `   ${field}`, tone: 'accent' }],
-    ...(before === undefined ? [] : sentenceLines('  -', shown(before), width, 'bad')),
-    ...(after === undefined ? [] : sentenceLines('  +', shown(after), width, 'ok')),
+    ...(before === undefined ? [] : sentenceLines('  -', valueText(before), width, 'bad')),
+    ...(after === undefined ? [] : sentenceLines('  +', valueText(after), width, 'ok')),
   ];
 }

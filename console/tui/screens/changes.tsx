@@ -17,8 +17,8 @@ import type { UndoOverlay } from '../state/overlays.js';
 import { changeOfField, overrideLines, warningLines } from './change.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
-import { headingSpans, waitingSpan } from './components/heading.js';
-import type { Spans } from './components/line.js';
+import { dialogHeading, headingSpans, waitingSpan } from './components/heading.js';
+import { dim, type Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { errorLines } from './details.js';
 import { type Field, fieldLines, keyLine, sentenceLines, TextScreen } from './text.js';
@@ -66,31 +66,26 @@ function changeTitle(change: PastChange): string {
 
 export function Undo({ dialog, target }: { readonly dialog: UndoOverlay; readonly target: Target }) {
   const viewport = useViewport();
-  const prompt = mayTypeUndo(dialog) ? promptSpans(viewport, target, dialog) : null;
+  const confirmation = undoConfirmation(dialog, target.cluster);
+  const prompt = mayTypeUndo(dialog)
+    ? confirmationSpans(viewport, target, confirmation, 'undo it', dialog.input)
+    : null;
   return <Dialog lines={undoLines(viewport, dialog)} top={dialog.top} prompt={prompt} />;
-}
-
-function promptSpans(viewport: Viewport, target: Target, dialog: UndoOverlay): Spans {
-  const { barred } = target;
-  if (barred !== null) return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${barred}`, tone: 'warn' }];
-  return confirmationSpans(viewport, target, undoConfirmation(dialog, target.cluster), 'undo it', dialog.input);
 }
 
 function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
   const { width } = viewport;
   const { phase, change } = dialog;
-  const title = (info: Spans): Spans => headingSpans({ title: `Undo ${change}`, info, width });
+  const title = dialogHeading(`Undo ${change}`, width);
   switch (phase.step) {
     case 'planning':
-      return [title([{ text: 'asking the leader for a preview', tone: 'info' }])];
+      return [title('asking the leader for a preview', 'info')];
     case 'planned':
       return [
-        title([
-          {
-            text: phase.plan.mayRun ? 'nothing was changed yet' : 'cannot be undone now',
-            tone: phase.plan.mayRun ? 'dim' : 'bad',
-          },
-        ]),
+        title(
+          phase.plan.mayRun ? 'nothing was changed yet' : 'cannot be undone now',
+          phase.plan.mayRun ? 'dim' : 'bad',
+        ),
         ...warningLines(phase.plan.warnings, width),
         ...(phase.plan.exceedsPolicy
           ? overrideLines('the rollout policy forbids this undo without stages', width)
@@ -99,17 +94,12 @@ function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
       ];
     case 'undoing':
       return [
-        title([waitingSpan('the leader is undoing it', viewport.now - phase.since)]),
+        title(waitingSpan('the leader is undoing it', viewport.now - phase.since)),
         ...planLines(viewport, phase.plan),
       ];
     case 'refused':
       return [
-        title([
-          {
-            text: phase.retry === null ? 'was not undone' : 'unknown: it may or may not have been undone',
-            tone: 'bad',
-          },
-        ]),
+        title(phase.retry === null ? 'was not undone' : 'unknown: it may or may not have been undone', 'bad'),
         ...errorLines(phase.error, width),
         keyLine(
           viewport.keyOf('again'),
@@ -146,9 +136,7 @@ function planLines(viewport: Viewport, plan: UndoPlan, overwritable = false): re
         ? fieldsOfStep(step).flatMap((field) => changeOfField(field, width))
         : []),
     ]),
-    ...(total > steps.length && steps.length > 0
-      ? [[{ text: ` … and ${formatCount(total - steps.length)} more`, tone: 'dim' as const }]]
-      : []),
+    ...(total > steps.length && steps.length > 0 ? [[dim(` … and ${formatCount(total - steps.length)} more`)]] : []),
     [],
   ];
 }

@@ -18,7 +18,7 @@ import {
 import type { EventRow } from '../../presentation/event-row.js';
 import { formatAge, formatBytes, formatCount, formatTime, positionPhrase } from '../../presentation/format.js';
 import { retryInShell } from '../../presentation/rejections.js';
-import { glyphs, levelWords } from '../../presentation/tones.js';
+import { glyphs } from '../../presentation/tones.js';
 import { textLines, yamlLines } from '../../presentation/yaml.js';
 import { commandHint } from '../key-bindings.js';
 import { type SnapshotRow, snapshotRows } from '../state/data/snapshots.js';
@@ -26,8 +26,9 @@ import { findProcess } from '../state/processes.js';
 import type { EntityData, Facts, RouterData, SnapshotData } from '../state/state.js';
 import { unheardText } from '../state/unknown.js';
 import { headingSpans } from './components/heading.js';
-import type { Spans } from './components/line.js';
+import { dim, type Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
+import { infoOf } from './history.js';
 import { section } from './member.js';
 import { ageSpans, staleSpans } from './overview.js';
 import { counterLines, type Field, fieldLines, keyLine, remedyLines, sentenceLines, TextScreen } from './text.js';
@@ -214,11 +215,7 @@ export function EntityScreen({
   const { found: entity, error: entityError, readAt } = data;
   const problem = errorLines(entityError, width);
   if (entity === null || entity.entity.id !== id || entity.entity.kind !== kind) {
-    return (
-      <TextScreen
-        lines={problem.length > 0 ? problem : [[{ text: ` ${unheardText(facts) ?? 'Reading ...'}`, tone: 'dim' }]]}
-      />
-    );
+    return <TextScreen lines={problem.length > 0 ? problem : [[dim(` ${unheardText(facts) ?? 'Reading ...'}`)]]} />;
   }
   const info: Spans = [
     ...staleSpans(data.staleFrom),
@@ -235,13 +232,7 @@ export function EventScreen({ row }: { readonly row: EventRow }) {
 
 export function eventLines(viewport: Viewport, row: EventRow): readonly Spans[] {
   const { width } = viewport;
-  const info: Spans = [
-    {
-      text: `${glyphs[row.level]} ${levelWords[row.level]}  ${formatTime(row.at)}`,
-      tone: row.level === 'info' ? 'dim' : row.level,
-    },
-  ];
-  const title = headingSpans({ title: row.type, info, width });
+  const title = headingSpans({ title: row.type, info: infoOf(row, formatTime(row.at)), width });
   return [title, ...sentenceLines(' ', row.sentence, width, 'plain'), [], ...yamlLines(row.event, width)];
 }
 

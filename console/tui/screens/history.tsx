@@ -92,7 +92,7 @@ function incidentLines(
   ];
 }
 
-const infoOf = ({ level }: Pick<HistoryRow, 'level'>, text: string): Spans => [
+export const infoOf = ({ level }: Pick<HistoryRow, 'level'>, text: string): Spans => [
   { text: `${glyphs[level]} ${levelWords[level]}  ${text}`, tone: level === 'info' ? 'dim' : level },
 ];
 

@@ -9,7 +9,7 @@ import { healthOf } from '../state/health.js';
 import type { Facts } from '../state/state.js';
 import { unheardText } from '../state/unknown.js';
 import { headingSpans } from './components/heading.js';
-import type { Spans } from './components/line.js';
+import { dim, type Spans } from './components/line.js';
 import { ListScreen, type Pane } from './components/list-screen.js';
 import type { Viewport } from './components/viewport.js';
 import { type Field, fieldLines, reasonLines } from './text.js';
@@ -23,10 +23,10 @@ export function hostsInfo(facts: Facts): Spans {
   const unheard = unheardText(facts);
   if (unheard !== null) return [{ text: unheard, tone: 'warn' }];
   const servers = natsServersOf(facts);
-  if (servers.length === 0) return [{ text: 'no controller reports its NATS servers', tone: 'dim' }];
+  if (servers.length === 0) return [dim('no controller reports its NATS servers')];
   const missing = servers.flatMap(({ address, state }) => (state === 'up' ? [] : address));
   return [
-    { text: `${servers.length - missing.length} of ${plural(servers.length, 'NATS server')} up`, tone: 'dim' },
+    dim(`${servers.length - missing.length} of ${plural(servers.length, 'NATS server')} up`),
     { text: missing.length === 0 ? '' : `  ${glyphs.bad} ${listed(missing)}`, tone: 'bad' },
   ];
 }

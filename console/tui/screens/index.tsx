@@ -25,8 +25,7 @@ import { Change } from './change.js';
 import { PastChangeScreen, Undo } from './changes.js';
 import type { Target } from './components/confirmation.js';
 import { Frame } from './components/frame.js';
-import { SpokenFor } from './components/line.js';
-import { ThemeProvider } from './components/theme-context.js';
+import { SpokenFor, ThemeContext } from './components/line.js';
 import { ViewportContext, viewportOf } from './components/viewport.js';
 import { EntityScreen, EventScreen, Router, SnapshotScreen } from './details.js';
 import { footerOf, headerOf } from './frame-selectors.js';
@@ -51,7 +50,7 @@ export function Screens({ state }: { readonly state: State }) {
     return <TooSmall state={state} />;
   }
   return (
-    <ThemeProvider value={themeFor(state.theme, state.colorDepth)}>
+    <ThemeContext.Provider value={themeFor(state.theme, state.colorDepth)}>
       <SpokenFor.Provider value={state.view}>
         <ViewportContext.Provider value={viewportOf(state)}>
           <Frame rows={state.size.rows} header={headerOf(state)} footer={footerOf(state)}>
@@ -59,7 +58,7 @@ export function Screens({ state }: { readonly state: State }) {
           </Frame>
         </ViewportContext.Provider>
       </SpokenFor.Provider>
-    </ThemeProvider>
+    </ThemeContext.Provider>
   );
 }
 

@@ -1,27 +1,11 @@
 /** Converts keys from Ink to the names in the key table. */
 
+import type { Key } from 'ink';
 import { graphemes } from '../../presentation/text.js';
 import type { KeyPress, MousePress } from '../state/messages.js';
 
 /** The fields of Ink's key events that are used here. */
-export interface InkKey {
-  readonly upArrow: boolean;
-  readonly downArrow: boolean;
-  readonly leftArrow: boolean;
-  readonly rightArrow: boolean;
-  readonly pageDown: boolean;
-  readonly pageUp: boolean;
-  readonly home: boolean;
-  readonly end: boolean;
-  readonly return: boolean;
-  readonly escape: boolean;
-  readonly ctrl: boolean;
-  readonly shift: boolean;
-  readonly tab: boolean;
-  readonly backspace: boolean;
-  readonly delete: boolean;
-  readonly meta: boolean;
-}
+export type InkKey = Omit<Key, 'super' | 'hyper' | 'capsLock' | 'numLock'>;
 
 /** The pressed keys, by their names in the key table. Fast typing arrives as one text, which becomes one key per character. */
 export function keysOf(input: string, key: InkKey): readonly KeyPress[] {

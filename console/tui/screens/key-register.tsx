@@ -5,7 +5,7 @@ import { glyphs } from '../../presentation/tones.js';
 import { accessText, keyStateCell } from '../state/data/key-register.js';
 import type { RegisterData, RegisterRow } from '../state/state.js';
 import { headingSpans } from './components/heading.js';
-import type { Spans } from './components/line.js';
+import { dim, type Spans } from './components/line.js';
 import { ListScreen, type Pane } from './components/list-screen.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { errorLines } from './details.js';
@@ -23,9 +23,7 @@ export function Register({ pane, register }: { readonly pane: Pane; readonly reg
   const warning = error?.message ?? (more ? `only the first ${formatCount(rows.length)}` : null);
   const info: Spans = [
     { ...volatile(readAt === null ? '' : `read ${formatAge(now - readAt)} ago; `), tone: 'dim' },
-    warning === null
-      ? { text: 'change it with `quorate auth`', tone: 'dim' }
-      : { text: `${glyphs.warn} ${warning}`, tone: 'warn' },
+    warning === null ? dim('change it with `quorate auth`') : { text: `${glyphs.warn} ${warning}`, tone: 'warn' },
   ];
   return <ListScreen pane={pane} title={title} info={info} />;
 }

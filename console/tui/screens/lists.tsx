@@ -28,7 +28,7 @@ import type {
 } from '../state/state.js';
 import { unheardText } from '../state/unknown.js';
 import { Heading, roomTaken } from './components/heading.js';
-import { Line, type Span, type Spans } from './components/line.js';
+import { dim, Line, type Span, type Spans } from './components/line.js';
 import { Lines } from './components/lines.js';
 import { ListScreen, type Pane } from './components/list-screen.js';
 import { moreSpans, TableView, useRowsInSight } from './components/table.js';
@@ -44,7 +44,7 @@ export function Members({ pane, facts }: Props<{ facts: Facts }>) {
     known === null
       ? 'no controller reports the members'
       : `${plural(known.configuration.voters.length, 'voter')}, according to ${known.by.status.node}`;
-  return <ListScreen pane={pane} title="Controllers" info={[{ text: info, tone: 'dim' }]} />;
+  return <ListScreen pane={pane} title="Controllers" info={[dim(info)]} />;
 }
 
 export function Routers({ pane, facts, routers }: Props<{ facts: Facts; routers: RouterData }>) {
@@ -68,7 +68,7 @@ function changesInfo(viewport: Viewport, { readAt, error, more, next, forgotten 
 
 export function Events({ pane, events }: Props<{ events: EventData }>) {
   const kept = `${formatCount(events.heard)} received, ${formatCount(events.rows.length)} kept, newest first`;
-  return <ListScreen pane={pane} title="Events" info={[{ text: kept, tone: 'dim' }, ...pausedSpans(events)]} />;
+  return <ListScreen pane={pane} title="Events" info={[dim(kept), ...pausedSpans(events)]} />;
 }
 
 function pausedSpans({ paused, rows }: EventData): Spans {
@@ -83,11 +83,8 @@ function pausedSpans({ paused, rows }: EventData): Spans {
 export function History({ pane, title, history }: Props<{ title: string; history: HistoryData }>) {
   const { keptSince, error } = history;
   const info: Spans = [
-    {
-      text: history.readAt === null ? 'not read yet' : plural(knownIncidents({ history }).length, 'incident'),
-      tone: 'dim',
-    },
-    ...(keptSince === null ? [] : [{ text: `, kept since ${formatTime(keptSince)}`, tone: 'dim' as const }]),
+    dim(history.readAt === null ? 'not read yet' : plural(knownIncidents({ history }).length, 'incident')),
+    ...(keptSince === null ? [] : [dim(`, kept since ${formatTime(keptSince)}`)]),
     ...(error === null ? [] : [{ text: `  ${glyphs.warn} ${error.message}`, tone: 'warn' as const }]),
   ];
   return <ListScreen pane={pane} title={title} info={info} />;
@@ -137,11 +134,11 @@ export function Backups({
 function schedulesInfo(facts: Facts): Spans {
   const planned = [...facts.nodes.values()].filter(({ status }) => status.backup !== null);
   const isKnown = unheardText(facts) === null && membersOf(facts).every(({ record }) => record !== null);
-  if (planned.length === 0 && !isKnown) return [{ text: 'no schedule is known', tone: 'dim' }];
+  if (planned.length === 0 && !isKnown) return [dim('no schedule is known')];
   if (planned.length === 0) return [{ text: 'no backups are scheduled: quorate node --backup-every 1h', tone: 'warn' }];
   const failed = planned.filter(({ status }) => status.backup?.failure != null).length;
   return [
-    { text: `scheduled on ${plural(planned.length, 'controller')}`, tone: 'dim' },
+    dim(`scheduled on ${plural(planned.length, 'controller')}`),
     ...(failed > 0 ? [{ text: `  ${glyphs.bad} ${failed} failed`, tone: 'bad' as const }] : []),
   ];
 }
@@ -153,7 +150,7 @@ function snapshotsInfo(facts: Facts, snapshots: SnapshotData): Spans {
   // This list is read only every few seconds, so its age is always shown instead of appearing and disappearing.
   const age = `, read ${formatAge(facts.now - readAt)} ago`;
   return [
-    { text: `on ${plural(byNode.size, 'controller')}`, tone: 'dim' },
+    dim(`on ${plural(byNode.size, 'controller')}`),
     { ...volatile(age), tone: 'dim' },
     ...(silent.length > 0
       ? [{ text: `  ${glyphs.warn} no answer from ${listed(silent)}`, tone: 'warn' as const }]
@@ -165,7 +162,7 @@ export function Contexts({ pane, cluster, origin }: Props<{ cluster: string; ori
   const { keyOf } = useViewport();
   const here = `this is cluster ${cluster}, from ${origin.from}`;
   const info = origin.context === null ? here : `${keyOf('enter')} switches to one; ${here}`;
-  return <ListScreen pane={pane} title="Contexts" info={[{ text: info, tone: 'dim' }]} />;
+  return <ListScreen pane={pane} title="Contexts" info={[dim(info)]} />;
 }
 
 export function Model({ pane, model, kinds }: Props<{ model: ModelData; kinds: readonly KindCount[] }>) {
@@ -185,7 +182,7 @@ function modelInfo(viewport: Viewport, { readAt, error, more, entities, staleFro
   const cut = `  ${glyphs.warn} only the first ${formatCount(entities.length)}; narrow with ${viewport.keyOf('filter')}`;
   return [
     ...staleSpans(staleFrom),
-    { text: `${formatCount(entities.length)} listed`, tone: 'dim' },
+    dim(`${formatCount(entities.length)} listed`),
     ...(more ? [{ text: cut, tone: 'warn' as const }] : []),
     ...ageSpans(viewport, readAt, error?.message ?? null),
   ];
@@ -195,6 +192,6 @@ function kindTabs(kinds: readonly KindCount[], chosen: string): Spans {
   return kinds.flatMap(({ kind, count }): Span[] => [
     { text: kind === chosen ? ' ▸' : '  ', tone: 'accent' },
     { text: kind, tone: kind === chosen ? 'heading' : 'plain' },
-    { text: ` ${count === null ? '-' : formatCount(count)} `, tone: 'dim' },
+    dim(` ${count === null ? '-' : formatCount(count)} `),
   ]);
 }

@@ -6,7 +6,7 @@ import { levelCell } from '../state/data/log.js';
 import { findProcess } from '../state/processes.js';
 import type { Facts, LogData, LogRow } from '../state/state.js';
 import { headingSpans } from './components/heading.js';
-import type { Spans } from './components/line.js';
+import { dim, type Spans } from './components/line.js';
 import { ListScreen, type Pane } from './components/list-screen.js';
 import { useViewport } from './components/viewport.js';
 import { errorLines } from './details.js';
@@ -31,7 +31,7 @@ export function Log({ pane, facts, log }: { readonly pane: Pane; readonly facts:
   const motion = pane.list.view.id === null ? 'following' : `${keyOf('first')} follows again`;
   const info: Spans =
     problem === undefined
-      ? [{ text: log.readAt === null ? '' : `level ${log.level}, newest first, ${motion}`, tone: 'dim' }]
+      ? [dim(log.readAt === null ? '' : `level ${log.level}, newest first, ${motion}`)]
       : [{ text: `${glyphs.warn} not current: ${problem}`, tone: 'warn' }];
   return <ListScreen pane={pane} title={title} info={info} />;
 }

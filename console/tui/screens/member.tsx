@@ -30,7 +30,7 @@ import { healthOf } from '../state/health.js';
 import { findProcess } from '../state/processes.js';
 import type { Facts } from '../state/state.js';
 import { headingSpans } from './components/heading.js';
-import type { Spans } from './components/line.js';
+import { dim, type Spans } from './components/line.js';
 import { sparklineSpans } from './components/spark.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { hostCodes, hostFields } from './hosts.js';
@@ -53,7 +53,7 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
   const standing = memberState(row, facts.connection.up);
   const info: Spans = [
     { text: standing.text, tone: standing.tone },
-    { text: `  ${memberRole(row).text}`, tone: 'dim' },
+    dim(`  ${memberRole(row).text}`),
     ...(record === null ? [] : ageSpans(viewport, record.heardAt, null)),
   ];
   const title = headingSpans({ title: row.id, info, width });
@@ -207,7 +207,7 @@ function progressLines(raft: RaftView, width: number): readonly Spans[] {
   const row = (id: string, state: string, ...numbers: readonly string[]): string =>
     `  ${fitted(id, idWidth)} ${fitted(state, 10)} ${numbers.map((text) => fitted(text, 11, 'right')).join(' ')}`;
   return [
-    [{ text: row('Controller', 'State', 'Match', 'Next', 'Behind', 'Contact'), tone: 'dim' }],
+    [dim(row('Controller', 'State', 'Match', 'Next', 'Behind', 'Contact'))],
     ...followers.map((each, at): Spans => {
       const tone: Tone = each.active ? 'plain' : 'bad';
       const contact = each.lastContactMs === null ? 'none yet' : formatDuration(each.lastContactMs);
@@ -232,7 +232,7 @@ function commitLines(facts: Facts, row: MemberRow, width: number): readonly Span
   const points = Math.max(10, Math.min(120, width - 54));
   return [
     [
-      { text: `  ${fitted('Commits/s', 20)} `, tone: 'dim' },
+      dim(`  ${fitted('Commits/s', 20)} `),
       { text: fitted(now === null ? '-' : formatRate(now), 8) },
       ...sparklineSpans(slots(series, second, points)),
     ],

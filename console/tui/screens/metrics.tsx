@@ -9,7 +9,7 @@ import { inColumns, type MetricKey, metricKeys, metrics, windowsMinutes } from '
 import { newest, type Series } from '../state/data/series.js';
 import type { Facts, NodeRecord } from '../state/state.js';
 import { headingSpans } from './components/heading.js';
-import { justify, type Spans, widthOf } from './components/line.js';
+import { dim, justify, type Spans, widthOf } from './components/line.js';
 import { chartLines, scaleWidth, timeAxis } from './components/spark.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { ageSpans } from './overview.js';
@@ -50,8 +50,8 @@ export function Metrics({ facts, wanted, window }: MetricsProps) {
   const title = headingSpans({
     title: `Metrics of ${who}`,
     info: [
-      { text: minutes === 1 ? 'the last minute' : `the last ${minutes} minutes`, tone: 'dim' },
-      { text: `, each bar is the peak of ${each} s`, tone: 'dim' },
+      dim(minutes === 1 ? 'the last minute' : `the last ${minutes} minutes`),
+      dim(`, each bar is the peak of ${each} s`),
       ...ageSpans(viewport, record.heardAt, null),
     ],
     width: columns,
@@ -89,12 +89,12 @@ function cellLines(viewport: Viewport, record: NodeRecord, key: MetricKey, size:
   const now = newest(series, Math.floor(viewport.now / 1_000));
   const right: Spans =
     measured.length === 0
-      ? [{ text: 'not measured', tone: 'dim' }]
+      ? [dim('not measured')]
       : [
           { text: now === null ? '-' : valueText(key, now), tone: 'strong' },
-          { text: `  max ${valueText(key, Math.max(...measured))}`, tone: 'dim' },
+          dim(`  max ${valueText(key, Math.max(...measured))}`),
         ];
-  const left: Spans = [{ text: title }, { text: `  ${explains}`, tone: 'dim' }];
+  const left: Spans = [{ text: title }, dim(`  ${explains}`)];
   const heading = widthOf(left) + widthOf(right) + 3 > size.width ? left.slice(0, 1) : left;
   return [justify(heading, right, size.width), ...chartLines(values, size, (value) => valueText(key, value))];
 }

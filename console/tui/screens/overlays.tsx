@@ -10,7 +10,7 @@ import { topOf } from '../state/lists/rows.js';
 import type { ScreenName } from '../state/state.js';
 import { headingSpans } from './components/heading.js';
 import { inputSpans } from './components/input.js';
-import { Line, type Spans } from './components/line.js';
+import { dim, Line, type Spans, widthOf } from './components/line.js';
 import { useViewport } from './components/viewport.js';
 import { sentenceLines, TextScreen } from './text.js';
 
@@ -26,7 +26,7 @@ export function Help({ keymap, screen, contexts, top }: HelpProps) {
   const { width: columns, keyOf } = useViewport();
   const title = headingSpans({
     title: `Help: ${screenTitles[screen]}`,
-    info: [{ text: 'Keys on this screen', tone: 'dim' }],
+    info: [dim('Keys on this screen')],
     width: columns,
   });
   const examples = ['join n4', 'remove n3', 'transfer n2'].map((command) => commandHint(keyOf('palette'), command));
@@ -72,8 +72,7 @@ function beside(sections: readonly (readonly Spans[])[], width: number): readonl
   const [left, right] = columnsFor(best);
   return Array.from({ length: heightOf(best) }, (_, index): Spans => {
     const spans = left[index] ?? [];
-    const taken = spans.reduce((sum, span) => sum + cells(span.text), 0);
-    return [...spans, { text: ' '.repeat(Math.max(1, width - taken)) }, ...(right[index] ?? [])];
+    return [...spans, { text: ' '.repeat(Math.max(1, width - widthOf(spans))) }, ...(right[index] ?? [])];
   });
 }
 
@@ -88,14 +87,13 @@ export function Palette({ input, found, cursor }: PaletteProps) {
   const { width: columns, height: body } = useViewport();
   const height = body - 3;
   const index = Math.min(cursor, Math.max(0, found.length - 1));
-  const hint: Spans =
-    input.text === '' ? [{ text: '  Type to search all commands; space lists them', tone: 'dim' }] : [];
+  const hint: Spans = input.text === '' ? [dim('  Type to search all commands; space lists them')] : [];
   const top = topOf(0, index, found.length, height);
   return (
     <Box flexDirection="column" aria-role="listbox">
       <Line spans={[{ text: ' :', tone: 'key' }, ...inputSpans(input), ...hint]} width={columns} />
       <Line spans={[{ text: '─'.repeat(columns), tone: 'rule' }]} width={columns} />
-      {found.length === 0 ? <Line spans={[{ text: '  No command matches.', tone: 'dim' }]} width={columns} /> : null}
+      {found.length === 0 ? <Line spans={[dim('  No command matches.')]} width={columns} /> : null}
       {found.slice(top, top + height).map((command, offset) => (
         <Line
           key={command.id}
@@ -130,7 +128,7 @@ export function Menu({ title, entries, cursor }: MenuProps) {
       <Line
         spans={headingSpans({
           title,
-          info: [{ text: 'choose an action', tone: 'dim' }],
+          info: [dim('choose an action')],
           width: columns,
         })}
         width={columns}
@@ -138,7 +136,7 @@ export function Menu({ title, entries, cursor }: MenuProps) {
       {entries.map(({ id, digit, command }, index) => {
         const spans: Spans =
           command === null
-            ? [{ text: `  ${id}: no longer possible`, tone: 'dim' }]
+            ? [dim(`  ${id}: no longer possible`)]
             : [{ text: ` ${digit ?? ' '}`, tone: 'key' }, ...commandSpans(command, index === cursor, titleWidth)];
         return <Line key={id} spans={spans} width={columns} selected={index === cursor} />;
       })}
@@ -164,6 +162,6 @@ function commandSpans(command: Command, selected: boolean, titleWidth: number): 
   return [
     { text: selected ? '▸ ' : '  ', tone: 'accent', isDecoration: true },
     { text: fitted(shownTitle(command), titleWidth), tone: blocked === null && needs === undefined ? 'plain' : 'dim' },
-    blocked === null ? { text: `  ${typed}`, tone: 'dim' } : { text: `  ${glyphs.warn} ${blocked}`, tone: 'warn' },
+    blocked === null ? dim(`  ${typed}`) : { text: `  ${glyphs.warn} ${blocked}`, tone: 'warn' },
   ];
 }

@@ -16,7 +16,7 @@ import { staleAfterMs } from '../state/limits.js';
 import type { ShownList } from '../state/lists/shown-list.js';
 import type { EventData, Facts, RouterData, View } from '../state/state.js';
 import { Heading, roomTaken } from './components/heading.js';
-import { cutSpans, justify, Line, type Span, type Spans, widthOf } from './components/line.js';
+import { cutSpans, dim, justify, Line, type Span, type Spans, widthOf } from './components/line.js';
 import { Lines } from './components/lines.js';
 import { sparklineSpans } from './components/spark.js';
 import { filterSpans, keyHintSpans, moreSpans, TableView, useRowsInSight } from './components/table.js';
@@ -141,7 +141,7 @@ function Reasons({ quickFixes, notes, layout }: Pick<OverviewData, 'quickFixes' 
 /** One line for the problems that did not fit and for the notes, with the key that shows them all. */
 function othersSpans({ width, keyOf }: Viewport, hidden: number, notes: readonly QuickFix[]): Spans {
   const hint = keyHintSpans(keyOf('screen-7'));
-  if (hidden > 0) return [{ text: `   … ${formatCount(hidden + notes.length)} more`, tone: 'dim' }, ...hint];
+  if (hidden > 0) return [dim(`   … ${formatCount(hidden + notes.length)} more`), ...hint];
   if (notes.length === 0) return [];
   const title = ` ${glyphs.info} ${plural(notes.length, 'note')}:`;
   const summary = joinPhrases([title, ...notes.map(({ reason }) => phraseOf(reason))], ' ');
@@ -161,7 +161,7 @@ function reasonLines(quickFix: QuickFix, width: number): readonly Spans[] {
       ];
       return justify(first, [{ text: `${hint} `, tone: 'key' }], width);
     }),
-    ...remedy.map((text): Spans => [{ text: `   ${text}`, tone: 'dim' }]),
+    ...remedy.map((text): Spans => [dim(`   ${text}`)]),
   ];
 }
 
@@ -191,7 +191,7 @@ function membersInfo(facts: Facts): Spans {
   ];
   const moving = leader?.raft.transferringTo ?? null;
   return [
-    ...(parts.length === 0 ? [] : [{ text: parts.join(', '), tone: 'dim' as const }]),
+    ...(parts.length === 0 ? [] : [dim(parts.join(', '))]),
     ...(moving === null
       ? []
       : [{ text: `  ${glyphs.warn} transferring leadership to ${moving}`, tone: 'warn' as const }]),
@@ -204,12 +204,7 @@ export function routersInfo(facts: Facts, { views, readAt, error }: RouterData):
     const routers = leaderOf(facts)?.record.status.routers;
     return routers === undefined
       ? []
-      : [
-          {
-            text: `${formatCount(routers.online)} of ${formatCount(routers.known + (routers.missing?.count ?? 0))} online`,
-            tone: 'dim',
-          },
-        ];
+      : [dim(`${formatCount(routers.online)} of ${formatCount(routers.known + (routers.missing?.count ?? 0))} online`)];
   }
   const { online, inSync, refused, rejecting, missing } = countRouters(views);
   const well = online === views.length && inSync === views.length;
@@ -241,7 +236,7 @@ export function staleSpans(from: string | undefined): Spans {
 }
 
 function eventsInfo({ rows }: EventData): Spans {
-  return rows.length === 0 ? [] : [{ text: `newest first, ${formatCount(rows.length)} kept`, tone: 'dim' }];
+  return rows.length === 0 ? [] : [dim(`newest first, ${formatCount(rows.length)} kept`)];
 }
 
 /** Width of the texts around the bars of the rate. */
@@ -254,7 +249,7 @@ function rateSpans(facts: Facts, width: number): Spans {
   const commits = facts.nodes.get(lastLeaderOf(facts)?.record.status.node ?? '')?.measured.series.commits ?? [];
   const now = newest(commits, second);
   return [
-    { text: ' Commits/s ', tone: 'dim' },
+    dim(' Commits/s '),
     { text: `${now === null ? '-' : formatRate(now)} `.padEnd(4) },
     ...sparklineSpans(slots(commits, second, Math.min(60, width - rateTextWidth))),
   ];

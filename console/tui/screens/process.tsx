@@ -7,6 +7,7 @@ import type { ProcessOverlay } from '../state/overlays.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
 import { headingSpans } from './components/heading.js';
+import { dim } from './components/line.js';
 import { useViewport } from './components/viewport.js';
 import { sentenceLines } from './text.js';
 
@@ -20,14 +21,14 @@ export function ProcessDialog({ dialog, target }: { readonly dialog: ProcessOver
       : 'The controller is stopped, and its data is moved to a backup in its data directory. It then starts blank, and can be joined.';
   const title = headingSpans({
     title: `${capital(action)} ${id}`,
-    info: [{ text: 'nothing was changed yet', tone: 'dim' }],
+    info: [dim('nothing was changed yet')],
     width,
   });
   return (
     <Dialog
       lines={[title, ...sentenceLines(glyphs.warn, effect, width, 'plain', 'warn')]}
       top={0}
-      prompt={confirmationSpans(viewport, target, confirmationFor(action, id), 'confirm', input)}
+      prompt={confirmationSpans(viewport, target, confirmationFor(action, id), 'confirm', input, null)}
     />
   );
 }

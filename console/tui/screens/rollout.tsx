@@ -20,7 +20,7 @@ import { outcomeRows } from '../state/layout.js';
 import { type RolloutState, rolloutLevels } from '../state/lists/rollout-rows.js';
 import type { RolloutData, RouterData } from '../state/state.js';
 import { Heading, headingSpans } from './components/heading.js';
-import { Line, type Span, type Spans } from './components/line.js';
+import { dim, Line, type Span, type Spans } from './components/line.js';
 import { Lines } from './components/lines.js';
 import { ListScreen, type Pane } from './components/list-screen.js';
 import { useViewport } from './components/viewport.js';
@@ -63,7 +63,7 @@ export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo, pol
   ];
   const routersInfo = routers.readAt === null ? [] : ageSpans(viewport, routers.readAt, routers.error?.message ?? null);
   const overall = value === null ? problemSpans(error) : isUndo ? undoSpans : spoken ? [] : barSpans(value, width - 2);
-  const policySpans: Spans = policy === null ? [] : [{ text: ` ${policy}`, tone: 'dim' }];
+  const policySpans: Spans = policy === null ? [] : [dim(` ${policy}`)];
   const subject = running?.title ?? (position === null ? null : formatPosition(position));
   const title =
     ended === null
@@ -86,17 +86,12 @@ export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo, pol
   );
 }
 
-const undoSpans: Spans = [
-  { text: ' The routers below show the progress of the undo, not of the change.', tone: 'dim' },
-];
+const undoSpans: Spans = [dim(' The routers below show the progress of the undo, not of the change.')];
 
 function outcomeLines(ended: EndedRollout, width: number): readonly Spans[] {
   const { title, outcome, message, startedBy, startedAt } = ended;
   const level = outcome === 'completed' ? 'ok' : outcome === 'failed' ? 'bad' : 'warn';
-  const info: Spans = [
-    { text: outcome, tone: level },
-    { text: `  started by ${startedBy}, ${formatTime(startedAt)}`, tone: 'dim' },
-  ];
+  const info: Spans = [{ text: outcome, tone: level }, dim(`  started by ${startedBy}, ${formatTime(startedAt)}`)];
   return [
     headingSpans({ title: `Rollout of ${title}`, info, width }),
     stageSpans(ended, { text: glyphs[level], tone: level }),
@@ -110,8 +105,7 @@ function stageSpans(
   current: Span = { text: '▶', tone: 'strong' },
 ): Spans {
   const items = stages.map((count, at): Span => {
-    const mark: Span =
-      at + 1 < stage ? { text: glyphs.ok, tone: 'ok' } : at + 1 === stage ? current : { text: '·', tone: 'dim' };
+    const mark: Span = at + 1 < stage ? { text: glyphs.ok, tone: 'ok' } : at + 1 === stage ? current : dim('·');
     return { ...mark, text: `  ${mark.text} ${plural(count, 'router')}` };
   });
   return [{ text: ` ${stageText(stage, stages.length)}:` }, ...items];
@@ -174,14 +168,12 @@ function countSpans(rollout: ReportSummary, hasLegend: boolean, isUndo: boolean)
   const counts = { ...countsOf(rollout), ...(isUndo && { applied: 0, undone: rollout.counts.applied }) };
   const present = fills.filter(([state]) => counts[state] > 0);
   const { unconcerned } = rollout.counts;
-  if (present.length === 0 && unconcerned === undefined) return [{ text: ' There are no routers.', tone: 'dim' }];
+  if (present.length === 0 && unconcerned === undefined) return [dim(' There are no routers.')];
   const spans = present.map(([state, fill]) => ({
     text: ` ${hasLegend ? `${fill} ` : ''}${formatCount(counts[state])} ${state} `,
     tone: rolloutLevels[state],
   }));
-  return unconcerned === undefined
-    ? spans
-    : [...spans, { text: ` ${formatCount(unconcerned)} not concerned`, tone: 'dim' }];
+  return unconcerned === undefined ? spans : [...spans, dim(` ${formatCount(unconcerned)} not concerned`)];
 }
 
 function countsOf({ counts }: ReportSummary): Readonly<Record<RolloutState, number>> {

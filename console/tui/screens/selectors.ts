@@ -88,15 +88,15 @@ const details: {
 } = {
   members: (viewport, row, state) => memberLines(viewport, state, row),
   hosts: (viewport, row, state) => hostLines(viewport, state, row),
-  register: (viewport, row) => registerEntryLines(viewport, row),
+  register: registerEntryLines,
   routers: (viewport, row, state) => routerLines(viewport, state, state.routers, row),
-  model: (viewport, row) => entityLines(viewport, row),
-  events: (viewport, row) => eventLines(viewport, row),
+  model: entityLines,
+  events: eventLines,
   history: (viewport, row, { history }) => historyLines(viewport, history, row),
   incidents: (viewport, row, { history }) => historyLines(viewport, history, rowOfIncident(row)),
-  changes: (viewport, row) => pastChangeLines(viewport, row),
+  changes: pastChangeLines,
   operations: (viewport, { id }, state) => watchingLines(viewport, state, id, []),
-  snapshots: (viewport, row) => snapshotLines(viewport, row),
+  snapshots: snapshotLines,
 };
 
 function detailLines<Name extends DetailedList>(viewport: Viewport, state: State, name: Name): readonly Spans[] {

@@ -11,7 +11,7 @@ import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay, UndoOverla
 import { fieldLinesOf, warningLines } from './change.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
-import { headingSpans, waitingSpan } from './components/heading.js';
+import { dialogHeading, waitingSpan } from './components/heading.js';
 import { inputSpans } from './components/input.js';
 import type { Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
@@ -28,8 +28,6 @@ export function Stages({ dialog, target }: { readonly dialog: StagesOverlay; rea
 }
 
 function promptSpans(viewport: Viewport, target: Target, dialog: StagesOverlay): Spans {
-  if (target.barred !== null)
-    return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${target.barred}`, tone: 'warn' }];
   const confirmation = stagesConfirmation(dialog, target.cluster);
   return confirmationSpans(viewport, target, confirmation, `${verbs[dialog.aim.type]} the rollout`, dialog.input);
 }
@@ -40,32 +38,32 @@ function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: Stage
     aim.type === 'start'
       ? `Roll out ${aim.edit.kind === 'undo' ? `the undo of ${aim.edit.change}` : `config ${aim.edit.base?.name}`}`
       : `${titles[aim.type]} the rollout of ${aim.rollout.title}`;
-  const title = (info: Spans): Spans => headingSpans({ title: what, info, width });
-  if (form !== null) return [title([{ text: 'nothing is changed yet', tone: 'dim' }]), ...formLines(form, width)];
+  const title = dialogHeading(what, width);
+  if (form !== null) return [title('nothing is changed yet', 'dim'), ...formLines(form, width)];
   const back =
     aim.type === 'start'
       ? [settingsLine(viewport, aim.settings), keyLine(viewport.keyOf('back'), backText(aim.edit))]
       : [];
   switch (phase.step) {
     case 'planning':
-      return [title([waitingSpan('planning the stages', viewport.now - phase.since)])];
+      return [title(waitingSpan('planning the stages', viewport.now - phase.since))];
     case 'sending':
-      return [title([waitingSpan('asking the leader', viewport.now - phase.since)])];
+      return [title(waitingSpan('asking the leader', viewport.now - phase.since))];
     case 'refused':
       if (phase.error.details?.['mayBeDone'] === true)
         return [
-          title([{ text: 'unknown: it may or may not be done', tone: 'bad' }]),
+          title('unknown: it may or may not be done', 'bad'),
           ...errorLines({ ...phase.error, remedy: 'The Rollout screen shows the result.' }, width),
         ];
       // The remedies for a start name flags of the command line.
       return [
-        title([{ text: 'not done', tone: 'bad' }]),
+        title('not done', 'bad'),
         ...errorLines(aim.type === 'start' ? { ...phase.error, remedy: '' } : phase.error, width),
         ...back,
       ];
     case 'shown':
       return [
-        title([{ text: 'nothing is changed yet', tone: 'dim' }]),
+        title('nothing is changed yet', 'dim'),
         ...warningLines(aim.type === 'start' ? aim.prepared?.warnings : [], width),
         ...sentencesOf(viewport, aim, isDetached).flatMap((sentence) =>
           sentenceLines(glyphs.info, sentence, width, 'info'),

@@ -10,7 +10,7 @@ import { glyphs, type Tone } from '../../presentation/tones.js';
 import { countersInWords } from '../state/data/counters.js';
 import type { Message } from '../state/messages.js';
 import type { TextSearch } from '../state/state.js';
-import { Line, type Spans } from './components/line.js';
+import { dim, Line, type Spans } from './components/line.js';
 import { Lines } from './components/lines.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { markMatches } from './text-matches.js';
@@ -44,15 +44,14 @@ export function TextScreen(props: TextScreenProps) {
   });
   const from = Math.max(0, Math.min(top, lastPageTop));
   const where: Spans = [
-    {
-      text: ` lines ${formatCount(from + 1)} to ${formatCount(Math.min(lines.length, from + room))} of ${formatCount(lines.length)}  `,
-      tone: 'dim',
-    },
+    dim(
+      ` lines ${formatCount(from + 1)} to ${formatCount(Math.min(lines.length, from + room))} of ${formatCount(lines.length)}  `,
+    ),
     {
       text: viewport.keysOf(from + room < lines.length ? ['down', 'page-down'] : ['up', 'page-up']),
       tone: 'key',
     },
-    { text: ' scroll', tone: 'dim' },
+    dim(' scroll'),
   ];
   return (
     <Box flexDirection="column">
@@ -68,9 +67,9 @@ function searchSpans({ keysOf }: Viewport, { text, current }: TextSearch, count:
   if (count === 0) return [{ text: ` no match for "${text}"`, tone: 'warn' }];
   const keys = keysOf(['next-match', 'previous-match']);
   return [
-    { text: ` match ${formatCount(current + 1)} of ${formatCount(count)} for "${text}"  `, tone: 'dim' },
+    dim(` match ${formatCount(current + 1)} of ${formatCount(count)} for "${text}"  `),
     { text: keys, tone: 'key' },
-    { text: keys === '' ? '' : ' next, previous', tone: 'dim' },
+    dim(keys === '' ? '' : ' next, previous'),
   ];
 }
 
@@ -87,10 +86,7 @@ export function fieldLines(fields: readonly Field[], width: number): readonly Sp
   const names = cutNames(whole, nameWidth);
   return fields.flatMap(({ value, tone }, at) =>
     wrapPhrase(value, Math.max(10, width - nameWidth - 4)).map(
-      (line, index): Spans => [
-        { text: `  ${fitted(index === 0 ? (names[at] ?? '') : '', nameWidth)} `, tone: 'dim' },
-        { ...line, tone },
-      ],
+      (line, index): Spans => [dim(`  ${fitted(index === 0 ? (names[at] ?? '') : '', nameWidth)} `), { ...line, tone }],
     ),
   );
 }
@@ -126,11 +122,7 @@ export function reasonLines(reasons: readonly Reason[], width: number): readonly
 
 /** A key, and what it does here. */
 export function keyLine(key: string, what: string): Spans {
-  return [
-    { text: '   Press ', tone: 'dim' },
-    { text: key, tone: 'key' },
-    { text: ` to ${what}`, tone: 'dim' },
-  ];
+  return [dim('   Press '), { text: key, tone: 'key' }, dim(` to ${what}`)];
 }
 
 /** Counters with their descriptions, side by side if there is room. */

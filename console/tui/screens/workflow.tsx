@@ -22,8 +22,8 @@ import type { PreparingOverlay, WorkflowOverlay } from '../state/overlays.js';
 import type { State } from '../state/state.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
-import { headingSpans, waitingSpan } from './components/heading.js';
-import type { Spans } from './components/line.js';
+import { dialogHeading, headingSpans, waitingSpan } from './components/heading.js';
+import { dim, type Spans } from './components/line.js';
 import {
   findingLines,
   impactLines,
@@ -89,44 +89,40 @@ function promptSpans(viewport: Viewport, target: Target, dialog: WorkflowOverlay
       { text: viewport.keyOf('again'), tone: 'key' },
     ];
   }
-  if (target.withheld !== null)
-    return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${target.withheld}`, tone: 'warn' }];
-  return confirmationSpans(viewport, target, workflowConfirmation(dialog), 'confirm', dialog.input);
+  return confirmationSpans(viewport, target, workflowConfirmation(dialog), 'confirm', dialog.input, target.withheld);
 }
 
 function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverlay): readonly Spans[] {
   const { width } = viewport;
   const { phase } = dialog;
   const what = `${aimWords[dialog.aim.type]}${operationTitle(dialog)}`;
-  const title = (info: Spans): Spans => headingSpans({ title: capital(what), info, width });
+  const title = dialogHeading(capital(what), width);
   switch (phase.step) {
     case 'planning':
       return [
-        title([
+        title(
           waitingSpan(
             ['recover', 'new-cluster'].includes(dialog.parameters.workflow)
               ? 'asking the controllers'
               : 'the leader is running the checks',
             viewport.now - phase.since,
           ),
-        ]),
+        ),
       ];
     case 'asking':
       return dialog.aim.type === 'cancel' ? cancelLines(viewport, records, title, dialog.aim.operation) : [];
     case 'starting':
       return [
-        title([waitingSpan('requesting it', viewport.now - phase.since)]),
+        title(waitingSpan('requesting it', viewport.now - phase.since)),
         ...(phase.plan === null ? [] : [...lossLines(viewport, dialog, phase.plan), ...planLines(phase.plan, width)]),
       ];
     case 'planned': {
       const age = viewport.now - phase.at;
       return [
-        title([
-          {
-            ...volatile(formatAge(age), (time) => `nothing was changed yet; checked ${time} ago`),
-            tone: age > 30_000 ? 'warn' : 'dim',
-          },
-        ]),
+        title(
+          volatile(formatAge(age), (time) => `nothing was changed yet; checked ${time} ago`),
+          age > 30_000 ? 'warn' : 'dim',
+        ),
         ...outdatedLines(dialog, width),
         ...(phase.how === null
           ? []
@@ -138,22 +134,12 @@ function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverl
     }
     case 'refused':
       return [
-        title([
-          {
-            text: phase.during === 'plan' ? 'the checks could not be run' : refusedInfo(phase.retry !== null),
-            tone: 'bad',
-          },
-        ]),
+        title(phase.during === 'plan' ? 'the checks could not be run' : refusedInfo(phase.retry !== null), 'bad'),
         ...errorLines(phase.error, width),
         ...againLines(viewport.keyOf('again'), phase),
       ];
     case 'watching':
-      return watchingLines(
-        viewport,
-        records,
-        phase.operation,
-        phase.error === null ? [] : errorLines(phase.error, width),
-      );
+      return watchingLines(viewport, records, phase.operation, errorLines(phase.error, width));
   }
 }
 
@@ -180,13 +166,13 @@ const aimWords = { start: '', resume: 'resume: ', cancel: 'cancel: ' } as const;
 function cancelLines(
   viewport: Viewport,
   records: Records,
-  title: (info: Spans) => Spans,
+  title: ReturnType<typeof dialogHeading>,
   id: string,
 ): readonly Spans[] {
   const { width } = viewport;
   const what = 'Its steps will be undone. The leader refuses if a step has begun that cannot be undone.';
   return [
-    title([{ text: 'it keeps running until you confirm', tone: 'dim' }]),
+    title('it keeps running until you confirm', 'dim'),
     ...sentenceLines(glyphs.info, what, width, 'info'),
     [],
     // Leave out the record's own title, because the dialog already shows it.
@@ -226,7 +212,7 @@ function recordLines(
   next: (operation: OperationView) => readonly Spans[],
 ): readonly Spans[] {
   const held = records.operations.byId.get(id);
-  if (held === undefined) return [...problem, [{ text: ' Reading the record of the operation ...', tone: 'dim' }]];
+  if (held === undefined) return [...problem, [dim(' Reading the record of the operation ...')]];
   const silent = viewport.now - held.heardAt;
   const request = records.connection.up ? '; requesting its record' : '';
   const warning = volatile(formatDuration(silent), (time) => ` ${glyphs.warn} No update for ${time}${request}.`);

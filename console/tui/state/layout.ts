@@ -131,19 +131,7 @@ function roomOf(state: State, name: ListName): number {
       return schedulesRows(state);
     case 'snapshots':
       return Math.max(1, body - schedulesRows(state) - unprunedLines(state).length - 5);
-    case 'members':
-    case 'routers':
-    case 'changes':
-    case 'events':
-    case 'operations':
-    case 'contexts':
-    case 'history':
-    case 'incidents':
-    case 'log':
-    case 'register':
-    case 'hosts':
-    case 'model':
-    case 'rollout':
+    default:
       return Math.max(1, body - headed - rowsAbove(state, name));
   }
 }

@@ -38,7 +38,7 @@ export interface Participants {
 
 /** Leaves out withdrawn routers, and those that the rollout disables, which go offline without being lost. */
 export function participantsOf(given: Stage, isInService: (router: string) => boolean): Participants {
-  const stage = { ...given, model: cached(given.model) };
+  const stage = { ...given, model: readingOnce(given.model) };
   const { rollout, plan } = stage;
   const [changeOf, isWithdrawn] = [changesIn(stage), withdrawalIn(stage)];
   const all = [
@@ -176,7 +176,7 @@ function withdrawalIn(stage: Stage): (router: Pick<Participant, 'id' | 'stage'>)
 }
 
 /** Each router is read several times, and thousands of them may share a config. */
-function cached(model: Stage['model']): Stage['model'] {
+function readingOnce(model: Stage['model']): Stage['model'] {
   const read = new Map<string, Entity | undefined>();
   return {
     get(kind, id) {

@@ -4,7 +4,7 @@
  */
 
 import { hasReached, unhealthyOf } from '../../../messaging/rules/rollout/reports.js';
-import { boundedCache, type Cache } from '../../../messaging/util/caches.js';
+import { boundedCache, type Cache, cached } from '../../../messaging/util/caches.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
@@ -85,7 +85,7 @@ export class ReportCounter {
       const { kind, id, version } = rejection;
       const held = this.#model.get(kind, id);
       const key = [requireMeta(this.#model).position.timeline.id, kind, id, version, held?.version, held?.updatedAt];
-      return cached(this.#lastChanges, key.join('/'), () => lastChangeOf(this.#model, rejection));
+      return sharedSearch(this.#lastChanges, key.join('/'), () => lastChangeOf(this.#model, rejection));
     });
   }
 
@@ -117,7 +117,7 @@ export class ReportCounter {
 
   async #commandAt(position: Position): Promise<CommandChanges> {
     const key = `${position.timeline.id}/${position.index}`;
-    const command = await cached(this.#commands, key, () => CommandChanges.at(this.#model, position));
+    const command = await sharedSearch(this.#commands, key, () => CommandChanges.at(this.#model, position));
     await command.catchUp();
     return command;
   }
@@ -233,11 +233,11 @@ function certaintyOf({ final, rejection }: Extract<RouterVerdict, { state: 'reje
   return final === undefined ? 1 : final ? 2 : 0;
 }
 
-function cached<T>(known: Cache<string, Promise<T>>, key: string, search: () => Promise<T>): Promise<T> {
-  const found = known.get(key);
-  if (found !== undefined) return found;
-  const searching = search();
-  known.set(key, searching);
-  searching.catch(() => known.delete(key));
-  return searching;
+/** A search that fails is forgotten, so that the next request repeats it. */
+function sharedSearch<T>(known: Cache<string, Promise<T>>, key: string, search: () => Promise<T>): Promise<T> {
+  return cached(known, key, () => {
+    const searching = search();
+    searching.catch(() => known.delete(key));
+    return searching;
+  });
 }

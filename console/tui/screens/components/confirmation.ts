@@ -2,6 +2,7 @@
 
 import { type Confirmation, quotedConfirmation } from '../../../presentation/confirmation.js';
 import { cells, cutMiddle } from '../../../presentation/text.js';
+import { glyphs } from '../../../presentation/tones.js';
 import { clusterText } from '../../state/data/contexts.js';
 import type { TextInput } from '../../state/input/text-input.js';
 import type { State } from '../../state/state.js';
@@ -27,7 +28,9 @@ export function confirmationSpans(
   confirmation: Confirmation,
   purpose: string,
   input: TextInput,
+  barred = target.barred,
 ): Spans {
+  if (barred !== null) return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${barred}`, tone: 'warn' }];
   const room =
     width -
     cells(` Type ${quotedConfirmation(confirmation)}: ▏`) -

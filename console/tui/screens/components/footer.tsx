@@ -6,7 +6,7 @@ import { type Binding, keyLabel } from '../../key-bindings.js';
 import type { TextInput } from '../../state/input/text-input.js';
 import { type FlashLines, flashIndent } from '../../state/layout.js';
 import { inputSpans } from './input.js';
-import { justify, Line, type Spans, widthOf } from './line.js';
+import { dim, justify, Line, type Spans, widthOf } from './line.js';
 import { Lines } from './lines.js';
 import { useViewport } from './viewport.js';
 
@@ -52,7 +52,7 @@ function flashSpans({ level, sentence, remedy }: Flash): readonly Spans[] {
     ...sentence.map(
       (text, row): Spans => [{ text: `${row === 0 ? ` ${glyphs[level]} ` : indent}${text}`, tone: level }],
     ),
-    ...remedy.map((text): Spans => [{ text: `${indent}${text}`, tone: 'dim' }]),
+    ...remedy.map((text): Spans => [dim(`${indent}${text}`)]),
   ];
 }
 
@@ -60,7 +60,7 @@ function filterSpans({ input, forms, applyKey, cancelKey }: Filter): Spans {
   return [
     { text: ' /', tone: 'key' },
     ...inputSpans(input),
-    { text: `   ${applyKey} applies, ${cancelKey} cancels, ${forms}`, tone: 'dim' },
+    dim(`   ${applyKey} applies, ${cancelKey} cancels, ${forms}`),
   ];
 }
 
@@ -79,10 +79,7 @@ function keySpans(bindings: readonly Binding[], right: Spans, width: number): Sp
 }
 
 function footerEntry({ keys, footer = '' }: Binding): Spans {
-  return [
-    { text: ` ${keyLabel(keys[0] ?? '')}`, tone: 'key' },
-    { text: ` ${footer} `, tone: 'dim' },
-  ];
+  return [{ text: ` ${keyLabel(keys[0] ?? '')}`, tone: 'key' }, dim(` ${footer} `)];
 }
 
 /**
@@ -103,5 +100,5 @@ function footerRank({ action }: Binding): number {
 
 function cursorSpans(cursor: FooterProps['cursor']): Spans {
   if (cursor === null || cursor.count === 0) return [];
-  return [{ text: `${formatCount(cursor.index + 1)} of ${formatCount(cursor.count)} `, tone: 'dim' }];
+  return [dim(`${formatCount(cursor.index + 1)} of ${formatCount(cursor.count)} `)];
 }

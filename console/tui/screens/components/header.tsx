@@ -11,7 +11,7 @@ import { toneOfMark } from '../../state/data/contexts.js';
 import { mainScreens, screenTitles } from '../../state/input/navigation.js';
 import { moreTabs, type Tab } from '../../state/tabs.js';
 import { badgeTone } from '../../theme.js';
-import { justify, type Span, type Spans } from './line.js';
+import { dim, justify, type Span, type Spans } from './line.js';
 import { Lines } from './lines.js';
 import { useViewport } from './viewport.js';
 
@@ -47,11 +47,11 @@ export function Header({
   const clock = spoken ? '' : `  ${formatClock(wallTime(viewport))} `;
   const left: Spans = [{ text: ' Quorate ', tone: 'heading' }, ...clusterSpans(cluster, mark), ...crumbSpans(crumbs)];
   const right: Spans = [
-    { text: operator, tone: 'dim' },
+    dim(operator),
     { text: restriction === null ? '' : `  ${restriction}`, tone: 'warn' },
-    { text: clock, tone: 'dim' },
+    dim(clock),
   ];
-  const more: Span = { text: tabs.length < mainScreens.length ? moreTabs : '', tone: 'dim' };
+  const more: Span = dim(tabs.length < mainScreens.length ? moreTabs : '');
   const lines = [
     justify(left, right, width),
     healthSpans(health, width),
@@ -90,7 +90,7 @@ function clusterSpans(cluster: string, mark: ContextMark): Spans {
 
 function crumbSpans(crumbs: readonly string[]): Spans {
   return crumbs.flatMap((text, index): Span[] => [
-    { text: ' › ', tone: 'dim' },
+    dim(' › '),
     { text, tone: index === crumbs.length - 1 ? 'strong' : 'dim' },
   ]);
 }

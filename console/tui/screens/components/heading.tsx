@@ -1,6 +1,6 @@
 /** The heading of a section: its title, summary information, and a rule that extends to the right edge. */
 
-import { volatile } from '../../../../messaging/util/phrase.js';
+import { asPhrase, type Phrase, volatile } from '../../../../messaging/util/phrase.js';
 import { formatAge } from '../../../presentation/format.js';
 import { cells, cutMiddle } from '../../../presentation/text.js';
 import { Line, type Span, type Spans, widthOf } from './line.js';
@@ -44,4 +44,9 @@ export function roomTaken(title: string, info: Spans): number {
 
 export function Heading(props: HeadingProps) {
   return <Line spans={headingSpans(props)} width={props.width} />;
+}
+
+/** Returns a function that makes the heading of a dialog, with the state that the dialog is in. */
+export function dialogHeading(title: string, width: number): (state: string | Phrase, tone?: Span['tone']) => Spans {
+  return (state, tone) => headingSpans({ title, info: [{ tone, ...asPhrase(state) }], width });
 }

@@ -5,10 +5,9 @@ import type { Phrase } from '../../../../messaging/util/phrase.js';
 import { cells, clean, cut } from '../../../presentation/text.js';
 import type { Tone } from '../../../presentation/tones.js';
 import { withAsciiMarks } from '../../ascii-marks.js';
-import type { Theme } from '../../theme.js';
+import { type Theme, themeFor } from '../../theme.js';
 import { PaintedText } from './canvas.js';
 import { paint } from './paint.js';
-import { useTheme } from './theme-context.js';
 import { useViewport } from './viewport.js';
 
 export interface Span extends Phrase {
@@ -122,7 +121,10 @@ export function joinedSpans(spans: Spans): Spans {
 function DrawnLine({ spans, width, selected = false }: LineProps) {
   const shown = cutSpans(spans, width);
   return (
-    <PaintedText text={paintedLine(useTheme(), shown, width, selected)} width={selected ? width : widthOf(shown)} />
+    <PaintedText
+      text={paintedLine(useContext(ThemeContext), shown, width, selected)}
+      width={selected ? width : widthOf(shown)}
+    />
   );
 }
 
@@ -140,3 +142,8 @@ function sameLine(a: LineProps, b: LineProps): boolean {
     return span.text === other?.text && span.tone === other.tone && span.stableText === other.stableText;
   });
 }
+
+/** A piece of text that needs no attention. */
+export const dim = (text: string) => ({ text, tone: 'dim' }) as const;
+
+export const ThemeContext = createContext<Theme>(themeFor('none', 'none'));

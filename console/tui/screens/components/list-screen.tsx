@@ -3,7 +3,7 @@ import { Box, useIsScreenReaderEnabled } from 'ink';
 import { formatCount } from '../../../presentation/format.js';
 import type { ShownList } from '../../state/lists/shown-list.js';
 import { Heading } from './heading.js';
-import { Line, type Spans } from './line.js';
+import { dim, Line, type Spans } from './line.js';
 import { Lines } from './lines.js';
 import { filterSpans, TableView, useRowsInSight } from './table.js';
 import { useViewport, type Viewport } from './viewport.js';
@@ -47,7 +47,7 @@ function Selected({ details: { height, linesOf } }: { readonly details: Details 
   const lines = linesOf(viewport);
   const hidden = lines.length - height;
   const more: Spans = [
-    { text: `   … ${formatCount(hidden + 1)} more lines: `, tone: 'dim' },
+    dim(`   … ${formatCount(hidden + 1)} more lines: `),
     { text: viewport.keyOf('enter'), tone: 'key' },
   ];
   const shown = hidden > 0 ? [...lines.slice(0, height - 1), more] : lines;

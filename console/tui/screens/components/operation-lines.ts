@@ -6,7 +6,7 @@ import { impactRows, shownFindings, shownStep, trailOf, verdictOf } from '../../
 import { fitted } from '../../../presentation/text.js';
 import { glyphs, type Level, type Tone } from '../../../presentation/tones.js';
 import { remedyLines, sentenceLines } from '../text.js';
-import type { Span, Spans } from './line.js';
+import { dim, type Span, type Spans } from './line.js';
 
 /** The finding with which the dialog of a restore begins, and which `planLines` leaves out. */
 export const isLoss = ({ check }: Finding): boolean => check === 'what-is-lost';
@@ -20,7 +20,7 @@ export function planLines(plan: OperationPlan, width: number): readonly Spans[] 
     [],
     ...impactLines(plan.before, plan.after),
     [{ text: ' Steps', tone: 'strong' }],
-    ...plan.steps.map((step, index): Spans => [{ text: `   ${index + 1}. `, tone: 'dim' }, { text: step.title }]),
+    ...plan.steps.map((step, index): Spans => [dim(`   ${index + 1}. `), { text: step.title }]),
     // Passed checks come last, because they need no attention and would fill a small terminal.
     ...(passed.length === 0 ? [] : [[], [{ text: ' Checks that passed', tone: 'strong' as const }]]),
     ...findingLines(passed, width),
@@ -49,16 +49,13 @@ export function impactLines(before: Impact, after: Impact): readonly Spans[] {
   const rows = impactRows(before, after);
   if (rows.length === 0) return [];
   return [
-    [
-      { text: ` ${fitted('The cluster', 22)}`, tone: 'strong' },
-      { text: `${fitted('now', 4, 'right')}   after`, tone: 'dim' },
-    ],
+    [{ text: ` ${fitted('The cluster', 22)}`, tone: 'strong' }, dim(`${fitted('now', 4, 'right')}   after`)],
     ...rows.map(({ name, before: from, after: to, trend }): Spans => {
       const tone: Tone = trend === 'worse' ? 'warn' : trend === 'better' ? 'ok' : to === from ? 'dim' : 'plain';
       return [
-        { text: `   ${fitted(capital(name), 20)}`, tone: 'dim' },
+        dim(`   ${fitted(capital(name), 20)}`),
         { text: fitted(String(from), 4, 'right') },
-        { text: ' → ', tone: 'dim' },
+        dim(' → '),
         { text: to < 0 ? 'no quorum' : String(to), tone },
         { text: trend === 'worse' ? `  ${glyphs.warn} fewer` : trend === 'better' ? '  more' : '', tone },
       ];

@@ -1,5 +1,6 @@
 /** Adds the escape sequences for a tone to a text (ECMA-48, SGR). */
 
+import { cached, memoized } from '../../../../messaging/util/caches.js';
 import type { Tone } from '../../../presentation/tones.js';
 import type { Looks, Theme } from '../../theme.js';
 
@@ -16,15 +17,12 @@ interface Sequences {
 }
 
 /** Caches the sequences, because every line of a frame needs them. */
-const made = new WeakMap<Theme, Map<string, Sequences>>();
+const madeFor = memoized((_theme: Theme) => new Map<string, Sequences>());
 
 function sequencesFor(theme: Theme, tone: Tone, selected: boolean): Sequences {
-  const ofTheme = made.get(theme) ?? new Map<string, Sequences>();
-  made.set(theme, ofTheme);
-  const key = `${tone} ${selected}`;
-  const sequences = ofTheme.get(key) ?? sequencesOf(selected ? onSelection(theme, tone) : theme[tone]);
-  ofTheme.set(key, sequences);
-  return sequences;
+  return cached(madeFor(theme), `${tone} ${selected}`, () =>
+    sequencesOf(selected ? onSelection(theme, tone) : theme[tone]),
+  );
 }
 
 /** On an inverted row each colour would become a background, so the whole row uses one style. */

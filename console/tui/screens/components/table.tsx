@@ -8,7 +8,7 @@ import { cells, cut, cutNames, fitted, wrap } from '../../../presentation/text.j
 import { topOf } from '../../state/lists/rows.js';
 import type { ShownList, ShownRow } from '../../state/lists/shown-list.js';
 import type { ListView } from '../../state/state.js';
-import { Line, type Span, type Spans, spokenText } from './line.js';
+import { dim, Line, type Span, type Spans, spokenText } from './line.js';
 import { useViewport } from './viewport.js';
 
 /** A column with its index in the list's full set of columns, which does not change when other columns are dropped. */
@@ -86,7 +86,7 @@ export function TableView({ list, width, height, titles = true, active }: TableP
     <Box flexDirection="column" width={width} height={height + (titles ? 1 : 0)} aria-role="table">
       {titles && !spoken ? <Line spans={titleSpans(placed, view.sort)} width={width} /> : null}
       {visible.length === 0 && height > 0 ? (
-        <Line spans={[{ text: `  ${emptyText(list, keyOf('back'))}`, tone: 'dim' }]} width={width} />
+        <Line spans={[dim(`  ${emptyText(list, keyOf('back'))}`)]} width={width} />
       ) : null}
       {visible.map((row, index) => {
         const selected = active && list.hasSelection && top + index === cursor;
@@ -150,14 +150,9 @@ export function filterSpans({ view: { filter, sort, marks }, columns, count, tot
   return [
     ...(filter === ''
       ? []
-      : [
-          { text: `  /${filter}`, tone: 'accent' as const },
-          { text: ` ${formatCount(count)} of ${formatCount(total)}`, tone: 'dim' as const },
-        ]),
+      : [{ text: `  /${filter}`, tone: 'accent' as const }, dim(` ${formatCount(count)} of ${formatCount(total)}`)]),
     ...(marks.length === 0 ? [] : [{ text: `  * ${formatCount(marks.length)} selected`, tone: 'accent' as const }]),
-    ...(column === undefined
-      ? []
-      : [{ text: `  by ${column.title}${sort?.descending === true ? ', descending' : ''}`, tone: 'dim' as const }]),
+    ...(column === undefined ? [] : [dim(`  by ${column.title}${sort?.descending === true ? ', descending' : ''}`)]),
   ];
 }
 
@@ -170,7 +165,7 @@ export function moreSpans(list: ShownList, height: number, key: string, width: n
   if (hidden <= 0) return [];
   const count = height === 0 ? 'show all' : `${formatCount(hidden)} more`;
   const fits = cells(`  … ${count} (key 3)`) <= width;
-  return [{ text: fits ? `  … ${count}` : '  …', tone: 'dim' }, ...keyHintSpans(key)];
+  return [dim(fits ? `  … ${count}` : '  …'), ...keyHintSpans(key)];
 }
 
 export function keyHintSpans(key: string, tone: Span['tone'] = 'dim'): Spans {

@@ -10,18 +10,13 @@ import { toQuorateError, type WireError } from '../../../../messaging/wire/error
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { mergeEdit } from '../../../model-files/apply/merge-edit.js';
 import { entityYaml, parseDocuments, patchOf } from '../../../model-files/formats/entity-document.js';
-import {
-  type Confirmation,
-  confirmationFor,
-  isConfirmed,
-  quotedConfirmation,
-} from '../../../presentation/confirmation.js';
+import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
 import type { EntityWrite } from '../../../rollout/check-write.js';
 import { keysIn } from '../../key-bindings.js';
 import { clusterText } from '../data/contexts.js';
 import { readEntity, readModel } from '../data/model-data.js';
-import { flash, flashed } from '../input/navigation.js';
+import { flash, flashed, unconfirmed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { changeTimeoutMs } from '../limits.js';
 import type { Answer, Effect, Message, Request, Step } from '../messages.js';
@@ -161,11 +156,8 @@ function nameless(kind: string): WireError {
 /** Handles Enter: writes the change if the typed confirmation matches exactly, and otherwise shows what to type. */
 export function confirmChange(state: State, dialog: ChangeOverlay): Step<State> {
   if (dialog.phase.step !== 'shown') return [state, []];
-  const barred = barredBy(state);
-  if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
-  const confirmation = confirmationOf(dialog, state.cluster);
-  if (!isConfirmed(dialog.input.text, confirmation))
-    return [flash(state, 'info', `Type ${quotedConfirmation(confirmation)} to confirm.`), []];
+  const hint = unconfirmed(state, barredBy(state), dialog.input.text, confirmationOf(dialog, state.cluster));
+  if (hint !== null) return hint;
   const count = state.count + 1;
   return write({ ...state, count }, dialog, `${state.nonce}-${count}`);
 }

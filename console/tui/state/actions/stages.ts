@@ -5,23 +5,18 @@ import { defaultBakeMs, offeredStages, parseStages } from '../../../../messaging
 import type { QuorateError } from '../../../../messaging/wire/errors.js';
 import { isUnfinished, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import { patchOf } from '../../../model-files/formats/entity-document.js';
-import {
-  type Confirmation,
-  confirmationFor,
-  isConfirmed,
-  quotedConfirmation,
-} from '../../../presentation/confirmation.js';
+import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
 import { servingStatus } from '../../../presentation/rejections.js';
 import { causeText, sparedText, undoneText } from '../../../presentation/stages.js';
 import type { Action } from '../../key-bindings.js';
 import { edited } from '../input/moves.js';
-import { flash, flashed, goTo } from '../input/navigation.js';
+import { flash, flashed, goTo, unconfirmed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { undoTimeoutMs } from '../limits.js';
 import type { Answer, Effect, Message, Outcome, Step } from '../messages.js';
 import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay, UndoOverlay } from '../overlays.js';
-import { paletteHint, placeOf, type State, withView } from '../state.js';
+import { paletteHint, placeOf, type State, withDialog, withView } from '../state.js';
 import { barredBy } from './offers.js';
 import { readForm } from './stage-form.js';
 
@@ -72,7 +67,7 @@ export function inStageForm(
   action: Action | null,
   text: string,
 ): Step<State> {
-  const show = (next: StageForm | null): Step<State> => [put(state, dialog, { form: next }), []];
+  const show = (next: StageForm | null): Step<State> => [withDialog(state, dialog, { form: next }), []];
   if (action === 'back' || dialog.aim.type !== 'start') return show(null);
   if (action === 'next' && form.focus === 'stages') return show({ ...form, focus: 'bake' });
   if (action === 'next' || action === 'enter') {
@@ -134,21 +129,15 @@ export function stagesConfirmation({ aim }: StagesOverlay, cluster: string): Con
   return confirmationFor(action, name, name);
 }
 
-function put(state: State, dialog: StagesOverlay, change: Partial<StagesOverlay>): State {
-  return withView(state, { overlay: { ...dialog, ...change } });
-}
-
 function dialogFor({ view: { overlay } }: State, number: number): StagesOverlay | null {
   return overlay?.kind === 'stages' && overlay.number === number ? overlay : null;
 }
 
 export function confirmStages(state: State, dialog: StagesOverlay): Step<State> {
   const { aim, number } = dialog;
-  const [barred, confirmation] = [barredBy(state), stagesConfirmation(dialog, state.cluster)];
-  if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
-  if (!isConfirmed(dialog.input.text, confirmation))
-    return flashed(state, 'info', `Type ${quotedConfirmation(confirmation)} to confirm.`);
-  const sending = put(state, dialog, { phase: { step: 'sending', since: state.now } });
+  const hint = unconfirmed(state, barredBy(state), dialog.input.text, stagesConfirmation(dialog, state.cluster));
+  if (hint !== null) return hint;
+  const sending = withDialog(state, dialog, { phase: { step: 'sending', since: state.now } });
   if (aim.type === 'start')
     return aim.prepared === null ? [state, []] : [sending, [{ type: 'start-rollout', number, prepared: aim.prepared }]];
   if (aim.type === 'resume')
@@ -168,8 +157,8 @@ export function takeStagesPlanned(
 ): State {
   const dialog = dialogFor(state, number);
   if (dialog?.aim.type !== 'start') return state;
-  if (!outcome.ok) return put(state, dialog, { phase: { step: 'refused', error: outcome.error } });
-  return put(state, dialog, { aim: { ...dialog.aim, prepared: outcome.value }, phase: { step: 'shown' } });
+  if (!outcome.ok) return withDialog(state, dialog, { phase: { step: 'refused', error: outcome.error } });
+  return withDialog(state, dialog, { aim: { ...dialog.aim, prepared: outcome.value }, phase: { step: 'shown' } });
 }
 
 /** The rollout is driven even if the operator has closed the dialog in the meantime. */
@@ -200,5 +189,5 @@ export function takeRolloutOutcome(state: State, outcome: Outcome<StagedRollout>
 function refused(state: State, dialog: StagesOverlay | null, { error }: Extract<Outcome<never>, { ok: false }>): State {
   return dialog === null
     ? flash(state, 'bad', error.message, error.remedy)
-    : put(state, dialog, { phase: { step: 'refused', error } });
+    : withDialog(state, dialog, { phase: { step: 'refused', error } });
 }

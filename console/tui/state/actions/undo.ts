@@ -1,19 +1,13 @@
 import { isUncertainAfter } from '../../../../messaging/clients/api/may-be-done.js';
 import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
-import {
-  type Confirmation,
-  confirmationFor,
-  isConfirmed,
-  quotedConfirmation,
-} from '../../../presentation/confirmation.js';
+import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { countsText } from '../../../presentation/past-changes.js';
 import type { Action } from '../../key-bindings.js';
 import { clusterText } from '../data/contexts.js';
-import { edited, scrolled, stride } from '../input/moves.js';
-import { flash, flashed } from '../input/navigation.js';
+import { inDialog } from '../input/moves.js';
+import { flash, flashed, unconfirmed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
-import { bodyRows } from '../layout.js';
 import { undoTimeoutMs } from '../limits.js';
 import { readChanges } from '../lists/change-list.js';
 import type { Answer, Step } from '../messages.js';
@@ -94,10 +88,7 @@ export function inUndo(state: State, dialog: UndoOverlay, action: Action | null,
   if (action === 'overwrite' && phase.step === 'planned' && mayOverwrite(dialog))
     return plan(state, { ...pick(dialog), overwrite: phase.plan.position.index });
   if (action === 'enter') return confirm(state, dialog);
-  const by = stride(action, bodyRows(state) - 4);
-  if (by !== null) return [withDialog(state, dialog, { top: scrolled(state, dialog.top, by) }), []];
-  const input = mayTypeUndo(dialog) ? edited(dialog.input, action, text) : null;
-  return input === null ? [state, []] : [withDialog(state, dialog, { input }), []];
+  return [inDialog(state, dialog, action, text, mayTypeUndo(dialog)), []];
 }
 
 const pick = ({ change, only, overwrite }: UndoOverlay) => ({ change, only, overwrite });
@@ -110,13 +101,10 @@ function again(state: State, dialog: UndoOverlay): Step<State> {
 }
 
 function confirm(state: State, dialog: UndoOverlay): Step<State> {
-  const { phase, input } = dialog;
+  const { phase } = dialog;
   if (phase.step !== 'planned' || !mayTypeUndo(dialog)) return close(state, dialog);
-  const barred = barredBy(state);
-  if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
-  const confirmation = undoConfirmation(dialog, state.cluster);
-  if (!isConfirmed(input.text, confirmation))
-    return flashed(state, 'info', `Type ${quotedConfirmation(confirmation)} to confirm.`);
+  const hint = unconfirmed(state, barredBy(state), dialog.input.text, undoConfirmation(dialog, state.cluster));
+  if (hint !== null) return hint;
   return undo(state, dialog, phase.plan, `${state.nonce}-${dialog.number}`);
 }
 

@@ -8,15 +8,10 @@ import { isUncertainAfter } from '../../../../messaging/clients/api/may-be-done.
 import type { OperationView, ParametersView } from '../../../../messaging/index.js';
 import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/rules/operations/confirmed-plan.js';
 import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
-import {
-  type Confirmation,
-  confirmationFor,
-  isConfirmed,
-  quotedConfirmation,
-} from '../../../presentation/confirmation.js';
+import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { keysIn } from '../../key-bindings.js';
 import { takeOperation } from '../data/operations.js';
-import { flash } from '../input/navigation.js';
+import { flash, unconfirmed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { changeTimeoutMs, operationSilentMs } from '../limits.js';
 import type { Answer, Effect, Request, Step } from '../messages.js';
@@ -116,11 +111,8 @@ export function confirm(state: State, dialog: WorkflowOverlay): Step<State> {
     const key = keysIn(state.keymap, ['progress'], ['again']);
     return [flash(state, 'warn', `A check failed. Fix the problem, then check again: ${key}`), []];
   }
-  const withheld = withheldBy(state);
-  if (withheld !== null) return [flash(state, 'warn', `Nothing can be changed: ${withheld}`), []];
-  const confirmation = workflowConfirmation(dialog);
-  if (!isConfirmed(dialog.input.text, confirmation))
-    return [flash(state, 'info', `Type ${quotedConfirmation(confirmation)} to confirm.`), []];
+  const hint = unconfirmed(state, withheldBy(state), dialog.input.text, workflowConfirmation(dialog));
+  if (hint !== null) return hint;
   const count = state.count + 1;
   return start({ ...state, count }, dialog, plan, `${state.nonce}-${count}`);
 }

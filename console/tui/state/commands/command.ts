@@ -1,6 +1,7 @@
 /** A command of the palette and the menus. A command that changes the cluster only opens its dialog, which runs the checks first. */
 import type { Step } from '../messages.js';
-import type { State } from '../state.js';
+import type { MenuItem } from '../overlays.js';
+import { type State, withView } from '../state.js';
 
 export interface Command {
   /** The command in words that can be typed, e.g. `join n4`. */
@@ -39,4 +40,8 @@ export function changing(
 /** As in other programs' menus, an ellipsis marks a command that asks for confirmation before it acts. */
 export function shownTitle({ title, changes }: Pick<Command, 'title' | 'changes'>): string {
   return changes ? `${title} ...` : title;
+}
+
+export function openMenu(state: State, title: string, items: readonly MenuItem[]): Step<State> {
+  return [withView(state, { overlay: { kind: 'menu', title, items, index: 0 } }), []];
 }

@@ -6,8 +6,7 @@ import { flashed, open } from '../input/navigation.js';
 import type { Step } from '../messages.js';
 import type { MenuItem } from '../overlays.js';
 import { placeOf, type State } from '../state.js';
-import { type Command, changing, plain } from './command.js';
-import { openMenu } from './menu.js';
+import { type Command, changing, openMenu, plain } from './command.js';
 import { processMenuItems } from './processes.js';
 import { maySnapshot } from './snapshots.js';
 

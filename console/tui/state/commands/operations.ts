@@ -9,8 +9,7 @@ import { operationsOf } from '../lists/tables.js';
 import type { Step } from '../messages.js';
 import type { MenuItem } from '../overlays.js';
 import type { State } from '../state.js';
-import { type Command, changing } from './command.js';
-import { openMenu } from './menu.js';
+import { type Command, changing, openMenu } from './command.js';
 
 function menuOf(operation: OperationView): readonly MenuItem[] {
   const { id } = operation;

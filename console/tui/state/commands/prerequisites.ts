@@ -3,8 +3,8 @@
  * is replaced by an entry that says what is missing, and opens the screen where the operator can provide it.
  */
 import { configurationOf, leaderOf } from '../../../../messaging/rules/health/members.js';
+import { ownValue } from '../../../../messaging/rules/model/patch.js';
 import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
-import { ofName } from '../../../presentation/of-name.js';
 import { keyFor } from '../../key-bindings.js';
 import { flash, goTo, type MainScreen, open } from '../input/navigation.js';
 import { paletteHint, type State } from '../state.js';
@@ -146,8 +146,8 @@ export function missingWorkflows(state: State, commands: readonly Command[]): re
 
 /** The entry that says what the command with this verb needs; undefined if there is no such command. */
 export function prerequisiteCommand(state: State, verb: string): Command | undefined {
-  const prerequisite = ofName({ ...workflowPrerequisites(state), ...otherPrerequisites(state) }, verb);
-  return prerequisite && explanation(verb, prerequisite);
+  const prerequisite = ownValue({ ...workflowPrerequisites(state), ...otherPrerequisites(state) }, verb);
+  return prerequisite === null ? undefined : explanation(verb, prerequisite);
 }
 
 function explanation(verb: string, { title, needs, remedy, screen }: Prerequisite): Command {

@@ -1,10 +1,10 @@
 /** Commands that kill, start and reset the processes that were handed to the console. */
 import { leaderOf } from '../../../../messaging/rules/health/members.js';
-import { confirmationFor, isConfirmed, quotedConfirmation } from '../../../presentation/confirmation.js';
+import { confirmationFor } from '../../../presentation/confirmation.js';
 import type { Action } from '../../key-bindings.js';
 import { withheldBy } from '../actions/offers.js';
 import { edited } from '../input/moves.js';
-import { flash, flashed } from '../input/navigation.js';
+import { flash, flashed, unconfirmed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import type { Message, Step } from '../messages.js';
 import type { MenuItem, ProcessOverlay } from '../overlays.js';
@@ -56,9 +56,8 @@ export function inProcessDialog(state: State, dialog: ProcessOverlay, key: Actio
     const input = edited(dialog.input, key, text);
     return [input === null ? state : withView(state, { overlay: { ...dialog, input } }), []];
   }
-  const confirmation = confirmationFor(dialog.action, dialog.id);
-  if (!isConfirmed(dialog.input.text, confirmation))
-    return flashed(state, 'info', `Type ${quotedConfirmation(confirmation)} to confirm.`);
+  const hint = unconfirmed(state, null, dialog.input.text, confirmationFor(dialog.action, dialog.id));
+  if (hint !== null) return hint;
   // The cluster may have changed while the dialog was open.
   const refusal = processRefusal(state, dialog);
   return refusal === null ? request(closed, dialog) : flashed(closed, 'warn', `Nothing was changed: ${refusal}`);

@@ -9,8 +9,7 @@ import { flash, flashed } from '../input/navigation.js';
 import { snapshotTimeoutMs } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import { paletteHint, type State } from '../state.js';
-import { type Command, changing, plain } from './command.js';
-import { openMenu } from './menu.js';
+import { type Command, changing, openMenu, plain } from './command.js';
 
 export function snapshotCommands(state: State): readonly Command[] {
   return [...takeCommands(state), ...fileCommands(state)];

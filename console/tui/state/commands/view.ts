@@ -9,8 +9,7 @@ import { columnsOf, withSelection } from '../lists/rows.js';
 import type { Step } from '../messages.js';
 import { type State, withList, withView } from '../state.js';
 import { unheardText } from '../unknown.js';
-import { type Command, plain } from './command.js';
-import { openMenu } from './menu.js';
+import { type Command, openMenu, plain } from './command.js';
 
 export function viewCommands(state: State): readonly Command[] {
   const list = listOf(state);

@@ -1,6 +1,6 @@
 /** Lists the other clusters, one per context, with their health, and switches to one of them. */
 
-import { type Column, none } from '../../../presentation/columns/column.js';
+import { type Column, none, sortedText } from '../../../presentation/columns/column.js';
 import type { ContextMark } from '../../../presentation/context-mark.js';
 import { glyphs, type Tone } from '../../../presentation/tones.js';
 import type { ContextRow, ContextView } from '../clusters.js';
@@ -72,15 +72,7 @@ export const contextColumns: readonly Column<ContextRow, Pick<State, 'origin'>>[
     cell: ({ mark }) => (mark.label === undefined ? none : { text: ` ${mark.label} `, tone: toneOfMark(mark) }),
     by: ({ mark }) => mark.label ?? '',
   },
-  {
-    key: 'cluster',
-    title: 'Cluster',
-    names: true,
-    width: 10,
-    widthMax: 24,
-    cell: (row) => ({ text: row.cluster }),
-    by: (row) => row.cluster,
-  },
+  { key: 'cluster', title: 'Cluster', names: true, width: 10, widthMax: 24, ...sortedText((row) => row.cluster) },
   {
     key: 'leader',
     title: 'Leader',

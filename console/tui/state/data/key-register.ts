@@ -1,7 +1,7 @@
 /** The register of keys and tokens, read from the leader in pages while its screen is open. The console never changes it. */
 import { entryIdOf, keyStateOf } from '../../../../messaging/rules/registers/key-register.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
-import { type Cell, type Column, none, stateCell } from '../../../presentation/columns/column.js';
+import { type Cell, type Column, none, sortedText, stateCell } from '../../../presentation/columns/column.js';
 import { formatTime } from '../../../presentation/format.js';
 import { registerMax, registerPollMs, registerPollMsPerEntry } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
@@ -60,17 +60,10 @@ export const registerColumns: readonly Column<RegisterRow, State>[] = [
     cell: (row, state) => ({ text: holderName(row, state), tone: 'strong' }),
     by: holderName,
   },
-  { key: 'role', title: 'Role', width: 10, cell: ({ role }) => ({ text: role }), by: ({ role }) => role },
-  { key: 'kind', title: 'Kind', width: 5, dropOrder: 1, cell: ({ kind }) => ({ text: kind }), by: ({ kind }) => kind },
+  { key: 'role', title: 'Role', width: 10, ...sortedText(({ role }) => role) },
+  { key: 'kind', title: 'Kind', width: 5, dropOrder: 1, ...sortedText(({ kind }) => kind) },
   { key: 'state', title: 'State', width: 10, cell: keyStateCell, by: ({ state }) => state },
-  {
-    key: 'access',
-    title: 'Access',
-    width: 9,
-    dropOrder: 4,
-    cell: (row) => ({ text: accessText(row) }),
-    by: accessText,
-  },
+  { key: 'access', title: 'Access', width: 9, dropOrder: 4, ...sortedText(accessText) },
   {
     key: 'issued',
     title: 'Issued',

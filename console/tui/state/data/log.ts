@@ -1,7 +1,7 @@
 import type { WireError } from '../../../../messaging/wire/errors.js';
 import { type ApiResult, sinceOf } from '../../../../messaging/wire/schemas/api.js';
-import { type Cell, type Column, none, stateCell } from '../../../presentation/columns/column.js';
-import { formatTime, plural } from '../../../presentation/format.js';
+import { type Cell, type Column, dayAndTimeColumn, none, stateCell } from '../../../presentation/columns/column.js';
+import { plural } from '../../../presentation/format.js';
 import { logBytesMax, logPollMs } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pauseAfter, pollRequest } from '../poll.js';
@@ -66,13 +66,7 @@ function newestWithin(rows: readonly LogRow[]): readonly LogRow[] {
 }
 
 export const logColumns: readonly Column<LogRow>[] = [
-  {
-    key: 'at',
-    title: 'Time',
-    width: 14,
-    cell: ({ at }) => ({ text: formatTime(at).slice(5), tone: 'dim' }),
-    by: ({ at }) => at,
-  },
+  dayAndTimeColumn,
   { key: 'level', title: 'Level', width: 7, cell: levelCell, by: ({ level }) => level },
   {
     key: 'text',

@@ -10,7 +10,7 @@ import { chooseKind, kindsOf } from '../data/model-data.js';
 import { bodyRows, isTooSmall, listRows } from '../layout.js';
 import { copyTextOf } from '../lists/copy.js';
 import { saveRows, toggleMark } from '../lists/marks.js';
-import { cursorOf, marksOf, nextSort, selectedRow, shownRows, withCursor } from '../lists/rows.js';
+import { cursorOf, marksOf, nextSort, selectedRow, withCursor } from '../lists/rows.js';
 import type { KeyPress, Step } from '../messages.js';
 import type { Overlay } from '../overlays.js';
 import { type ListName, placeOf, type ScreenName, type State, type View, withList, withView } from '../state.js';
@@ -203,27 +203,13 @@ function sideways(state: State, by: 1 | -1): Step<State> {
 function inList(state: State, list: ListName, action: Action): Step<State> {
   const height = listRows(state, list);
   const at = cursorOf(state, list);
-  const { rows } = shownRows(state, list);
   const view = state.view.lists[list];
   const put = (change: View['lists'][ListName]): Step<State> => [withList(state, list, change), []];
   const move = (index: number): Step<State> => put(withCursor(state, list, index, height));
+  // Without a selection, the first step down selects the row under the cursor.
+  const by = action === 'down' && selectedRow(state, list) === null ? 0 : stride(action, height);
+  if (by !== null) return move(at + by);
   switch (action) {
-    case 'down':
-      return move(selectedRow(state, list) === null ? at : at + 1);
-    case 'up':
-      return move(at - 1);
-    case 'first':
-      return move(0);
-    case 'last':
-      return move(rows.length - 1);
-    case 'page-down':
-      return move(at + height);
-    case 'page-up':
-      return move(at - height);
-    case 'half-down':
-      return move(at + Math.ceil(height / 2));
-    case 'half-up':
-      return move(at - Math.ceil(height / 2));
     case 'enter':
       return openSelected(state, list);
     case 'mark':

@@ -1,6 +1,7 @@
 /** Moves between screens, and shows flash messages. */
 import { isDeepStrictEqual } from 'node:util';
 import { aimedText } from '../../../presentation/aimed-commands.js';
+import { type Confirmation, isConfirmed, quotedConfirmation } from '../../../presentation/confirmation.js';
 import type { Level } from '../../../presentation/tones.js';
 import type { Action } from '../../key-bindings.js';
 import { followLog } from '../data/log.js';
@@ -136,4 +137,15 @@ export function flash(state: State, level: Level, sentence: string, remedy = '')
 
 export function flashed(state: State, level: Level, sentence: string, effects: readonly Effect[] = []): Step<State> {
   return [flash(state, level, sentence), effects];
+}
+
+/** Says why Enter does not confirm a dialog yet. Null if it does. */
+export function unconfirmed(
+  state: State,
+  barred: string | null,
+  typed: string,
+  asked: Confirmation,
+): Step<State> | null {
+  if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
+  return isConfirmed(typed, asked) ? null : flashed(state, 'info', `Type ${quotedConfirmation(asked)} to confirm.`);
 }

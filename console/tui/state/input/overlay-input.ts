@@ -16,7 +16,7 @@ import { historyMax } from '../limits.js';
 import type { Step } from '../messages.js';
 import type { ChangeOverlay, Overlay, PreparingOverlay, StagesOverlay, WorkflowOverlay } from '../overlays.js';
 import { paletteHint, type State, withDialog, withView } from '../state.js';
-import { edited, scrolled, stride } from './moves.js';
+import { edited, inDialog, scrolled, stride } from './moves.js';
 import { flash, flashed } from './navigation.js';
 import { inputOf } from './text-input.js';
 
@@ -131,11 +131,7 @@ function inWorkflow(state: State, overlay: WorkflowOverlay, action: Action | nul
   if (action === 'actions') return operationActions(state, overlay);
   if (action === 'enter') return confirm(state, overlay);
   if (action === 'entities') return [withDialog(state, overlay, { lists: overlay.lists !== true, top: 0 }), []];
-  const by = stride(action, bodyRows(state) - 4);
-  if (by !== null) return [withDialog(state, overlay, { top: scrolled(state, overlay.top, by) }), []];
-  if (!mayConfirm(overlay)) return [state, []];
-  const input = edited(overlay.input, action, text);
-  return input === null ? [state, []] : [withDialog(state, overlay, { input }), []];
+  return [inDialog(state, overlay, action, text, mayConfirm(overlay)), []];
 }
 
 /** Checks the workflow again. For a restore, a new leader may first have to fetch the file. */
@@ -173,12 +169,7 @@ function inChange(state: State, dialog: ChangeOverlay, action: Action | null, te
   if (action === 'stages') return beginStages(state, dialog);
   if (action === 'again') return changeAgain(state, dialog);
   if (action === 'enter') return confirmChange(state, dialog);
-  const by = stride(action, bodyRows(state) - 4);
-  const put = (change: Partial<ChangeOverlay>): Step<State> => [withDialog(state, dialog, change), []];
-  if (by !== null) return put({ top: scrolled(state, dialog.top, by) });
-  if (dialog.phase.step !== 'shown') return [state, []];
-  const input = edited(dialog.input, action, text);
-  return input === null ? [state, []] : put({ input });
+  return [inDialog(state, dialog, action, text, dialog.phase.step === 'shown'), []];
 }
 
 function inStages(state: State, dialog: StagesOverlay, action: Action | null, text: string): Step<State> {
@@ -194,10 +185,7 @@ function inStages(state: State, dialog: StagesOverlay, action: Action | null, te
   if (action === 'back') return show(aim.type === 'start' && phase.step !== 'sending' ? aim.edit : null);
   if (action === 'again' && phase.step !== 'sending')
     return aim.type === 'start' ? beginStages(state, aim.edit, aim.settings) : beginRolloutAction(state, aim.type);
-  const by = stride(action, bodyRows(state) - 4);
-  if (by !== null) return show({ ...dialog, top: scrolled(state, dialog.top, by) });
-  const input = phase.step === 'shown' ? edited(dialog.input, action, text) : null;
-  return input === null ? [state, []] : show({ ...dialog, input });
+  return [inDialog(state, dialog, action, text, phase.step === 'shown'), []];
 }
 
 /** Closing the dialog is harmless: at most, the leader keeps a copy of the file. */

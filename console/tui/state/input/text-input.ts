@@ -24,7 +24,8 @@ export function insert(input: TextInput, text: string): TextInput {
   };
 }
 
-export type Edit = 'left' | 'right' | 'home' | 'end' | 'erase' | 'erase-next' | 'erase-word' | 'erase-all';
+export const edits = ['left', 'right', 'home', 'end', 'erase', 'erase-next', 'erase-word', 'erase-all'] as const;
+export type Edit = (typeof edits)[number];
 
 export function edit(input: TextInput, how: Edit): TextInput {
   const parts = graphemes(input.text);

@@ -1,7 +1,7 @@
 /** Columns of the lists of events. The command line prints events as lines instead. */
-import type { Column } from '../../../presentation/columns/column.js';
+import { type Column, dayAndTimeColumn, sortedNumber, sortedText } from '../../../presentation/columns/column.js';
 import { type EventRow, isWrite } from '../../../presentation/event-row.js';
-import { formatClock, formatTime } from '../../../presentation/format.js';
+import { formatClock } from '../../../presentation/format.js';
 import { glyphs, levelWords } from '../../../presentation/tones.js';
 import { routerName, routerNameCutter } from '../data/router-entities.js';
 import type { HistoryRow, State } from '../state.js';
@@ -39,15 +39,7 @@ const happenedColumns: readonly Column<HistoryRow, State>[] = [
     }),
     by: (row) => row.level,
   },
-  {
-    key: 'type',
-    title: 'Event',
-    width: 20,
-    widthMax: 26,
-    dropOrder: 2,
-    cell: (row) => ({ text: row.type }),
-    by: (row) => row.type,
-  },
+  { key: 'type', title: 'Event', width: 20, widthMax: 26, dropOrder: 2, ...sortedText((row) => row.type) },
   {
     key: 'source',
     title: 'From',
@@ -68,24 +60,8 @@ const happenedColumns: readonly Column<HistoryRow, State>[] = [
 ];
 
 export const eventColumns: readonly Column<EventRow, State>[] = [
-  {
-    key: 'at',
-    title: 'Time',
-    width: 8,
-    cell: (row) => ({ text: formatClock(row.at), tone: 'dim' }),
-    by: (row) => row.at,
-  },
+  { key: 'at', title: 'Time', width: 8, ...sortedNumber((row) => row.at, formatClock, 'dim') },
   ...happenedColumns,
 ];
 
-export const historyColumns: readonly Column<HistoryRow, State>[] = [
-  {
-    key: 'at',
-    title: 'Time',
-    width: 14,
-    // Omit the year, which is the only part that an operator does not need.
-    cell: (row) => ({ text: formatTime(row.at).slice(5), tone: 'dim' }),
-    by: (row) => row.at,
-  },
-  ...happenedColumns,
-];
+export const historyColumns: readonly Column<HistoryRow, State>[] = [dayAndTimeColumn, ...happenedColumns];
