@@ -31,15 +31,13 @@ export async function examineStopped(
   });
   const all = [...findings, startFinding(start), ...ofHost];
   const wrong = all.filter((finding) => finding.outcome === 'fail');
-  if (out.json) out.printJson({ directory, contents, findings: all, start });
-  else {
-    const subject = wrong.some((finding) => ofHost.includes(finding)) ? 'this host' : directory;
-    const verdict =
-      wrong.length === 0
-        ? `${out.style('good', '✔')} ${directory}: nothing is wrong`
-        : `${out.style('bad', '✖')} ${subject}: ${plural(wrong.length, 'thing is', 'things are')} wrong`;
-    out.print([...findingLines(out, all), '', verdict].join('\n'));
-  }
+
+  const subject = wrong.some((finding) => ofHost.includes(finding)) ? 'this host' : directory;
+  const verdict =
+    wrong.length === 0
+      ? `${out.style('good', '✔')} ${directory}: nothing is wrong`
+      : `${out.style('bad', '✖')} ${subject}: ${plural(wrong.length, 'thing is', 'things are')} wrong`;
+  out.result({ directory, contents, findings: all, start }, () => [...findingLines(out, all), '', verdict]);
   return wrong.length === 0 ? 0 : 1;
 }
 

@@ -8,10 +8,10 @@ import { recoveryRecord } from '../../node/server/start/recovery-record.js';
 import * as storage from '../../node/storage/index.js';
 import { isOfService, startService } from '../deploy/own-place.js';
 import { originOf } from '../local/user.js';
-import { afterwards, confirmNode, nothingDone, type RecoverOptions, showSurvivors } from '../operations/recover.js';
+import { afterwards, confirmNode, type RecoverOptions, recoveryJson, showSurvivors } from '../operations/recover.js';
 import { mayBeLost, survivorDifferences } from '../presentation/recovery.js';
 import type { CommandContext } from '../terminal/context.js';
-import { inUse, noSuchDirectory } from './reset.js';
+import { inspectStopped } from './reset.js';
 
 export async function recoverOffline(
   context: CommandContext,
@@ -20,12 +20,7 @@ export async function recoverOffline(
 ): Promise<0> {
   const { out } = context;
   const startedAt = Date.now();
-  const inspect = () => {
-    const found = storage.inspectDirectory(directory);
-    if (!found.exists) throw noSuchDirectory(directory);
-    if (found.locked) throw inUse(directory);
-    return found;
-  };
+  const inspect = () => inspectStopped(directory);
   const first = inspect();
   const owner = { node: given.id ?? given.node, cluster: given.owner, fromRemoved: given.fromRemoved };
   const held = examineForRecovery(first, owner);
@@ -43,9 +38,8 @@ export async function recoverOffline(
     'No other controller was asked. Check that this cluster has no leader, and that no other survivor has a higher last term, or the same last term and a higher last index.',
   ];
   showSurvivors(out, given, view, survivor, losses);
-  const told = { node, survivors: view.survivors, missing: view.missing, silent: view.silent, mayBeLost: losses };
   if (given.dryRun) {
-    if (out.json) out.printJson({ ...told, recovered: false, ...nothingDone });
+    if (out.json) out.printJson(recoveryJson(node, view, losses));
     else out.note('Nothing was changed.');
     return 0;
   }
@@ -73,7 +67,7 @@ export async function recoverOffline(
   const isDeployed = isOfService(directory);
   const start = isDeployed ? `start it with \`${startService}\`` : 'start it';
   out.result(
-    { ...told, recovered: true, ...result },
+    recoveryJson(node, view, losses, result),
     () =>
       `${out.style('good', '✔')} ${directory} begins at ${formatPosition(position)}, with ${node} as the only voter: ${start}\n${afterwards({ out, target: null }, node, result, isDeployed)}`,
   );

@@ -7,39 +7,33 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import * as storage from '../../node/storage/index.js';
 import { type ConfirmFlags, confirm, namedInScript, refuseUnnamed } from '../terminal/confirm.js';
-import type { CommandContext, ExitCode } from '../terminal/context.js';
+import type { CommandContext } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
 
 type Contents = ReturnType<typeof storage.contentsOf>;
 
 type Given = ConfirmFlags & { readonly dataDirectory: string; readonly noBackup: boolean };
 
-export async function confirmAndReset(context: CommandContext, given: Given): Promise<ExitCode> {
+export async function confirmAndReset(context: CommandContext, given: Given): Promise<void> {
   const { out } = context;
   const directory = resolve(given.dataDirectory);
   // The first inspection must not create any file, not even the lock file.
-  const first = storage.inspectDirectory(directory);
-  if (!first.exists) throw noSuchDirectory(directory);
-  if (first.locked) throw inUse(directory);
+  const first = inspectStopped(directory);
   const isPending = storage.pendingReset(directory) !== undefined;
   const found = storage.contentsOf(first);
-  if (given.dryRun || (found.membership === 'blank' && !isPending)) {
-    tell(out, directory, found, { reset: false, backup: null });
-    return 0;
-  }
+  if (given.dryRun || (found.membership === 'blank' && !isPending))
+    return tell(out, directory, found, { reset: false, backup: null });
   const lock = storage.lockDirectory(directory);
   try {
     if (isPending) {
       const backup = storage.finishReset(lock) ?? null;
-      tell(out, directory, found, { reset: true, backup });
-      return 0;
+      return tell(out, directory, found, { reset: true, backup });
     }
     // Examine the directory again under the lock, so that the confirmation describes its present contents.
     const held = storage.contentsOf(storage.inspectDirectory(directory, { lockedByUs: true }));
     await confirmReset(context, given, directory, held);
     const backup = storage.resetDirectory(lock, { keep: !given.noBackup, now: Date.now() });
-    tell(out, directory, held, { reset: true, backup });
-    return 0;
+    return tell(out, directory, held, { reset: true, backup });
   } finally {
     lock.release();
   }
@@ -51,8 +45,12 @@ export function noSuchDirectory(directory: string): QuorateError {
   });
 }
 
-export function inUse(directory: string): QuorateError {
-  return new QuorateError('data-dir-locked', `another process is using the data directory ${directory}`, {
+/** @throws QuorateError unless the directory exists, and no process uses it */
+export function inspectStopped(directory: string) {
+  const found = storage.inspectDirectory(directory);
+  if (!found.exists) throw noSuchDirectory(directory);
+  if (!found.locked) return found;
+  throw new QuorateError('data-dir-locked', `another process is using the data directory ${directory}`, {
     remedy: 'Stop that controller first.',
   });
 }

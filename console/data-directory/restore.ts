@@ -41,11 +41,9 @@ export async function restoreFrom(context: CommandContext, given: RestoreOptions
   );
   const { start, missing } = given.startCommand(isOwnKey, request);
   const about = { directory: request.directory, node: nodeId, cluster, start, missing, found };
-  if (given.dryRun) {
-    tell(context, { ...about, restored: null });
-    return 0;
-  }
-  const restored = await out.during(`Writing ${request.directory}`, offline.restoreOffline(request));
+  const restored = given.dryRun
+    ? null
+    : await out.during(`Writing ${request.directory}`, offline.restoreOffline(request));
   tell(context, { ...about, restored });
   return 0;
 }
@@ -90,14 +88,13 @@ function tell({ out }: CommandContext, { found, restored, ...about }: Told): voi
   if (out.json) {
     const of = { cluster: clusterName, createdAt, createdBy, position: meta.position };
     const result = { clusterId: restored?.clusterId ?? null, position: restored?.position ?? null };
-    out.printJson({
+    return out.printJson({
       ...about,
       file: { path: file, sizeBytes, sha256, ...of },
       entities: countByKind,
       ...result,
       restored: restored !== null,
     });
-    return;
   }
   const { directory, node, cluster, start, missing } = about;
   const pairs = [

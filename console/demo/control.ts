@@ -6,8 +6,7 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import { program } from '../place.js';
 import type { ManagedProcess, ProcessControl, ProcessRequest } from '../tui/state/processes.js';
 import { type Child, startChild } from './processes.js';
-import type { RunningDemo } from './start.js';
-import { type DemoPlan, startRouter } from './start.js';
+import { type DemoPlan, type RunningDemo, startRouter } from './start.js';
 
 export function controlOf(plan: DemoPlan, demo: RunningDemo): ProcessControl {
   const listed = (kind: ManagedProcess['kind'], children: ReadonlyMap<string, Child>): ManagedProcess[] =>
@@ -46,13 +45,11 @@ async function perform(plan: DemoPlan, demo: RunningDemo, { action, id }: Proces
 
 async function reset({ directory }: DemoPlan, id: string): Promise<void> {
   const folder = directory.folder(id);
-  const child = await startChild({
+  const child = await startChild(directory, {
     id,
     name: `the reset of ${id}`,
     command: process.execPath,
     args: [program, 'reset', '--data-dir', folder, '--yes', '--i-understand', id],
-    folder,
-    logFile: directory.logFile(id),
     keep: false,
   });
   const { code } = await child.exited;

@@ -2,6 +2,7 @@ import { isAlive, signalIfThere } from '../../messaging/testing/children.js';
 import { type RunningProcess, startProcess, withoutOwnSettings } from '../../messaging/testing/process.js';
 import { pollUntil } from '../../messaging/util/poll.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { DemoDirectory } from './record.js';
 
 export interface ChildOptions {
   readonly id: string;
@@ -9,8 +10,6 @@ export interface ChildOptions {
   readonly name: string;
   readonly command: string;
   readonly args: readonly string[];
-  readonly folder: string;
-  readonly logFile: string;
   /** True if the process keeps running after the demo has ended. */
   readonly keep: boolean;
 }
@@ -19,7 +18,9 @@ export interface Child extends RunningProcess {
   readonly id: string;
 }
 
-export async function startChild({ id, name, command, args, folder, logFile, keep }: ChildOptions): Promise<Child> {
+export async function startChild(directory: DemoDirectory, options: ChildOptions): Promise<Child> {
+  const { id, name, command, args, keep } = options;
+  const [folder, logFile] = [directory.folder(id), directory.logFile(id)];
   // The launcher turns HTTP off for tests, but the demo shows health and metrics.
   const env = { ...withoutOwnSettings(), QUORATE_HTTP: undefined };
   const running = await startProcess(command, args, { name, cwd: folder, env, logFile, keep, detached: true }).catch(

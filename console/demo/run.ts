@@ -3,23 +3,21 @@
 import { EventEmitter } from 'node:events';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { loginName } from '../local/user.js';
-import type { CommandContext } from '../terminal/context.js';
-import { aborted } from '../terminal/context.js';
+import { aborted, type CommandContext } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
-import type { ConsoleLook } from '../tui/open.js';
-import { showConsole } from '../tui/open.js';
+import { type ConsoleLook, showConsole } from '../tui/open.js';
 import { controlOf } from './control.js';
 import { fleetFolder, planFleet } from './fleet.js';
 import { showHeadless } from './headless.js';
 import { type Child, stopPids } from './processes.js';
 import type { DemoDirectory } from './record.js';
-import type { RunningDemo } from './start.js';
 import {
   type DemoPlan,
   demoCluster,
   fill,
   isAlone,
   launchOptions,
+  type RunningDemo,
   servingStatus,
   startControllers,
   startServer,
@@ -27,12 +25,9 @@ import {
 
 export const defaultControllers = 3;
 
-export interface DemoOptions extends ConsoleLook {
-  readonly directory: DemoDirectory;
-  readonly natsProgram: string;
+export interface DemoOptions extends ConsoleLook, Pick<DemoPlan, 'directory' | 'natsProgram' | 'standalone'> {
   readonly controllers: number;
   readonly routers: number;
-  readonly standalone: boolean;
   readonly mode: 'console' | 'headless' | 'keep';
   /** Arguments of `quorate` that stop a kept demo. */
   readonly stopArguments: string;
@@ -55,12 +50,10 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
     if (!quiet) out.note(`${out.style('dim', seconds, out.io.stderr)}  ${sentence}`);
   };
   const plan: DemoPlan = {
-    directory: options.directory,
-    natsProgram: options.natsProgram,
+    ...options,
     controllers: numbered('ctrl', options.controllers),
     spare: hasSpare(options) ? 'spare' : null,
     routers: numbered('router', options.routers),
-    standalone: options.standalone,
     keep: options.mode === 'keep',
     signal: leaving.signal,
     processEvents: new EventEmitter(),

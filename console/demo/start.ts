@@ -71,20 +71,9 @@ async function startServerOn(plan: DemoPlan, port: number | undefined): Promise<
   return { url, child };
 }
 
-async function startRecorded(
-  { directory, keep }: DemoPlan,
-  { id, name, command, args }: Pick<ChildOptions, 'id' | 'name' | 'command' | 'args'>,
-): Promise<Child> {
-  const child = await startChild({
-    id,
-    name,
-    command,
-    args,
-    keep,
-    folder: directory.folder(id),
-    logFile: directory.logFile(id),
-  });
-  directory.addPid(id, child.pid);
+async function startRecorded({ directory, keep }: DemoPlan, options: Omit<ChildOptions, 'keep'>): Promise<Child> {
+  const child = await startChild(directory, { ...options, keep });
+  directory.addPid(options.id, child.pid);
   return child;
 }
 

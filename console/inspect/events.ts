@@ -11,13 +11,13 @@ import { protocolVersion } from '../../messaging/wire/protocol.js';
 import type { EntityChangeEvent, QuorateEvent } from '../../messaging/wire/schemas/events.js';
 import type { HistoryPage } from '../../messaging/wire/schemas/history.js';
 import { entityTypeOfKind, type ModelChange } from '../../messaging/wire/schemas/model.js';
+import { pageLimit } from '../model-files/cluster/read-routers.js';
 import { eventRowOf } from '../presentation/event-row.js';
 import { formatCount, formatTime } from '../presentation/format.js';
 import { fitted } from '../presentation/text.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { aborted, type CommandContext, usageError } from '../terminal/context.js';
 import { type Output, styleOf } from '../terminal/output.js';
-
 
 interface Wanted {
   readonly kinds: HistoryKind[] | undefined;
@@ -49,7 +49,8 @@ export async function showEvents(context: CommandContext, given: EventOptions): 
     const end = (): void => done.abort();
     signal.addEventListener('abort', end);
     const show = eventPrinter(out, given, end);
-    if (since === undefined && until === undefined) return follow(session, show, done.signal);
+    if (since === undefined && until === undefined)
+      return aborted(done.signal).finally(session.client.watchEvents(show));
     const once = given.once || until !== undefined;
     const read = (): Promise<void> =>
       since !== undefined && 'index' in since
@@ -118,12 +119,6 @@ function timeOf(at: number): string {
   return day === formatTime(Date.now()).slice(0, 10) ? time : `${day} ${time}`;
 }
 
-async function follow({ client }: Session, show: (event: QuorateEvent) => void, done: AbortSignal): Promise<void> {
-  const stop = client.watchEvents(show);
-  await aborted(done);
-  stop();
-}
-
 /**
  * Shows past events, and then live events unless `once` is set. It subscribes before it reads the past, so that no
  * event is missed; the printer drops the duplicates.
@@ -151,8 +146,6 @@ async function replay(
     stop();
   }
 }
-
-const pageLimit = 500;
 
 /** Shows the past events that the controllers have stored, oldest first. */
 async function readPast(

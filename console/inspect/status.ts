@@ -19,6 +19,7 @@ import { cells, wrap } from '../presentation/text.js';
 import { glyphs } from '../presentation/tones.js';
 import { rolloutCommand } from '../rollout/flows/follow.js';
 import { type CommandContext, followUp } from '../terminal/context.js';
+import { markedLines } from '../terminal/operation-lines.js';
 import { type Output, styleOf } from '../terminal/output.js';
 import { printedColumns } from '../terminal/shared-columns.js';
 import { tableLines } from '../terminal/table.js';
@@ -125,14 +126,7 @@ export function healthLines(out: Output, { health, facts }: ClusterView): readon
   const heads = isOneLine
     ? [`${head}  ${out.style('dim', cluster)}`]
     : [head, ...more.map((line) => `  ${out.style('bold', line)}`), `  ${out.style('dim', cluster)}`];
-  const reasons = health.reasons.flatMap((reason) => {
-    const [first = '', ...rest] = wrap(reason.sentence, width);
-    return [
-      `  ${out.style(styleOf(reason.level), glyphs[reason.level])} ${first}`,
-      ...rest.map((line) => `    ${line}`),
-      ...(reason.remedy === '' ? [] : wrap(reason.remedy, width).map((line) => `    ${out.style('dim', line)}`)),
-    ];
-  });
+  const reasons = health.reasons.flatMap((reason) => markedLines(out, reason));
   const insecurity = insecurityOf(facts);
   const banner = insecurity === null ? [] : [out.style('bad', `${glyphs.bad} ${insecurity}`), ''];
   return [...banner, ...heads, ...reasons];

@@ -19,6 +19,7 @@ import { supportedVersions } from '../../messaging/wire/protocol.js';
 import type { QuorateEvent } from '../../messaging/wire/schemas/events.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { readCluster } from '../admin/cluster-view.js';
+import { allRouters, pageLimit } from '../model-files/cluster/read-routers.js';
 import { clockStamp, formatBytes, plural } from '../presentation/format.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import type { CommandContext } from '../terminal/context.js';
@@ -29,7 +30,6 @@ const logBytesMax = 8 * 1_024 * 1_024;
 const eventsMax = 20_000;
 const statusesMax = 5_000;
 const routersMax = 20_000;
-const pageLimit = 500;
 
 export interface BundleOptions extends ClientSettings {
   readonly output?: string;
@@ -50,13 +50,11 @@ export async function writeSupportBundle(context: CommandContext, given: BundleO
   }
   const path = resolve(given.output ?? `quorate-support-${given.cluster}-${clockStamp(Date.now())}.tar.gz`);
   const written = await bundle.write(path);
-  if (out.json) {
-    out.printJson(written);
-    return;
-  }
+
   for (const { name, error } of written.missing) out.warn(`${name}: ${error.message}`);
-  out.print(
-    `${path}  ${out.style('dim', `${plural(written.files.length, 'file')}, ${formatBytes(written.sizeBytes)}`)}`,
+  out.result(
+    written,
+    () => `${path}  ${out.style('dim', `${plural(written.files.length, 'file')}, ${formatBytes(written.sizeBytes)}`)}`,
   );
   out.note('Check it before you send it: it contains names of entities and routers.');
 }
@@ -196,7 +194,7 @@ async function gather(
     ['status.json', () => statusOf(client, given.cluster)],
     ['members.json', () => client.request('members.list', {}, { timeoutMs: given.timeoutMs })],
     ['operations.json', () => client.request('operation.list', { limit: 100 }, { timeoutMs: given.timeoutMs })],
-    ['routers.json', () => allRouters(client)],
+    ['routers.json', () => allRouters(client, {}, undefined, routersMax)],
     ['history.json', () => historyOf(client)],
     ['changes.json', () => lastChanges(client)],
   ];
@@ -233,17 +231,6 @@ async function historyOf(client: ApiClient) {
     events: incident.events.map(({ event_id }) => event_id),
   }));
   return { keptSince, incidents, events };
-}
-
-async function allRouters(client: ApiClient) {
-  const found: unknown[] = [];
-  for (let after: string | undefined; found.length < routersMax; ) {
-    const page = await client.request('routers.list', { after, limit: pageLimit });
-    found.push(...page.routers);
-    after = page.routers.at(-1)?.id;
-    if (!page.more || after === undefined) break;
-  }
-  return found;
 }
 
 /** The newest changes in the journal, at most one page. */

@@ -12,7 +12,7 @@ import { commandOfApply, prefixOf } from '../model-files/apply/apply-command.js'
 import { phasesOf, planApply, type Step } from '../model-files/apply/apply-plan.js';
 import { type Manifest, manifestOf } from '../model-files/apply/manifests.js';
 import { atPlace, closedGate, entityRules } from '../model-files/cluster/entity-rules.js';
-import { readModel, type WholeModel } from '../model-files/cluster/read-model.js';
+import type { WholeModel } from '../model-files/cluster/read-model.js';
 import { type WriteCommand, Writes } from '../model-files/cluster/run-writes.js';
 import { formatCount, plural } from '../presentation/format.js';
 import { clean } from '../presentation/text.js';
@@ -37,7 +37,7 @@ import { type ConfirmFlags, confirm } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, inTarget, usageError } from '../terminal/context.js';
 import { ProgressLine } from '../terminal/progress.js';
 import { type GivenFiles, readFiles } from './input.js';
-import { kinds } from './read.js';
+import { readWhole } from './read.js';
 
 export interface Input extends ClientSettings {
   readonly files: readonly string[];
@@ -180,11 +180,6 @@ async function readAll({ files, kind, set, prune, allowEmpty }: Input): Promise<
 
 const emptyRemedy =
   'Check the path, and the program that wrote the file. If it is meant to be empty, for example to delete all entities of a set, give --allow-empty.';
-
-function readWhole({ out, signal }: CommandContext, client: ApiClient): Promise<WholeModel> {
-  const progress = new ProgressLine(out, 'Reading the model');
-  return readModel({ client, kinds, signal, onProgress: progress.show }).finally(() => progress.end());
-}
 
 async function plan(
   { out }: CommandContext,

@@ -112,7 +112,7 @@ const unreadable = { code: 'import-invalid', remedy: 'Correct the path; - reads 
  */
 async function readFile(file: string, kind: string | undefined): Promise<Source> {
   const where = nameOfGiven(file);
-  const isFile = file !== '-' && isRegularFile(file);
+  const isFile = file !== '-' && tryOr(() => statSync(file).isFile(), false);
   const streamed = isFile && kind === undefined ? streamSource(linesOfFile(file), where) : null;
   if (streamed !== null) return streamed;
   const text = await readGiven(file, unreadable);
@@ -135,10 +135,6 @@ async function fitted(file: Source, client: ApiClient, leader: NodeStatus, signa
   return withoutUnrelatedConfigs(file, async function* () {
     if (hasConfigs) for await (const { entities } of pagesOf(client, 'config', signal)) yield entities;
   });
-}
-
-function isRegularFile(path: string): boolean {
-  return tryOr(() => statSync(path).isFile(), false);
 }
 
 function sumOf(counts: Readonly<Record<string, number>>): number {

@@ -8,8 +8,10 @@ import { formatPosition, type Position, parsePosition } from '../../messaging/wi
 import type { ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { PastChange } from '../../messaging/wire/schemas/changes.js';
 import { type Entity, entityIdSchema } from '../../messaging/wire/schemas/model.js';
+import { readModel, type WholeModel } from '../model-files/cluster/read-model.js';
 import { didYouMean } from '../presentation/suggest.js';
-import { usageError } from '../terminal/context.js';
+import { type CommandContext, usageError } from '../terminal/context.js';
+import { ProgressLine } from '../terminal/progress.js';
 
 export type Written = ApiResult<'model.create'>;
 
@@ -120,4 +122,9 @@ function indexOf(change: string): number {
       'Give it as `quorate model history KIND NAME` shows it, such as r42@3.',
     );
   return position.index;
+}
+
+export function readWhole({ out, signal }: CommandContext, client: ApiClient): Promise<WholeModel> {
+  const progress = new ProgressLine(out, 'Reading the model');
+  return readModel({ client, kinds, signal, onProgress: progress.show }).finally(() => progress.end());
 }

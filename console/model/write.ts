@@ -25,7 +25,7 @@ import { rollOutEdits, stagingOfEdits } from '../rollout/flows/staged-edits.js';
 import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
 import { readRolloutState, type WritePlan } from '../rollout/plan-write.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
-import { confirm, replanning } from '../terminal/confirm.js';
+import { confirm } from '../terminal/confirm.js';
 import { type CommandContext, inTarget, usageError } from '../terminal/context.js';
 import { mergedData, parseSets, parseTags, readFiles, setsWithinData, unquotedInSets } from './input.js';
 import { type PrecheckOptions, precheckCreates, precheckUpdates, type Update, warnOfUnquoted } from './precheck.js';
@@ -173,37 +173,35 @@ export async function editEntity(
   await report('updated', await client.request('model.update', { kind, id, version, patch }));
 }
 
-export async function deleteEntity(context: CommandContext, given: Named): Promise<void> {
-  const attempt = async ({ client, connection }: Session): Promise<void> => {
-    const { kind, ref, requestId } = given;
-    const { entity } = await context.out.during('Asking the leader', entityToChange(client, kind, ref, { requestId }));
-    const state = await readRolloutState(client, given);
-    const plan = await checkedWrites(context, state, {}, [{ type: 'deleted', kind, id: entity.id, patch: {} }]);
-    const report = await reporter(context, client, given, 1, plan);
-    const isExpected = (given.version ?? entity.version) === entity.version;
-    const inTheWay = isExpected ? await rolloutBlockingDeletion(context, state, given, entity) : null;
-    if (inTheWay !== null) context.out.note(abortNotice(inTheWay));
-    if (!given.yes) await refuseReadOnly(connection, given);
-    const recheck = async () => {
-      const now = (await entityToChange(client, kind, entity.id, { requestId })).entity;
-      return now.version === entity.version
-        ? []
-        : [`${kind} ${entity.name} was changed: version ${now.version} instead of ${entity.version}`];
-    };
-    await confirm(context, {
-      action: 'delete',
-      word: entity.name,
-      purpose: `delete this ${given.kind}${inTarget(context)}`,
-      yes: given.yes,
-      recheck,
-    });
-    // Delete only the version that the operator confirmed, not a newer one.
-    const version = given.version ?? (given.yes ? undefined : entity.version);
-    if (inTheWay !== null) await abortForOverride(context, state, inTheWay);
-    const deleted = client.request('model.delete', { kind, id: entity.id, version: inTheWay ? undefined : version });
-    await report('deleted', await context.out.during('Deleting', deleted));
+export async function deleteEntity(context: CommandContext, given: Named, session: Session): Promise<void> {
+  const { client, connection } = session;
+  const { kind, ref, requestId } = given;
+  const { entity } = await context.out.during('Asking the leader', entityToChange(client, kind, ref, { requestId }));
+  const state = await readRolloutState(client, given);
+  const plan = await checkedWrites(context, state, {}, [{ type: 'deleted', kind, id: entity.id, patch: {} }]);
+  const report = await reporter(context, client, given, 1, plan);
+  const isExpected = (given.version ?? entity.version) === entity.version;
+  const inTheWay = isExpected ? await rolloutBlockingDeletion(context, state, given, entity) : null;
+  if (inTheWay !== null) context.out.note(abortNotice(inTheWay));
+  if (!given.yes) await refuseReadOnly(connection, given);
+  const recheck = async () => {
+    const now = (await entityToChange(client, kind, entity.id, { requestId })).entity;
+    return now.version === entity.version
+      ? []
+      : [`${kind} ${entity.name} was changed: version ${now.version} instead of ${entity.version}`];
   };
-  return withSession(context, given, (session) => replanning(() => attempt(session)));
+  await confirm(context, {
+    action: 'delete',
+    word: entity.name,
+    purpose: `delete this ${given.kind}${inTarget(context)}`,
+    yes: given.yes,
+    recheck,
+  });
+  // Delete only the version that the operator confirmed, not a newer one.
+  const version = given.version ?? (given.yes ? undefined : entity.version);
+  if (inTheWay !== null) await abortForOverride(context, state, inTheWay);
+  const deleted = client.request('model.delete', { kind, id: entity.id, version: inTheWay ? undefined : version });
+  await report('deleted', await context.out.during('Deleting', deleted));
 }
 
 /** Finds the entity of an update, and builds its patch. `name` is the entity's name before the update. */

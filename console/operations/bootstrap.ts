@@ -47,26 +47,22 @@ export async function recoverFrom(
   const report = { controllers: [node], signs: [], findings };
   const preview = findingLines(out, findings).join('\n');
   if (given.dryRun)
-    return out.json
-      ? out.printJson({ ...report, clusterId: null })
-      : out.print(`${preview}\nNothing was changed (--dry-run).`);
+    return out.result({ ...report, clusterId: null }, () => `${preview}\nNothing was changed (--dry-run).`);
   out.note(`${preview}\n`);
   const purpose = `restore ${staged.name}${inTarget(context)}, whose old controllers will never serve again`;
   await confirm(context, { action: 'restore', word, purpose, yes: given.yes, inScript: namedInScript(word) });
   await out.during(`Restoring on ${node}`, begin(client, parameters, newRequestId()));
   const { clusterId } = await client.request('status.get', {}, { node });
-  if (out.json) return out.printJson({ ...report, clusterId });
+
   const [joining, others] = [true, false].map((byItself) =>
     blanks.filter((each) => each !== chosen && (each.bootstrapExpect ?? 0) > 1 === byItself).map((each) => each.node),
   );
-  out.print(
-    [
-      `${out.style('good', '✔')} ${node} leads the cluster ${word} alone, with the model of ${staged.name}`,
-      ...(joining?.length ? [`  ${listed(joining)} will join without a command.`] : []),
-      ...(others ?? []).map((id) => `  Join ${id}: \`${followUp(context, 'members join', id)}\``),
-      `  To see what is left: \`${followUp(context, 'status')}\``,
-    ].join('\n'),
-  );
+  out.result({ ...report, clusterId }, () => [
+    `${out.style('good', '✔')} ${node} leads the cluster ${word} alone, with the model of ${staged.name}`,
+    ...(joining?.length ? [`  ${listed(joining)} will join without a command.`] : []),
+    ...(others ?? []).map((id) => `  Join ${id}: \`${followUp(context, 'members join', id)}\``),
+    `  To see what is left: \`${followUp(context, 'status')}\``,
+  ]);
 }
 
 export async function beginEmpty(
@@ -83,10 +79,8 @@ export async function beginEmpty(
     ...signs.map((sign) => `${out.style('warn', '▲')} ${sign}`),
     `${listed(controllers)} would begin an empty cluster. It holds none of the earlier one's entities.`,
   ].join('\n');
-  if (given.dryRun) {
-    if (out.json) return out.printJson({ controllers, signs, clusterId: null });
-    return out.print(`${preview}\nNothing was changed (--dry-run).`);
-  }
+  if (given.dryRun)
+    return out.result({ controllers, signs, clusterId: null }, () => `${preview}\nNothing was changed (--dry-run).`);
   const word = given.cluster;
   refuseUnnamed(given, 'begin an empty cluster', word);
   out.note(`${preview}\n`);

@@ -63,15 +63,8 @@ export async function recoverOnline(context: CommandContext, given: RecoverOptio
       `Continue with the survivor that has the newest log: \`${commandFor(view.survivors[0] ?? chosen)}\`. To discard the newer entries: ${shellOption('leave-behind', names.join(','))}.`,
     );
   }
-  const told = {
-    node: chosen.node,
-    survivors: view.survivors,
-    missing: view.missing,
-    silent: view.silent,
-    mayBeLost: losses,
-  };
   if (given.dryRun) {
-    if (out.json) out.printJson({ ...told, recovered: false, ...nothingDone });
+    if (out.json) out.printJson(recoveryJson(chosen.node, view, losses));
     else
       out.note(
         aimedText(`Nothing was changed. To continue with ${chosen.node}: ${commandFor(chosen)}`, context.target?.flags),
@@ -96,7 +89,7 @@ export async function recoverOnline(context: CommandContext, given: RecoverOptio
   await out.during(`Waiting until ${chosen.node} leads`, untilItLeads(client, chosen.node, requestId));
   const isDeployed = statuses.some(({ host }) => host?.platform === 'systemd');
   out.result(
-    { ...told, recovered: true, ...result },
+    recoveryJson(chosen.node, view, losses, result),
     () =>
       `${out.style('good', '✔')} ${chosen.node} leads alone, at ${formatPosition(result.position)}\n${afterwards(context, chosen.node, result, isDeployed)}`,
   );
@@ -116,14 +109,6 @@ async function recoveredBy(client: ApiClient, requestId: string): Promise<string
 function commandFor({ node, removed }: Survivor): string {
   return `quorate recover ${shellOperands(node, removed ? ' --from-removed' : '')}`;
 }
-
-export const nothingDone = {
-  position: null,
-  lastIndex: null,
-  uncommittedKept: null,
-  removed: null,
-  backup: null,
-};
 
 function survivorLines(out: Output, view: RecoveryView, chosen: Survivor): readonly string[] {
   const dim = (title: string): string => out.style('dim', title);
@@ -191,4 +176,12 @@ export function afterwards(
     .filter((line) => line !== '')
     .map((line) => `  ${out.style('dim', line)}`)
     .join('\n');
+}
+
+const nothingDone = { position: null, lastIndex: null, uncommittedKept: null, removed: null, backup: null };
+
+/** The document for --json. A dry run has no result. */
+export function recoveryJson(node: string, view: RecoveryView, mayBeLost: readonly string[], result?: Told) {
+  const { survivors, missing, silent } = view;
+  return { node, survivors, missing, silent, mayBeLost, recovered: result !== undefined, ...(result ?? nothingDone) };
 }

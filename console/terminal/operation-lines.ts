@@ -7,7 +7,15 @@ import type {
   StepRecord,
 } from '../../messaging/wire/schemas/operations.js';
 import { plural } from '../presentation/format.js';
-import { impactRows, levelOfOperation, shownFindings, shownStep, titleOf, trailOf } from '../presentation/operation.js';
+import {
+  impactRows,
+  levelOfOperation,
+  type ShownFinding,
+  shownFindings,
+  shownStep,
+  titleOf,
+  trailOf,
+} from '../presentation/operation.js';
 import { entityTexts } from '../presentation/restored-entities.js';
 import { cells, wrap } from '../presentation/text.js';
 import { glyphs } from '../presentation/tones.js';
@@ -17,15 +25,18 @@ import { type Output, styleOf } from './output.js';
 const tick = '✔';
 
 export function findingLines(out: Output, findings: readonly Finding[]): readonly string[] {
+  return shownFindings(findings).flatMap((each) => markedLines(out, each, each.level === 'ok' ? tick : undefined));
+}
+
+/** A finding or a reason: its sentence behind the mark of its level, and its remedy below. */
+export function markedLines(out: Output, said: Omit<ShownFinding, 'outcome'>, mark = glyphs[said.level]): string[] {
   const width = out.wrapWidth - 4;
-  return shownFindings(findings).flatMap(({ level, sentence, remedy }) => {
-    const [first = '', ...rest] = wrap(sentence, width);
-    return [
-      `  ${out.style(styleOf(level), level === 'ok' ? tick : glyphs[level])} ${first}`,
-      ...rest.map((line) => `    ${line}`),
-      ...(remedy === '' ? [] : wrap(remedy, width)).map((line) => `    ${out.style('dim', line)}`),
-    ];
-  });
+  const [first = '', ...rest] = wrap(said.sentence, width);
+  return [
+    `  ${out.style(styleOf(said.level), mark)} ${first}`,
+    ...rest.map((line) => `    ${line}`),
+    ...(said.remedy === '' ? [] : wrap(said.remedy, width)).map((line) => `    ${out.style('dim', line)}`),
+  ];
 }
 
 /** Checks that are shown even if they passed, because they describe which data an operation uses or discards. */

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Output } from './output.js';
 
-export const watchEveryMs = 1000;
+const everyMs = 1000;
 
 /** The current state of a list. */
 export interface Shown {
@@ -18,12 +18,6 @@ export interface Shown {
   readonly isLast?: boolean;
 }
 
-export interface Watch {
-  readonly signal: AbortSignal;
-  readonly everyMs?: number;
-  show(): Promise<Shown>;
-}
-
 /**
  * Prints a list once, or repeatedly with `--watch`. `awaited` is the progress text shown while waiting for the first
  * answer.
@@ -34,14 +28,14 @@ export async function printList(
   show: () => Shown | Promise<Shown>,
   awaited = 'Asking the leader',
 ): Promise<void> {
-  if (given.watch) return watch(out, { signal, show: async () => show() });
+  if (given.watch) return watch(out, signal, show);
   const { json, lines, notes = [] } = await out.during(awaited, Promise.resolve(show()));
   if (out.json) out.printJson(json);
   else if (lines.length > 0) out.print(lines.join('\n'));
   for (const note of notes) out.note(note);
 }
 
-export async function watch(out: Output, { signal: stop, everyMs = watchEveryMs, show }: Watch): Promise<void> {
+export async function watch(out: Output, stop: AbortSignal, show: () => Shown | Promise<Shown>): Promise<void> {
   const signal = out.whileRead(stop);
   while (!signal.aborted) {
     const { json, lines: table, notes = [], isLast } = await show();

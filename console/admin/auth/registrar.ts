@@ -12,6 +12,7 @@ import { QuorateError, toQuorateError, validate } from '../../../messaging/wire/
 import { protocolVersion } from '../../../messaging/wire/protocol.js';
 import { type EnrolmentReply, enrolmentRequestSchema } from '../../../messaging/wire/schemas/enrolment.js';
 import { isOwnInbox, subjectPatternsOf, subjectsOf, subjectToken } from '../../../messaging/wire/subjects.js';
+import { aborted } from '../../terminal/context.js';
 import { accessTo, connectAs, registrar } from './access.js';
 import { enrolled, registrarName } from './deployment.js';
 import { markEnrolled, notEnabled } from './model-mark.js';
@@ -45,10 +46,7 @@ export async function runRegistrar(options: RegistrarOptions): Promise<void> {
   const sayRefusal = atMostEvery(refusalSaidEveryMs, say);
   // Handle one enrolment at a time, because each writes the configuration of nats-server.
   const queue = new SerialQueue(waitingMax);
-  const stopped = new Promise<void>((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
-  });
+  const stopped = aborted(signal);
 
   async function handle(message: Msg): Promise<void> {
     const router = subjectToken(message.subject, 1);

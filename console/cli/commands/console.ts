@@ -5,7 +5,7 @@ import { aborted, usageError } from '../../terminal/context.js';
 import { showConsole } from '../../tui/open.js';
 import { themeNames } from '../../tui/theme.js';
 import { clientSettings, fileSetting, setting, switchSetting } from '../config/common.js';
-import { choice, type SettingTable, settingNames } from '../config/setting.js';
+import { choiceValue, type SettingTable, settingNames } from '../config/setting.js';
 import { stageDefaults } from '../flags/rollout.js';
 import { defineCommand } from '../framework/command.js';
 
@@ -17,10 +17,9 @@ export const consoleSettings = {
   theme: setting({
     ...settingNames('theme', 'console.theme'),
     placeholder: 'THEME',
-    choices: themeNames,
     describe: 'dark, light, colour-blind or none',
     defaultText: 'dark; light where the terminal says so (COLORFGBG)',
-    schema: choice(themeNames).optional(),
+    ...choiceValue(themeNames),
   }),
   noMouse: switchSetting({
     ...settingNames('no-mouse', 'console.noMouse'),

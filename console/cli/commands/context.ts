@@ -7,7 +7,6 @@ import { QuorateError } from '../../../messaging/wire/errors.js';
 import { type ContextMark, markColors } from '../../presentation/context-mark.js';
 import {
   type Context,
-  type ContextKey,
   contextNameSchema,
   contextsPath,
   labelSchema,
@@ -20,15 +19,10 @@ import { type Column, tableLines } from '../../terminal/table.js';
 import { printList } from '../../terminal/watch.js';
 import { clientSettings, setting, switchSetting, watchSetting, yesSetting } from '../config/common.js';
 import { configFilePath } from '../config/file.js';
-import { choice, type Setting, type SettingTable, text as textOf } from '../config/setting.js';
-import { argument, defineCommand, defineGroup } from '../framework/command.js';
+import { choiceValue, type Setting, type SettingTable, type SettingValues, text as textOf } from '../config/setting.js';
+import { argument, defineCommand, defineGroup, requiredArgument } from '../framework/command.js';
 
-const nameArgument = argument({
-  placeholder: 'NAME',
-  required: true,
-  describe: 'Name of the context',
-  schema: contextNameSchema,
-});
+const nameArgument = requiredArgument('NAME', 'Name of the context', contextNameSchema);
 
 const knownName = argument({ ...nameArgument, completes: 'context' });
 
@@ -75,9 +69,8 @@ const markSettings = {
   color: setting({
     flag: 'color',
     placeholder: 'COLOR',
-    choices: markColors,
     describe: 'Colour of that label in the console: red, yellow, green or blue',
-    schema: choice(markColors).optional(),
+    ...choiceValue(markColors),
   }),
 } as const satisfies SettingTable;
 
@@ -121,29 +114,15 @@ const addCommand = defineCommand({
   },
 });
 
-type Given = {
-  readonly [Name in keyof typeof given]: (typeof given)[Name] extends Setting<infer Value> ? Value : never;
-};
-
 /** Builds a context from the given flags. Paths are made absolute, because a context can be used from any folder. */
-function contextFrom(values: Partial<Given>): Context {
-  const file = (path: string | undefined): string | undefined => (path === undefined ? undefined : resolve(path));
-  const all: Readonly<Record<ContextKey, string | readonly string[] | undefined>> = {
-    nats: values.nats,
-    cluster: values.cluster,
-    user: values.user,
-    passwordFile: file(values.passwordFile),
-    tokenFile: file(values.tokenFile),
-    nkeySeedFile: file(values.nkeySeedFile),
-    credsFile: file(values.credsFile),
-    'tls.caFile': file(values.tlsCa),
-    'tls.certFile': file(values.tlsCert),
-    'tls.keyFile': file(values.tlsKey),
-    'tls.first': values.tlsFirst === true ? 'true' : undefined,
-    as: values.as,
-    timeout: undefined,
-  };
-  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
+function contextFrom(values: SettingValues<typeof given>): Context {
+  const entries = Object.entries(given).flatMap(([name, { completes }]) => {
+    const value = values[name as keyof typeof given];
+    if (value === undefined || value === false) return [];
+    const stored = Array.isArray(value) ? value : completes === 'file' ? resolve(String(value)) : String(value);
+    return [[clientSettings[name as keyof typeof given].key, stored]];
+  });
+  return Object.fromEntries(entries);
 }
 
 function markFrom({ label, color }: ContextMark): ContextMark {

@@ -9,6 +9,7 @@ import {
   anyText,
   type Completes,
   choice,
+  choiceValue,
   list,
   onOff,
   path,
@@ -30,6 +31,11 @@ export function setting<T>(definition: Definition<T>): Setting<T> {
 /** Declares a switch, which takes no value and is off by default. */
 export function switchSetting(definition: Omit<Definition<boolean>, 'placeholder' | 'schema'>): Setting<boolean> {
   return setting({ ...definition, schema: onOff });
+}
+
+/** Declares a flag with any text as its value. */
+export function textFlag(flag: string, placeholder: string, describe: string): Setting<string | undefined> {
+  return setting({ flag, placeholder, describe, schema: anyText.optional() });
 }
 
 /** Lists all settings of a table under another heading of the help. */
@@ -62,10 +68,9 @@ export const outputSettings = inGroup('Output', {
     flag: 'output',
     alias: 'o',
     placeholder: 'FORMAT',
-    choices: ['json', 'yaml', 'wide', 'name'],
     describe: 'json, yaml, wide (a table with every column, nothing cut) or name (only the names)',
     defaultText: 'a table; into a pipe, with tabs between its values',
-    schema: choice(['json', 'yaml', 'wide', 'name']).optional(),
+    ...choiceValue(['json', 'yaml', 'wide', 'name']),
   }),
   quiet: switchSetting({
     flag: 'quiet',
@@ -97,10 +102,8 @@ const noAddress = 'is not an address of a NATS server, such as nats://host:4222'
 
 export const connectionSettings = inGroup('Connection', {
   nats: setting({
-    flag: 'nats',
+    ...settingNames('nats', 'nats'),
     alias: 's',
-    env: 'QUORATE_NATS',
-    key: 'nats',
     placeholder: 'URL,...',
     repeatable: true,
     describe:
@@ -214,7 +217,7 @@ export const dryRunSetting = (describe = 'Only show what it would do'): Setting<
 
 /** `--i-understand NAME`, which is required in addition to --yes to confirm an irreversible action. */
 export const understoodSetting = (placeholder: string, describe: string): Setting<string | undefined> =>
-  setting({ flag: 'i-understand', placeholder, describe, schema: anyText.optional() });
+  textFlag('i-understand', placeholder, describe);
 
 /** `--watch`, which every list command accepts. */
 export const watchSetting = switchSetting({
@@ -246,9 +249,7 @@ export const nodeSetting = (describe: string, defaultText: string, completes: Co
 
 /** Flag for the id of a controller. Each command describes its use and whether it is required. */
 export const controllerIdFlag = {
-  flag: 'id',
-  env: 'QUORATE_NODE_ID',
-  key: 'node.id',
+  ...settingNames('id', 'node.id', 'node'),
   placeholder: 'ID',
 } as const;
 
@@ -288,15 +289,12 @@ export const parentSetting = switchSetting({
 
 export const logFormatSetting = (key: string): Setting<'json' | 'text' | undefined> =>
   setting({
-    flag: 'log-format',
-    env: 'QUORATE_LOG_FORMAT',
-    key,
+    ...settingNames('log-format', key),
     placeholder: 'FORMAT',
     group: 'Output',
-    choices: ['json', 'text'],
     describe: 'json or text',
     defaultText: 'text on a terminal, else json',
-    schema: choice(['json', 'text']).optional(),
+    ...choiceValue(['json', 'text']),
   });
 
 export const logSettings = {

@@ -111,8 +111,8 @@ export function durationMs(minMs: number, maxMs: number): z.ZodType<number> {
 }
 
 /** The names of a setting with a flag, a key in the config file, and a variable: `QUORATE_LOG_LEVEL` for `log-level`. */
-export function settingNames(flag: string, key: string) {
-  return { flag, env: `QUORATE_${flag.toUpperCase().replaceAll('-', '_')}`, key };
+export function settingNames(flag: string, key: string, ...scope: readonly string[]) {
+  return { flag, env: `QUORATE_${[...scope, flag].join('-').toUpperCase().replaceAll('-', '_')}`, key };
 }
 
 type Range = Readonly<Record<'min' | 'max' | 'byDefault', number>>;
@@ -204,3 +204,11 @@ export function choice<const Choices extends readonly [string, ...string[]]>(
 ): z.ZodType<Choices[number]> {
   return z.enum(choices, { error: `must be one of ${choices.join(', ')}` });
 }
+
+/** The fields of an optional setting or argument whose value is one of some words, which the shell completes. */
+export function choiceValue<const Choices extends readonly [string, ...string[]]>(choices: Choices) {
+  return { choices, schema: choice(choices).optional() };
+}
+
+/** The fields of an optional setting whose value is a list. Its flag may be repeated. */
+export const listValue = <T>(item: z.ZodType<T>) => ({ repeatable: true, schema: list(item).optional() });

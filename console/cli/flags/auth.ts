@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import { managedRoles, nameSchemaOf } from '../../admin/auth/deployment.js';
 import { defaultFolder } from '../../admin/auth/folder-flags.js';
+import { hostSchema } from '../../admin/auth/host.js';
 import {
   connectionSettings,
   dryRunSetting,
@@ -12,13 +13,11 @@ import {
   verboseSetting,
   yesSetting,
 } from '../config/common.js';
-import { choice, path, type SettingTable, text } from '../config/setting.js';
-import { argument } from '../framework/command.js';
+import { choice, list, path, type SettingTable, settingNames, text } from '../config/setting.js';
+import { argument, requiredArgument } from '../framework/command.js';
 
 export const folderSetting = setting({
-  flag: 'dir',
-  env: 'QUORATE_AUTH_DIR',
-  key: 'auth.dir',
+  ...settingNames('dir', 'auth.dir', 'auth'),
   placeholder: 'DIR',
   completes: 'directory',
   describe: 'Folder with the seeds and the configuration of nats-server; anyone who can read it has full access',
@@ -34,15 +33,14 @@ export const reachSetting = setting({
   schema: z.union([z.undefined(), connectionSettings.nats.schema]),
 });
 
-export const reachSettings = {
+export const folderSettings = {
+  directory: folderSetting,
   servers: reachSetting,
   tlsFirst: connectionSettings.tlsFirst,
 } as const satisfies SettingTable;
 
 export const acceptUntestedSetting = switchSetting({
-  flag: 'accept-untested',
-  env: 'QUORATE_AUTH_ACCEPT_UNTESTED',
-  key: 'auth.acceptUntested',
+  ...settingNames('accept-untested', 'auth.acceptUntested', 'auth'),
   describe: 'Trust the confirmation of a server or leaf node that cannot be tested from this machine',
 });
 
@@ -54,12 +52,11 @@ export const roleArgument = argument({
   schema: choice(managedRoles),
 });
 
-export const nameArgument = argument({
-  placeholder: 'NAME',
-  required: true,
-  describe: 'Id of the controller or router, or name of the operator',
-  schema: text(nameSchemaOf('router')),
-});
+export const nameArgument = requiredArgument(
+  'NAME',
+  'Id of the controller or router, or name of the operator',
+  text(nameSchemaOf('router')),
+);
 
 export const keyWorkflowSettings = {
   dryRun: dryRunSetting('Run the checks, and change nothing'),
@@ -70,3 +67,10 @@ export const keyWorkflowSettings = {
   ),
   verbose: verboseSetting(),
 } as const satisfies SettingTable;
+
+/** The fields of a setting that lists hosts. */
+export const hostsValue = {
+  placeholder: 'HOST,...',
+  repeatable: true,
+  schema: z.union([z.undefined(), list(text(hostSchema))]),
+};

@@ -4,8 +4,8 @@ import * as z from 'zod';
 import { entityKindSchema, entityNameSchema } from '../../../messaging/wire/schemas/model.js';
 import { kinds } from '../../model/read.js';
 import { setting } from '../config/common.js';
-import { anyText, repeated } from '../config/setting.js';
-import { argument } from '../framework/command.js';
+import { anyText, choiceValue, repeated } from '../config/setting.js';
+import { argument, requiredArgument } from '../framework/command.js';
 
 export const tagColumnsSetting = setting({
   flag: 'tag-columns',
@@ -38,10 +38,17 @@ export const kindArgument = argument({
   describe: 'Kind of entity: router, service, identity, policy, config or configType',
   schema: typedKind,
 });
-export const refArgument = argument({
-  placeholder: 'NAME',
-  required: true,
-  completes: 'entity',
-  describe: 'Name or id of the entity',
-  schema: entityNameSchema,
-});
+export const refArgument = requiredArgument('NAME', 'Name or id of the entity', entityNameSchema, 'entity');
+
+export const selectorSetting = (describe: string) =>
+  setting({
+    flag: 'selector',
+    alias: 'l',
+    placeholder: 'SELECTOR',
+    repeatable: true,
+    describe,
+    schema: repeated(anyText),
+  });
+
+export const kindSetting = (describe: string) =>
+  setting({ flag: 'kind', placeholder: 'KIND', describe, ...choiceValue(kinds) });

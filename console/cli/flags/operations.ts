@@ -10,7 +10,7 @@ import {
   yesSetting,
 } from '../config/common.js';
 import type { Asked, SettingTable } from '../config/setting.js';
-import { argument } from '../framework/command.js';
+import { requiredArgument } from '../framework/command.js';
 
 export const understoodSettings = {
   understood: understoodSetting(
@@ -31,10 +31,4 @@ export const operationSettings = {
 } as const satisfies SettingTable;
 
 export const operationArgument = (completes: Extract<Asked, `${string}operation`>) =>
-  argument({
-    placeholder: 'ID',
-    required: true,
-    completes,
-    describe: 'Id of the operation',
-    schema: identifierSchema,
-  });
+  requiredArgument('ID', 'Id of the operation', identifierSchema, completes);

@@ -104,6 +104,16 @@ export function argument<T>(definition: Argument<T>): Argument<T> {
   return definition;
 }
 
+/** Declares an argument that must be given. */
+export function requiredArgument<T>(
+  placeholder: string,
+  describe: string,
+  schema: z.ZodType<T>,
+  completes?: Completes,
+): Argument<T> {
+  return { placeholder, required: true, describe, schema, completes };
+}
+
 export function commandLine(path: readonly string[]): string {
   return ['quorate', ...path].join(' ');
 }

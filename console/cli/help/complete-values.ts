@@ -10,9 +10,8 @@ import { factsOf } from '../../admin/cluster-view.js';
 import { contextsPath, readContexts } from '../../session/contexts.js';
 import { withSession } from '../../session/session.js';
 import { type Io, Output } from '../../terminal/output.js';
-import { clientSettings, setting } from '../config/common.js';
+import { clientSettings, textFlag } from '../config/common.js';
 import { resolveSettings, type Sources } from '../config/resolve.js';
-import { anyText } from '../config/setting.js';
 import { type Completion, filesMark, listed, type Question } from './completion.js';
 
 /** Longest wait after the user pressed the completion key. */
@@ -28,12 +27,7 @@ const namesMax = 200;
  */
 const plainWord = /^(?!-)[\p{L}\p{M}\p{N}_.,:@%+=/-]+$/u;
 
-const nodeSetting = setting({
-  flag: 'node',
-  placeholder: 'ID',
-  describe: 'The controller that has the file',
-  schema: anyText.optional(),
-});
+const nodeSetting = textFlag('node', 'ID', 'The controller that has the file');
 
 /**
  * Completes a value from the contexts or by querying the cluster. Never throws. `words` contains the arguments typed so

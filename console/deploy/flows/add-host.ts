@@ -7,7 +7,6 @@ import { fail, warn } from '../../../messaging/rules/operations/finding.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
-import { accessTo } from '../../admin/auth/access.js';
 import { serversOf } from '../../admin/auth/deployment.js';
 import { folderFlags } from '../../admin/auth/folder-flags.js';
 import { openKeys } from '../../admin/auth/keys.js';
@@ -26,6 +25,7 @@ import { adoptPlan, ensureKey, writeBundle } from '../write-bundles.js';
 import {
   currentPlan,
   detourOf,
+  folderAccess,
   installLines,
   keepContext,
   refuseOtherCluster,
@@ -58,7 +58,7 @@ export async function addHost(context: CommandContext, given: AddOptions): Promi
   warnOfAuthority(out, store);
   const bundle = bundleFileOf(store, host.id);
   // Merge with the register twice: the bundle needs all revocations, and its keys are recorded before it is installed.
-  const folder = { ...accessTo(store, detourOf(given, store)), tlsFirst: given.tlsFirst };
+  const folder = folderAccess(given, store);
   if (waits) await openKeys(folder, 'use', Date.now());
   const isMember = waits && (await memberIds(context, given)).includes(host.id);
   if (!given.dryRun) {

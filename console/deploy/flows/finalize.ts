@@ -16,11 +16,6 @@ import { observeMembers, readMembers } from '../rolling/restart.js';
 import { findingsOf, idsOf, type RollingRun } from '../rolling/run.js';
 import { commandTo, lockHost, type RemoteOptions, withAdvice } from './remote.js';
 
-export interface Finality {
-  readonly noFinalize?: boolean;
-  readonly probationMs?: number;
-}
-
 export const finalPurpose = (context: CommandContext): string => `make the upgrade final${inTarget(context)}`;
 
 function choices(context: CommandContext, given: RemoteOptions, { store, rollbackCommand }: RollingRun): string {
@@ -30,7 +25,7 @@ function choices(context: CommandContext, given: RemoteOptions, { store, rollbac
 /** Resolves to whether the upgrade is final. With --node, the upgrade of the last host makes it final. */
 export async function concludeUpgrade(
   context: CommandContext,
-  given: RemoteOptions & Finality,
+  given: RemoteOptions,
   run: RollingRun,
 ): Promise<boolean> {
   const { statuses } = await observeMembers(run.session);
@@ -58,7 +53,7 @@ export async function concludeUpgrade(
 
 export async function confirmAndFinalize(
   context: CommandContext,
-  given: RemoteOptions & Finality,
+  given: RemoteOptions,
   run: RollingRun,
 ): Promise<void> {
   const { out } = context;
@@ -89,7 +84,7 @@ export async function confirmAndFinalize(
   );
 }
 
-async function finalize(context: CommandContext, given: RemoteOptions & Finality, run: RollingRun): Promise<void> {
+async function finalize(context: CommandContext, given: RemoteOptions, run: RollingRun): Promise<void> {
   const { progress, session, store } = run;
   const { probationMs = 0 } = given;
   await progress

@@ -5,7 +5,7 @@ import { basename, relative } from 'node:path';
 import { isLoopback } from '../../../messaging/nats/security.js';
 import { shellOperands, shellOption, shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { accessTo, isDetour } from '../../admin/auth/access.js';
+import { type Access, accessTo, isDetour } from '../../admin/auth/access.js';
 import { authorityWarning } from '../../admin/auth/authority.js';
 import { folderFlags } from '../../admin/auth/folder-flags.js';
 import { isUnicast } from '../../admin/auth/host.js';
@@ -117,11 +117,12 @@ export async function currentPlan(
 ): Promise<HostsPlan> {
   const stored = readHostsPlan(store);
   if (given.cluster !== store.read().cluster) return stored;
-  const folder = {
-    ...accessTo(store, servers ?? detourOf(given, store)),
-    tlsFirst: given.tlsFirst,
-    warn: (sentence: string) => out.warn(sentence),
-  };
+  const folder = { ...folderAccess(given, store, servers), warn: (sentence: string) => out.warn(sentence) };
   const { access } = await openKeys(folder, given.dryRun ? 'read' : 'revoke', Date.now());
   return given.dryRun ? (await operatorMode()).previewPlan(access) : readHostsPlan(store);
+}
+
+/** The folder with the servers through which this command reaches NATS. */
+export function folderAccess(given: ClientSettings, store: AuthStore, servers = detourOf(given, store)): Access {
+  return { ...accessTo(store, servers), tlsFirst: given.tlsFirst };
 }

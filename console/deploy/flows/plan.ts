@@ -226,23 +226,17 @@ function report(
   { store, cluster, hosts, manifests, lines, status }: Made & { store: AuthStore; cluster: string; status: string },
   dryRun: boolean,
 ): void {
-  if (out.json) {
-    out.printJson({ directory: store.directory, cluster, hosts, manifests, dryRun });
-    return;
-  }
   const folder = shortPath(store.directory);
   const held = `the keys of the cluster ${cluster}, and ${manifests === null ? plural(hosts.length, 'bundle') : 'its manifests'}`;
-  out.print(
-    [
-      dryRun ? `Nothing was written (--dry-run). ${folder} would hold ${held}.` : done(out, `${folder} holds ${held}`),
-      out.style('dim', '  Back it up, and keep it private: it gives full access.'),
-      '',
-      ...lines,
-      '',
-      'Then, on this machine:',
-      `  ${status}`,
-    ].join('\n'),
-  );
+  out.result({ directory: store.directory, cluster, hosts, manifests, dryRun }, () => [
+    dryRun ? `Nothing was written (--dry-run). ${folder} would hold ${held}.` : done(out, `${folder} holds ${held}`),
+    out.style('dim', '  Back it up, and keep it private: it gives full access.'),
+    '',
+    ...lines,
+    '',
+    'Then, on this machine:',
+    `  ${status}`,
+  ]);
 }
 
 /** Returns the new plan, after it was confirmed and stored. @throws QuorateError `already-exists`, `not-confirmed` */

@@ -14,6 +14,8 @@ import { RemoteHost } from '../remote-host.js';
 import { type Progress, StoppedWithAdvice } from '../rolling/run.js';
 
 export interface RemoteOptions extends ClientSettings, CheckFlags {
+  readonly noFinalize?: boolean;
+  readonly probationMs?: number;
   readonly sshUser: string;
   readonly only: string | undefined;
   readonly hostTimeoutMs: number;

@@ -27,7 +27,7 @@ import type { CommandContext, ExitCode } from '../../terminal/context.js';
 import { done, Output } from '../../terminal/output.js';
 import { plannedHost, withoutHost } from '../plan.js';
 import { adoptHosts } from '../write-bundles.js';
-import { currentPlan, detourOf, keepContext, refuseOtherCluster } from './folder.js';
+import { currentPlan, detourOf, folderAccess, keepContext, refuseOtherCluster } from './folder.js';
 
 export type HostOptions = ClientSettings & CheckFlags & FolderOptions;
 
@@ -37,7 +37,7 @@ export async function removeHosts(
 ): Promise<ExitCode> {
   const { out } = context;
   const store = new AuthStore(given.directory);
-  const folder = { ...accessTo(store, detourOf(given, store)), tlsFirst: given.tlsFirst };
+  const folder = folderAccess(given, store);
   // Each attempt to connect to a lost host would cost a timeout.
   const answering = await answeringServers(folder);
   const servers = answering.length > 0 ? answering : undefined;

@@ -4,7 +4,6 @@ import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
 import { worseFindings } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { inOrder, plural } from '../../../messaging/util/words.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
-import { accessTo } from '../../admin/auth/access.js';
 import { AuthStore } from '../../admin/auth/store.js';
 import { refuseReadOnly } from '../../admin/read-only.js';
 import { withSession } from '../../session/session.js';
@@ -30,21 +29,17 @@ import {
   type RollingRun,
   StoppedWithAdvice,
 } from '../rolling/run.js';
-import { concludeUpgrade, confirmAndFinalize, type Finality, finalPurpose } from './finalize.js';
-import { currentPlan, detourOf, refuseOtherCluster } from './folder.js';
+import { concludeUpgrade, confirmAndFinalize, finalPurpose } from './finalize.js';
+import { currentPlan, folderAccess, refuseOtherCluster } from './folder.js';
 import { commandTo, lockHost, progressOn, type RemoteOptions } from './remote.js';
 
-export function changeHosts(
-  context: CommandContext,
-  given: RemoteOptions & Finality,
-  target: PackageFile | null,
-): Promise<void> {
+export function changeHosts(context: CommandContext, given: RemoteOptions, target: PackageFile | null): Promise<void> {
   return withHosts(context, given, target, (run, planChecked) =>
     replanning(() => checkAndChange(context, given, run, planChecked)),
   );
 }
 
-export function finalizeHosts(context: CommandContext, given: RemoteOptions & Finality): Promise<void> {
+export function finalizeHosts(context: CommandContext, given: RemoteOptions): Promise<void> {
   return withHosts(context, given, null, (run) => replanning(() => confirmAndFinalize(context, given, run)));
 }
 
@@ -75,7 +70,7 @@ async function withHosts(
       for (const host of chosen) hosts.push(await lockHost(context, given, host));
       const run: RollingRun = {
         store,
-        keyAccess: () => ({ ...accessTo(store, detourOf(given, store)), tlsFirst: given.tlsFirst }),
+        keyAccess: () => folderAccess(given, store),
         plan,
         session,
         target,
@@ -101,7 +96,7 @@ async function withHosts(
 
 async function checkAndChange(
   context: CommandContext,
-  given: RemoteOptions & Finality,
+  given: RemoteOptions,
   run: RollingRun,
   planChecked: Finding,
 ): Promise<void> {

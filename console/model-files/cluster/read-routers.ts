@@ -20,6 +20,7 @@ export async function allRouters(
   client: ApiClient,
   params: { readonly missing?: boolean } = {},
   options?: RequestOptions,
+  countMax = Number.POSITIVE_INFINITY,
 ): Promise<readonly RouterView[]> {
   const found: RouterView[] = [];
   for (;;) {
@@ -29,7 +30,7 @@ export async function allRouters(
       options,
     );
     found.push(...page.routers);
-    if (!page.more || page.routers.length === 0) return found;
+    if (!page.more || page.routers.length === 0 || found.length >= countMax) return found;
   }
 }
 

@@ -12,6 +12,7 @@ import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { byKindAndId, entitiesSha256 } from '../../../messaging/wire/model/entity-hash.js';
 import { positionSchema } from '../../../messaging/wire/position.js';
 import { type Entity, entitySchema } from '../../../messaging/wire/schemas/model.js';
+import type { WholeModel } from '../cluster/read-model.js';
 import { exactNumber, invisibleCause, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
 import { invalidImport } from './invalid-import.js';
 import { toJson, toYaml } from './serialize.js';
@@ -240,4 +241,9 @@ export function refuseChanged(
       : `${where} is incomplete: it should contain ${said} entities, but contains ${found.count}`,
     'Export again. To apply a file that was edited by hand, use `quorate apply -f FILE`.',
   );
+}
+
+export function exportOf({ entities, position, status }: WholeModel, cluster: string, softwareVersion: string) {
+  const exportedAt = new Date().toISOString();
+  return makeExport({ cluster, clusterId: status.clusterId, position, exportedAt, softwareVersion }, entities);
 }

@@ -115,7 +115,7 @@ export async function watchRollout(context: CommandContext, client: ApiClient): 
       isLast: followed === undefined || !isUnfinished(followed) || isWaiting || followed.halted !== undefined,
     };
   };
-  await watch(out, { signal, show });
+  await watch(out, signal, show);
   refuseHalted(followed);
   if (followed?.state === 'undone')
     throw new QuorateError('rollout-failed', `the rollout was ${undoneText(followed)}: ${clean(causeText(followed))}`);

@@ -145,13 +145,11 @@ function firstHeard(shell: Shell, waitMs: number): Promise<void> {
 
 /** Writes the model like `quorate export`. Loaded on demand, because the first screen does not need it. */
 async function exportModel({ client, cluster, version = '' }: ConsoleOptions, fileName: string): Promise<string> {
-  const [{ readModel }, { makeExport, writeExport }] = await Promise.all([
+  const [{ readModel }, { exportOf, writeExport }] = await Promise.all([
     import('../../model-files/cluster/read-model.js'),
     import('../../model-files/formats/export-file.js'),
   ]);
-  const { entities, position, status } = await readModel({ client, kinds: [] });
-  const head = { cluster, clusterId: status.clusterId, position, exportedAt: new Date().toISOString() };
-  const made = makeExport({ ...head, softwareVersion: version }, entities);
+  const made = exportOf(await readModel({ client, kinds: [] }), cluster, version);
   return saveFile(fileName, [...writeExport(made, 'json')].join(''));
 }
 

@@ -34,27 +34,17 @@ export async function addKey({ out }: CommandContext, given: AddOptions): Promis
   const { signsKeys } = modeOf(folder);
   const jwtFile = signsKeys && seedFile === null ? folder.store.jwtFile(given) : undefined;
   const { publicKey } = known(folder.store.read(), role, name);
-  if (out.json)
-    return out.printJson({
-      role,
-      name,
-      access: access ?? null,
-      publicKey,
-      seedFile,
-      jwtFile,
-      ...appliedJson(applied),
-    });
+
   const who = `${role} ${name}${access === undefined ? '' : ` (${access})`}`;
   const outcome = { done: `${who} may connect`, pending: `${who} may connect to the servers that have the change` };
-  out.print(
-    [
-      ...(signsKeys
-        ? [done(out, `${who} has a key; ${applied.reload.sentence}`)]
-        : appliedLines(out, folder, applied, outcome)),
-      ...(seedFile === null ? [] : [`  ${connectionFlags(folder, given)}`]),
-      ...(jwtFile === undefined ? [] : [`  its JWT, for a creds file with its own seed: ${jwtFile}`]),
-    ].join('\n'),
-  );
+  const json = { role, name, access: access ?? null, publicKey, seedFile, jwtFile, ...appliedJson(applied) };
+  out.result(json, () => [
+    ...(signsKeys
+      ? [done(out, `${who} has a key; ${applied.reload.sentence}`)]
+      : appliedLines(out, folder, applied, outcome)),
+    ...(seedFile === null ? [] : [`  ${connectionFlags(folder, given)}`]),
+    ...(jwtFile === undefined ? [] : [`  its JWT, for a creds file with its own seed: ${jwtFile}`]),
+  ]);
 }
 
 /** @throws QuorateError `usage` */
@@ -92,11 +82,7 @@ export async function issueToken({ out }: CommandContext, given: TokenOptions): 
     authority: readFileSync(store.authorityFile, 'utf8'),
     expiresAt,
   });
-  if (out.json) {
-    out.printJson({ router, token, expiresAt, reload: told });
-    return;
-  }
-  out.print(token);
+  out.result({ router, token, expiresAt, reload: told }, () => token);
   out.note(`It works once, until ${new Date(expiresAt).toISOString()}; ${told.sentence}.`);
   if (scope === 'own') out.note('Its key will be able to read only its own part of the model.');
   if (router !== given.name) out.note(`The router ${given.name} has the id ${router}, under which it will connect.`);

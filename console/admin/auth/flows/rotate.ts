@@ -86,11 +86,7 @@ function report(out: Output, access: Access, given: RotateSettings, applied: Rec
   const seedFile = signsKeys && !existsSync(file) ? '' : file;
   const isPushed = !signsKeys || applied.servers.length > 0;
   const code = isPushed ? exitCodeOf(access, applied) : 0;
-  if (out.json) {
-    const { publicKey } = known(access.store.read(), role, name);
-    out.printJson({ role, name, publicKey, seedFile, oldKeyIsGood: keepOld, ...appliedJson(applied) });
-    return code;
-  }
+
   const hasNew = `${who} has a new key, ${seedFile === '' ? 'which it created and stored itself' : `in ${seedFile}`}`;
   const outcome = dropOld
     ? {
@@ -98,15 +94,15 @@ function report(out: Output, access: Access, given: RotateSettings, applied: Rec
         pending: `the old key of ${who} may still work on servers that lack the change`,
       }
     : { done: hasNew, pending: `${hasNew}, but not every server is known to have the change` };
-  out.print(
-    [
-      ...(isPushed ? appliedLines(out, access, applied, outcome) : [done(out, hasNew)]),
-      ...operationLines(applied),
-      ...(keepOld
-        ? [`  then: quorate auth rotate ${role} ${shellOperands(name, ` --drop-old${flagsOf(access).dirAndNats}`)}`]
-        : []),
-    ].join('\n'),
-  );
+
+  const { publicKey } = known(access.store.read(), role, name);
+  out.result({ role, name, publicKey, seedFile, oldKeyIsGood: keepOld, ...appliedJson(applied) }, () => [
+    ...(isPushed ? appliedLines(out, access, applied, outcome) : [done(out, hasNew)]),
+    ...operationLines(applied),
+    ...(keepOld
+      ? [`  then: quorate auth rotate ${role} ${shellOperands(name, ` --drop-old${flagsOf(access).dirAndNats}`)}`]
+      : []),
+  ]);
   return code;
 }
 

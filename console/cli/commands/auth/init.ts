@@ -1,6 +1,5 @@
 /** `quorate auth init`, `set` and `certificate`: create a deployment, and maintain the files of its NATS servers. */
 
-import * as z from 'zod';
 import { keyModes } from '../../../../messaging/nats/permissions.js';
 import { shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
@@ -18,19 +17,21 @@ import { fileNames } from '../../../admin/auth/nats-config.js';
 import { AuthStore } from '../../../admin/auth/store.js';
 import { usageError } from '../../../terminal/context.js';
 import { done } from '../../../terminal/output.js';
-import { connectionSettings, setting, switchSetting, yesSetting } from '../../config/common.js';
-import { anyText, choice, integer, list, path, text } from '../../config/setting.js';
-import { folderSetting, reachSettings } from '../../flags/auth.js';
+import { connectionSettings, setting, switchSetting, textFlag, yesSetting } from '../../config/common.js';
+import { choice, integer, list, path, text } from '../../config/setting.js';
+import { folderSetting, folderSettings, hostsValue } from '../../flags/auth.js';
 import { defineFolderCommand, defineGroup } from '../../framework/command.js';
 
-const hostList = list(text(hostSchema));
-const reloadCommandSetting = setting({
-  flag: 'reload-command',
-  placeholder: 'COMMAND',
-  describe:
-    'Shell command to run after each change, which copies the files of nats/ to the hosts and reloads the servers',
-  schema: anyText.optional(),
-});
+const natsHosts = {
+  flag: 'nats-host',
+  describe: 'Names or addresses of the hosts of the NATS servers, as clients reach them',
+  ...hostsValue,
+};
+const reloadCommandSetting = textFlag(
+  'reload-command',
+  'COMMAND',
+  'Shell command to run after each change, which copies the files of nats/ to the hosts and reloads the servers',
+);
 const defaultHost = '127.0.0.1';
 const defaultPort = 4222;
 
@@ -63,14 +64,7 @@ export const authInitCommand = defineFolderCommand({
       defaultText: 'static',
       schema: choice(keyModes).default('static'),
     }),
-    hosts: setting({
-      flag: 'nats-host',
-      placeholder: 'HOST,...',
-      repeatable: true,
-      describe: 'Names or addresses of the hosts of the NATS servers, as clients reach them',
-      defaultText: defaultHost,
-      schema: hostList.default([defaultHost]),
-    }),
+    hosts: setting({ ...natsHosts, defaultText: defaultHost, schema: list(text(hostSchema)).default([defaultHost]) }),
     port: setting({
       flag: 'nats-port',
       placeholder: 'PORT',
@@ -132,41 +126,36 @@ export const authInitCommand = defineFolderCommand({
     const access = { store, deployment };
     const configuration = `${folder}/${fileNames.server}`;
     const identities = deployment.identities.filter(({ role }) => role !== 'registrar');
-    if (out.json) {
-      out.printJson({
-        directory: store.directory,
-        cluster: deployment.cluster,
-        configuration,
-        authority: store.authorityFile,
-        identities: identities.map((each) => ({
-          role: each.role,
-          name: each.name,
-          access: each.access ?? null,
-          publicKey: each.publicKey,
-          seedFile: keyPathOf(access, each),
-        })),
-      });
-      return;
-    }
+    const json = {
+      directory: store.directory,
+      cluster: deployment.cluster,
+      configuration,
+      authority: store.authorityFile,
+      identities: identities.map((each) => ({
+        role: each.role,
+        name: each.name,
+        access: each.access ?? null,
+        publicKey: each.publicKey,
+        seedFile: keyPathOf(access, each),
+      })),
+    };
     const [controller, operator] = [given.controllers[0] ?? '', given.operators[0] ?? ''];
     const flagsOf = (role: ManagedRole, name: string): string => connectionFlags(access, { role, name });
     const { natsFolder } = given;
     const toStart = natsFolder === undefined ? configuration : `${natsFolder}/${fileNames.server}`;
     const hasHostFolders = folder !== store.natsFolder && deployment.hosts.length > 1;
-    out.print(
-      [
-        done(out, `${store.directory} holds ${identities.length} identities of the cluster ${deployment.cluster}`),
-        `  the NATS server   nats-server -c ${shellWord(toStart)}`,
-        ...(toStart === configuration
-          ? []
-          : [`                    first copy the files of ${folder} into ${natsFolder} on its host`]),
-        ...(hasHostFolders ? [`                    each host has its own folder in ${store.directory}/hosts`] : []),
-        `  a controller      quorate node ${shellOption('id', controller)} --data-dir DIR ${flagsOf('controller', controller)}`,
-        `  an operator       quorate console ${flagsOf('operator', operator)}`,
-        `  a router          quorate auth enrol router NAME --dir ${shellWord(store.directory)}`,
-        out.style('dim', `  Keep ${store.directory} private: it gives full access.`),
-      ].join('\n'),
-    );
+    out.result(json, () => [
+      done(out, `${store.directory} holds ${identities.length} identities of the cluster ${deployment.cluster}`),
+      `  the NATS server   nats-server -c ${shellWord(toStart)}`,
+      ...(toStart === configuration
+        ? []
+        : [`                    first copy the files of ${folder} into ${natsFolder} on its host`]),
+      ...(hasHostFolders ? [`                    each host has its own folder in ${store.directory}/hosts`] : []),
+      `  a controller      quorate node ${shellOption('id', controller)} --data-dir DIR ${flagsOf('controller', controller)}`,
+      `  an operator       quorate console ${flagsOf('operator', operator)}`,
+      `  a router          quorate auth enrol router NAME --dir ${shellWord(store.directory)}`,
+      out.style('dim', `  Keep ${store.directory} private: it gives full access.`),
+    ]);
     if (given.mode === 'static')
       out.note(
         'These are static keys. For a new deployment, --mode operator is recommended: it needs no reloads, and all operators share one register of keys.',
@@ -227,16 +216,8 @@ export const authCertificateCommand = defineFolderCommand({
   summary: 'Create a new certificate for the NATS servers',
   description: `A certificate is valid for ${serverDays} days, or until its authority expires. Without --authority, the authority stays the same, so clients need no change. With --nats-host, the names and addresses of the hosts change too.`,
   settings: {
-    directory: folderSetting,
-    ...reachSettings,
-    hosts: setting({
-      flag: 'nats-host',
-      placeholder: 'HOST,...',
-      repeatable: true,
-      describe: 'Names or addresses of the hosts of the NATS servers, as clients reach them',
-      defaultText: 'as before',
-      schema: z.union([z.undefined(), list(text(hostSchema))]),
-    }),
+    ...folderSettings,
+    hosts: setting({ ...natsHosts, defaultText: 'as before' }),
     authority: switchSetting({
       flag: 'authority',
       describe: 'Also renew the certificate authority for ten years. It keeps its key, so clients stay connected',

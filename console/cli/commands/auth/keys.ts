@@ -14,14 +14,13 @@ import { runRegistrar } from '../../../admin/auth/registrar.js';
 import { AuthStore } from '../../../admin/auth/store.js';
 import { usageError } from '../../../terminal/context.js';
 import { parentSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
-import { anyText, choice, timeValue } from '../../config/setting.js';
+import { anyText, choice, choiceValue, timeValue } from '../../config/setting.js';
 import {
   acceptUntestedSetting,
-  folderSetting,
+  folderSettings,
   keyWorkflowSettings,
   nameArgument,
   reachSetting,
-  reachSettings,
   roleArgument,
 } from '../../flags/auth.js';
 import { argument, defineFolderCommand } from '../../framework/command.js';
@@ -34,15 +33,13 @@ export const authAddCommand = defineFolderCommand({
     'Creates a key in the folder, and shows how to use it. Routers should create their own: `quorate auth enrol`. With --public-key, it adds a public key that was created elsewhere; in operator mode, its owner then needs the JWT that is written for it. In operator mode, no NATS server is changed. If the cluster cannot be reached, the next command delivers the record of the key to its register.',
   args: { role: roleArgument, name: nameArgument },
   settings: {
-    directory: folderSetting,
-    ...reachSettings,
+    ...folderSettings,
     access: setting({
       flag: 'access',
       placeholder: 'admin|read-only',
-      choices: [...operatorAccesses],
       describe: 'What an operator may do',
       defaultText: 'read-only',
-      schema: choice(operatorAccesses).optional(),
+      ...choiceValue(operatorAccesses),
     }),
     publicKey: setting({
       flag: 'public-key',
@@ -76,8 +73,7 @@ export const authEnrolCommand = defineFolderCommand({
     name: nameArgument,
   },
   settings: {
-    directory: folderSetting,
-    ...reachSettings,
+    ...folderSettings,
     valid: setting({
       flag: 'valid',
       describe: 'How long the token is valid',
@@ -113,7 +109,7 @@ export const authServeCommand = defineFolderCommand({
   description:
     'Runs until SIGTERM or Ctrl-C, on the machine with the folder of `quorate auth`. Accepts the public keys that routers submit with their tokens, updates and reloads the configuration of nats-server, and deletes expired tokens. It is needed only for enrolment, and never in operator mode.',
   runsUntilStopped: true,
-  settings: { directory: folderSetting, ...reachSettings, exitWithParent: parentSetting },
+  settings: { ...folderSettings, exitWithParent: parentSetting },
   examples: { 'While routers are being set up': 'quorate auth serve --dir /etc/quorate/auth' },
   async run(context, given) {
     if (modeOf(accessOf(given)).signsKeys)
@@ -138,8 +134,7 @@ export const authRotateCommand = defineFolderCommand({
     'In operator mode, a controller creates and stores its new key itself, so nothing is copied. Otherwise the new key replaces the file in the folder, and a process that reads this file switches to the new key automatically. If you have to copy the file to another host first, --keep-old keeps the old key valid, and --drop-old revokes it afterwards. The old key of a controller is revoked by an operation with checks, as for `quorate auth revoke`. An enrolled router replaces its own key: `quorate router rotate`.',
   args: { role: roleArgument, name: nameArgument },
   settings: {
-    directory: folderSetting,
-    ...reachSettings,
+    ...folderSettings,
     keepOld: switchSetting({
       flag: 'keep-old',
       describe: 'Keep the old key valid too, for now',
@@ -177,8 +172,7 @@ export const authRevokeCommand = defineFolderCommand({
     name: nameArgument,
   },
   settings: {
-    directory: folderSetting,
-    ...reachSettings,
+    ...folderSettings,
     acceptsUntested: acceptUntestedSetting,
     ...keyWorkflowSettings,
   },
@@ -197,8 +191,7 @@ export const authPushCommand = defineFolderCommand({
   description:
     'In operator mode, it merges the folder with the register of the controllers, and sends all revocations to the servers and leaf nodes, including those of the keys that routers have replaced with `quorate router rotate`. The exit code is 1 if a server was unreachable, if a leaf node runs without a valid link, or if the controllers could not list those keys. After an upgrade it also renews the permissions; the clients of a role whose permissions have changed then reconnect once. With static keys, it writes nats/accounts.conf again and reloads the servers.',
   settings: {
-    directory: folderSetting,
-    ...reachSettings,
+    ...folderSettings,
     acceptsUntested: acceptUntestedSetting,
     yes: yesSetting,
   },

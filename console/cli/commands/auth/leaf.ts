@@ -6,8 +6,8 @@ import { configureLeaf, defaultFolder, defaultPort, defaultStateFolder } from '.
 import { hostSchema } from '../../../admin/auth/host.js';
 import { setting, switchSetting, yesSetting } from '../../config/common.js';
 import { integer, list, path, text } from '../../config/setting.js';
-import { acceptUntestedSetting, folderSetting, reachSettings } from '../../flags/auth.js';
-import { argument, defineFolderCommand } from '../../framework/command.js';
+import { acceptUntestedSetting, folderSettings } from '../../flags/auth.js';
+import { defineFolderCommand, requiredArgument } from '../../framework/command.js';
 
 export const authLeafCommand = defineFolderCommand({
   path: ['auth', 'leaf'],
@@ -15,16 +15,10 @@ export const authLeafCommand = defineFolderCommand({
   description:
     "Writes the folder leaves/NAME, with everything that nats-server needs on that host. Its link carries only the subjects of the named routers, so clients behind it cannot use the API or act as a controller. The tokens of these routers then name the leaf node. To change the list, run the command again, copy the folder, restart the leaf's server, and revoke the earlier link with --drop-old. Needs operator mode.",
   args: {
-    name: argument({
-      placeholder: 'NAME',
-      required: true,
-      describe: 'Name of the leaf node',
-      schema: text(identifierSchema),
-    }),
+    name: requiredArgument('NAME', 'Name of the leaf node', text(identifierSchema)),
   },
   settings: {
-    directory: folderSetting,
-    ...reachSettings,
+    ...folderSettings,
     acceptsUntested: acceptUntestedSetting,
     host: setting({
       flag: 'host',

@@ -12,7 +12,7 @@ import type { Output } from '../../../terminal/output.js';
 import { type Column, tableLines } from '../../../terminal/table.js';
 import { printList, type Shown } from '../../../terminal/watch.js';
 import { watchSetting } from '../../config/common.js';
-import { folderSetting, reachSettings } from '../../flags/auth.js';
+import { folderSettings } from '../../flags/auth.js';
 import { defineFolderCommand } from '../../framework/command.js';
 
 interface Row {
@@ -29,7 +29,7 @@ export const authListCommand = defineFolderCommand({
   summary: 'List the valid and revoked identities, and the unused tokens',
   description:
     'In operator mode, the folder is first merged with the register of the controllers, and revocations that it has not pushed yet are pushed. With --json, `register` lists every key and token.',
-  settings: { directory: folderSetting, ...reachSettings, watch: watchSetting },
+  settings: { ...folderSettings, watch: watchSetting },
   examples: {
     'The names of the routers':
       'quorate auth list --json | jq -r \'.identities[] | select(.role == "router") | .name\'',

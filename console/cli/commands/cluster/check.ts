@@ -7,7 +7,7 @@ import { plural } from '../../../presentation/format.js';
 import { connectionOptions } from '../../../session/session.js';
 import { checkLines } from '../../../terminal/operation-lines.js';
 import { clientSettings, connectionSettings, controllerIdFlag, setting, verboseSetting } from '../../config/common.js';
-import { choice, durationMs, text } from '../../config/setting.js';
+import { choiceValue, durationMs, text } from '../../config/setting.js';
 import { defineCommand, defineGroup } from '../../framework/command.js';
 
 export const checkGroup = defineGroup({
@@ -66,11 +66,10 @@ export const checkNatsCommand = defineCommand({
     role: setting({
       flag: 'role',
       placeholder: 'ROLE',
-      choices: ['controller', 'router', 'operator', 'read-only'],
       describe:
         'Whose permissions to test: controller, router, operator, or read-only (an operator who may change nothing). A config file with `node.id` or `router.id` implies the role of that service, and a creds file from `quorate auth` implies the role of its owner',
       defaultText: 'operator',
-      schema: choice(['controller', 'router', 'operator', 'read-only']).optional(),
+      ...choiceValue(['controller', 'router', 'operator', 'read-only']),
     }),
     id: setting({
       flag: 'id',
@@ -115,30 +114,26 @@ export const checkNatsCommand = defineCommand({
     const findings = judgeNats(facts);
     const wrong = findings.filter(({ outcome }) => outcome === 'fail').length;
     const warnings = findings.filter(({ outcome }) => outcome === 'warn').length;
-    if (out.json) {
-      const servers = facts.servers.map(({ url, probe, connection: entered }) => {
-        const value = probe.ok ? probe.value : null;
-        return {
-          url,
-          version: value?.info.version ?? null,
-          serverName: value?.info.server_name ?? null,
-          cluster: value?.info.cluster ?? null,
-          maxPayload: value?.info.max_payload ?? null,
-          tls: value === null ? null : value.tls !== null,
-          roundTripMs: entered?.ok === true ? entered.roundTripMs : null,
-        };
-      });
-      out.printJson({ role, name, servers, findings });
-    } else {
-      const servers = plural(facts.servers.length, 'NATS server');
-      const verdict =
-        wrong > 0
-          ? `${out.style('bad', '✖')} ${servers}: ${plural(wrong, 'problem')}`
-          : warnings > 0
-            ? `${out.style('warn', '▲')} ${servers}: no problem, ${plural(warnings, 'warning')}`
-            : `${out.style('good', '✔')} ${servers}: everything that ${role} ${name} needs works`;
-      out.print([...checkLines(out, findings, given.verbose), '', verdict].join('\n'));
-    }
+    const servers = facts.servers.map(({ url, probe, connection: entered }) => {
+      const value = probe.ok ? probe.value : null;
+      return {
+        url,
+        version: value?.info.version ?? null,
+        serverName: value?.info.server_name ?? null,
+        cluster: value?.info.cluster ?? null,
+        maxPayload: value?.info.max_payload ?? null,
+        tls: value === null ? null : value.tls !== null,
+        roundTripMs: entered?.ok === true ? entered.roundTripMs : null,
+      };
+    });
+    const tried = plural(facts.servers.length, 'NATS server');
+    const verdict =
+      wrong > 0
+        ? `${out.style('bad', '✖')} ${tried}: ${plural(wrong, 'problem')}`
+        : warnings > 0
+          ? `${out.style('warn', '▲')} ${tried}: no problem, ${plural(warnings, 'warning')}`
+          : `${out.style('good', '✔')} ${tried}: everything that ${role} ${name} needs works`;
+    out.result({ role, name, servers, findings }, () => [...checkLines(out, findings, given.verbose), '', verdict]);
     return wrong === 0 ? 0 : 1;
   },
 });

@@ -10,7 +10,7 @@ import { printedColumns } from '../../../terminal/shared-columns.js';
 import { tableLines } from '../../../terminal/table.js';
 import { printList, type Shown } from '../../../terminal/watch.js';
 import { clientSettings, setting, switchSetting, watchSetting } from '../../config/common.js';
-import { anyText, choice, integer, list, pastTime } from '../../config/setting.js';
+import { anyText, choice, integer, list, listValue, pastTime } from '../../config/setting.js';
 import { defineCommand, defineSessionCommand } from '../../framework/command.js';
 
 /** An index of the model, or a time. */
@@ -31,18 +31,16 @@ export const eventsCommand = defineCommand({
       flag: 'namespace',
       alias: 'n',
       placeholder: 'NAME,...',
-      repeatable: true,
       choices: namespaces,
       describe: 'Only these namespaces: cluster, router, entityChange, alert',
-      schema: list(choice(namespaces)).optional(),
+      ...listValue(choice(namespaces)),
     }),
     types: setting({
       flag: 'type',
       alias: 't',
       placeholder: 'TYPE,...',
-      repeatable: true,
       describe: 'Only these types, such as leadership.gained, router-online or created',
-      schema: list(anyText).optional(),
+      ...listValue(anyText),
     }),
     kinds: setting({
       flag: 'kind',
@@ -54,10 +52,9 @@ export const eventsCommand = defineCommand({
     routers: setting({
       flag: 'router',
       placeholder: 'ID,...',
-      repeatable: true,
       completes: 'router',
       describe: 'Only events about these routers',
-      schema: list(anyText).optional(),
+      ...listValue(anyText),
     }),
     since: setting({
       flag: 'since',

@@ -23,11 +23,12 @@ import {
   requestIdSetting,
   setting,
   switchSetting,
+  textFlag,
   watchSetting,
   yesSetting,
 } from '../../config/common.js';
 import { anyText } from '../../config/setting.js';
-import { always, argument, defineCommand, defineGroup, defineSessionCommand } from '../../framework/command.js';
+import { always, defineCommand, defineGroup, defineSessionCommand, requiredArgument } from '../../framework/command.js';
 
 export const snapshotGroup = defineGroup({
   path: ['snapshot'],
@@ -72,13 +73,10 @@ export const snapshotCreateCommand = defineSessionCommand({
       `Writing a snapshot on ${node}`,
       client.request('snapshot.create', { name: given.name }, { node, timeoutMs: wholeFileMaxMs }),
     );
-    if (out.json) out.printJson({ node, ...made });
-    else {
-      out.print(
-        `${made.path}  ${out.style('dim', `on ${node}${inTarget(context)}, ${formatBytes(made.sizeBytes)}, position ${formatPosition(made.position)}`)}`,
-      );
-      out.print(`sha256 ${made.sha256}`);
-    }
+    out.result({ node, ...made }, () => [
+      `${made.path}  ${out.style('dim', `on ${node}${inTarget(context)}, ${formatBytes(made.sizeBytes)}, position ${formatPosition(made.position)}`)}`,
+      `sha256 ${made.sha256}`,
+    ]);
   },
 });
 
@@ -142,13 +140,7 @@ export const snapshotVerifyCommand = defineCommand({
   description:
     'Checks every page, the contents and the description of a local file, or with --node of a file on a controller, by the name that `quorate snapshot list` shows. Exit code 1 if it is incomplete or damaged.',
   args: {
-    file: argument({
-      placeholder: 'FILE',
-      required: true,
-      completes: 'snapshot',
-      describe: 'The snapshot; with --node, its name on that controller',
-      schema: anyText,
-    }),
+    file: requiredArgument('FILE', 'The snapshot; with --node, its name on that controller', anyText, 'snapshot'),
   },
   settings: {
     node: nodeSetting('The controller that has the file', 'none: a local file'),
@@ -161,12 +153,11 @@ export const snapshotVerifyCommand = defineCommand({
   async run(context, given) {
     const { out } = context;
     const tell = (found: Verified): void => {
-      if (out.json) return out.printJson(found);
       const where = found.node === null ? '' : ` on ${found.node}`;
-      out.print(
+      out.result(found, () => [
         `${out.style('good', '✔')} ${clean(found.path)}${where} is complete and undamaged  ${out.style('dim', `${formatBytes(found.sizeBytes)}, position ${formatPosition(found.position)}`)}`,
-      );
-      out.print(`  ${out.style('dim', `sha256 ${found.sha256}`)}`);
+        `  ${out.style('dim', `sha256 ${found.sha256}`)}`,
+      ]);
     };
     const { node } = given;
     if (node !== undefined) {
@@ -198,13 +189,7 @@ export const snapshotInspectCommand = defineCommand({
   description:
     'Reads the whole file and checks its structure and contents against its checksums. Exit code 1 if it is incomplete or damaged. Needs no cluster.',
   args: {
-    file: argument({
-      placeholder: 'FILE',
-      required: true,
-      completes: 'file',
-      describe: 'The snapshot',
-      schema: anyText,
-    }),
+    file: requiredArgument('FILE', 'The snapshot', anyText, 'file'),
   },
   settings: {},
   examples: { 'Is this backup good?': 'quorate snapshot inspect /backup/quorate.db' },
@@ -212,10 +197,6 @@ export const snapshotInspectCommand = defineCommand({
     const path = resolve(given.file);
     const { inspectSnapshot } = await import('../../../../node/storage/snapshots/inspect.js');
     const found = inspectSnapshot(path);
-    if (out.json) {
-      out.printJson(found);
-      return;
-    }
     const { manifest } = found;
     const { position, term, configuration, logTimeline } = manifest.meta;
     const pairs = [
@@ -241,8 +222,8 @@ export const snapshotInspectCommand = defineCommand({
       ['entities', countsInWords(manifest.countByKind) || 'none'],
       ['contents', `sha256 ${manifest.contentSha256}`],
     ];
-    out.print(
-      pairs.map(([title = '', value = '']) => `${out.style('dim', title.padEnd(10))} ${clean(value)}`).join('\n'),
+    out.result(found, () =>
+      pairs.map(([title = '', value = '']) => `${out.style('dim', title.padEnd(10))} ${clean(value)}`),
     );
   },
 });
@@ -260,22 +241,11 @@ export const snapshotSaveCommand = defineCommand({
   description:
     'The file ends up on the machine where you run this command; `quorate snapshot create` leaves one on a controller instead. A controller writes a new snapshot while it keeps serving, and sends it through NATS. The file gets its name only after it was checked against its checksums on this machine. A snapshot from the leader holds every write that was acknowledged before the command began. With --node, it holds what that controller has applied, and needs no quorum. Read-only access is enough.',
   args: {
-    file: argument({
-      placeholder: 'FILE',
-      required: true,
-      completes: 'file',
-      describe: 'The file to write, on this machine',
-      schema: anyText,
-    }),
+    file: requiredArgument('FILE', 'The file to write, on this machine', anyText, 'file'),
   },
   settings: {
     node: nodeSetting('The controller that writes it', 'the leader'),
-    name: setting({
-      flag: 'name',
-      placeholder: 'NAME',
-      describe: 'Save this snapshot of `quorate snapshot list` instead of a new one',
-      schema: anyText.optional(),
-    }),
+    name: textFlag('name', 'NAME', 'Save this snapshot of `quorate snapshot list` instead of a new one'),
     force: switchSetting({ flag: 'force', describe: 'Replace FILE if it exists' }),
     yes: yesSetting,
     ...clientSettings,

@@ -38,7 +38,7 @@ export const statusCommand = defineSessionCommand({
         const view = follower.view();
         return shownStatus(context, view, await askLeader(client, view), given.verbose);
       };
-      await watch(out, { signal, show });
+      await watch(out, signal, show);
       follower.stop();
       return 0;
     }

@@ -6,8 +6,8 @@ import { formatTime } from '../../../presentation/format.js';
 import { withSession } from '../../../session/session.js';
 import { inTarget, usageError } from '../../../terminal/context.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';
-import { choice, durationMs, text } from '../../config/setting.js';
-import { argument, defineCommand } from '../../framework/command.js';
+import { choiceValue, durationMs, text } from '../../config/setting.js';
+import { argument, defineCommand, requiredArgument } from '../../framework/command.js';
 
 export const logLevelCommand = defineCommand({
   path: ['log-level'],
@@ -16,18 +16,11 @@ export const logLevelCommand = defineCommand({
     'The level applies until you change it or the controller restarts. With --for, the controller returns to its initial level after that time. If the controller cannot be reached, `kill -USR2 PID` on its machine switches between debug and that level. docs/reference/logs.md explains each warning.',
   changes: (words) => words.length > 1,
   args: {
-    node: argument({
-      placeholder: 'ID',
-      required: true,
-      completes: 'controller',
-      describe: 'The controller',
-      schema: text(nodeIdSchema),
-    }),
+    node: requiredArgument('ID', 'The controller', text(nodeIdSchema), 'controller'),
     level: argument({
       placeholder: 'LEVEL',
       describe: 'debug, info, warn or error; without it, the current level is shown',
-      choices: ['debug', 'info', 'warn', 'error'],
-      schema: choice(['debug', 'info', 'warn', 'error']).optional(),
+      ...choiceValue(['debug', 'info', 'warn', 'error']),
     }),
   },
   settings: {

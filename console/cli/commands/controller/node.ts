@@ -79,9 +79,7 @@ export const nodeSettings = {
       'Make idle routers send whole heartbeats instead of keepalives, for a program that counts them; the same on all controllers',
   }),
   name: setting({
-    flag: 'name',
-    env: 'QUORATE_NODE_NAME',
-    key: 'node.name',
+    ...settingNames('name', 'node.name', 'node'),
     placeholder: 'NAME',
     describe: 'Display name',
     defaultText: 'the id',

@@ -16,7 +16,7 @@ import {
   understoodSetting,
   yesSetting,
 } from '../../config/common.js';
-import { anyText, list, text } from '../../config/setting.js';
+import { anyText, listValue, text } from '../../config/setting.js';
 import { argument, defineCommand } from '../../framework/command.js';
 
 const optionSettings = {
@@ -24,9 +24,8 @@ const optionSettings = {
     flag: 'leave-behind',
     placeholder: 'ID,...',
     completes: 'controller',
-    repeatable: true,
     describe: 'Discard the entries that these reachable members have and the chosen survivor lacks',
-    schema: list(text(nodeIdSchema)).optional(),
+    ...listValue(text(nodeIdSchema)),
   }),
   fromRemoved: switchSetting({
     flag: 'from-removed',

@@ -7,7 +7,7 @@ import { text } from '../../config/setting.js';
 import { acceptUntestedSetting, folderSetting } from '../../flags/auth.js';
 import { hostTimeoutSetting, sshUserSchema } from '../../flags/deploy.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';
-import { always, argument, defineFolderCommand } from '../../framework/command.js';
+import { always, argument, defineFolderCommand, requiredArgument } from '../../framework/command.js';
 
 const shared = {
   directory: folderSetting,
@@ -26,12 +26,7 @@ export const deployAddCommand = defineFolderCommand({
     'Checks the cluster, writes the bundle of the new host, and installs it there with --ssh, or waits while you do. Then it joins the new controller, with the checks and the confirmation of `quorate members join`. With --replaces it runs `quorate members replace` instead, and revokes the key of the old controller, which may be dead. Nothing changes on the other hosts. If it is interrupted, run it again.',
   changes: always,
   args: {
-    address: argument({
-      placeholder: 'HOST',
-      required: true,
-      describe: 'Name or address of the new host',
-      schema: hostSchema,
-    }),
+    address: requiredArgument('HOST', 'Name or address of the new host', hostSchema),
   },
   settings: {
     id: setting({

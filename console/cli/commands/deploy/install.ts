@@ -20,7 +20,7 @@ import { agentToInstall } from '../../flags/agent.js';
 import { reachSetting } from '../../flags/auth.js';
 import { acceptDowntimeSetting } from '../../flags/deploy.js';
 import { givenToken, tokenSettings } from '../../flags/token.js';
-import { argument, type Command, configKeysOf, defineCommand } from '../../framework/command.js';
+import { type Command, configKeysOf, defineCommand, requiredArgument } from '../../framework/command.js';
 import { nodeSettings, refuseUnusable } from '../controller/node.js';
 
 const loadInstall = () => import('../../../deploy/flows/install.js');
@@ -46,14 +46,12 @@ export const deployInstallCommand = (allCommands: () => readonly Command[]): Com
     description:
       'Run it as root. It checks the host, creates the users quorate and quorate-nats, writes the keys and the configuration below /etc/quorate and two systemd units, starts them, and waits until the controller is reachable through the NATS server. Run it again with the same or a later bundle: it changes only what differs, restarts only the service concerned, and keeps the data and your own settings. It refuses a restart that would cost the cluster its quorum.',
     args: {
-      bundle: argument({
-        placeholder: 'BUNDLE',
-        required: true,
-        completes: 'file',
-        describe:
-          'The file that `quorate deploy plan` or `quorate deploy add` made for this host, - for standard input',
-        schema: path,
-      }),
+      bundle: requiredArgument(
+        'BUNDLE',
+        'The file that `quorate deploy plan` or `quorate deploy add` made for this host, - for standard input',
+        path,
+        'file',
+      ),
     },
     settings: {
       newKeys: switchSetting({

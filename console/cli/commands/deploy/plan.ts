@@ -5,15 +5,14 @@
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
-import { hostSchema } from '../../../admin/auth/host.js';
 import { type KubernetesPlan, type Plan, votersMax } from '../../../admin/auth/plan-file.js';
 import { refuseUnreachable } from '../../../deploy/flows/folder.js';
 import { checkedHosts, defaultNatsImage, planDeployment, replacesHosts } from '../../../deploy/flows/plan.js';
 import { firstPlan } from '../../../deploy/plan.js';
 import { usageError } from '../../../terminal/context.js';
 import { dryRunSetting, setting, switchSetting, understoodSetting, yesSetting } from '../../config/common.js';
-import { integer, list, type SettingValues, text } from '../../config/setting.js';
-import { folderSetting, reachSettings } from '../../flags/auth.js';
+import { integer, type SettingValues, text } from '../../config/setting.js';
+import { folderSettings, hostsValue } from '../../flags/auth.js';
 import { defineFolderCommand, defineGroup } from '../../framework/command.js';
 
 export const deployGroup = defineGroup({
@@ -35,7 +34,6 @@ const namespaceSchema = text(
       'must be 1 to 63 of the characters a-z 0-9 -, without - at either end',
     ),
 );
-const hostsSchema = z.union([z.undefined(), list(text(hostSchema))]);
 
 const settings = {
   cluster: setting({
@@ -46,10 +44,8 @@ const settings = {
   }),
   hosts: setting({
     flag: 'hosts',
-    placeholder: 'HOST,...',
-    repeatable: true,
     describe: 'Names or addresses of the hosts, as routers, operators and the hosts themselves reach them',
-    schema: hostsSchema,
+    ...hostsValue,
   }),
   standalone: switchSetting({
     flag: 'standalone',
@@ -88,14 +84,11 @@ const settings = {
   }),
   externalHosts: setting({
     flag: 'external-hosts',
-    placeholder: 'HOST,...',
-    repeatable: true,
     describe: 'Kubernetes: names under which you expose NATS, for its certificate and your context',
     defaultText: '127.0.0.1, through kubectl port-forward',
-    schema: hostsSchema,
+    ...hostsValue,
   }),
-  directory: folderSetting,
-  ...reachSettings,
+  ...folderSettings,
   dryRun: dryRunSetting(),
   yes: yesSetting,
   understood: understoodSetting('NAME', "With --hosts: the cluster's name, to give up all of its present hosts"),

@@ -12,7 +12,7 @@ import {
 import { path, timeValue } from '../../config/setting.js';
 import { folderSetting } from '../../flags/auth.js';
 import { acceptDowntimeSetting, hostTimeoutSetting, sshUserSchema } from '../../flags/deploy.js';
-import { always, argument, defineFolderCommand } from '../../framework/command.js';
+import { always, defineFolderCommand, requiredArgument } from '../../framework/command.js';
 
 const settings = {
   sshUser: setting({
@@ -46,13 +46,7 @@ const upgradeCommand = defineFolderCommand({
   description: `Installs the package with npm on each host, together with a new bundle. ${procedure}\nIt ends with \`quorate deploy finalize\`. Until then, \`quorate deploy rollback\` takes all hosts back. For controllers that \`quorate deploy\` has not installed, use \`quorate upgrade\`.`,
   changes: always,
   args: {
-    file: argument({
-      placeholder: 'PACKAGE',
-      required: true,
-      completes: 'file',
-      describe: 'The file quorate-VERSION.tgz, on this machine',
-      schema: path,
-    }),
+    file: requiredArgument('PACKAGE', 'The file quorate-VERSION.tgz, on this machine', path, 'file'),
   },
   settings: {
     ...settings,
@@ -82,9 +76,8 @@ const finalizeCommand = defineFolderCommand({
   changes: always,
   settings: { ...allHostsSettings, dryRun: dryRunSetting(), probationMs: probationSetting },
   examples: { 'After an upgrade with --no-finalize': 'quorate deploy finalize --ssh root' },
-  async run(context, given) {
-    await (await import('../../../deploy/flows/upgrade.js')).finalizeHosts(context, { ...given, only: undefined });
-  },
+  run: async (context, given) =>
+    (await import('../../../deploy/flows/upgrade.js')).finalizeHosts(context, { ...given, only: undefined }),
 });
 
 const rollbackCommand = defineFolderCommand({
@@ -102,9 +95,7 @@ const rollbackCommand = defineFolderCommand({
     },
   },
   examples: { 'After an upgrade has failed': 'quorate deploy rollback --ssh root' },
-  async run(context, given) {
-    await (await import('../../../deploy/flows/rollback.js')).rollBackHosts(context, given);
-  },
+  run: async (context, given) => (await import('../../../deploy/flows/rollback.js')).rollBackHosts(context, given),
 });
 
 const renewCommand = defineFolderCommand({
@@ -117,9 +108,7 @@ const renewCommand = defineFolderCommand({
     'Run the checks': 'quorate deploy renew --ssh root --dry-run',
     'Before the certificates expire': 'quorate deploy renew --ssh root',
   },
-  async run(context, given) {
-    await (await import('../../../deploy/flows/upgrade.js')).changeHosts(context, given, null);
-  },
+  run: async (context, given) => (await import('../../../deploy/flows/upgrade.js')).changeHosts(context, given, null),
 });
 
 export const rollingCommands = [upgradeCommand, finalizeCommand, rollbackCommand, renewCommand];

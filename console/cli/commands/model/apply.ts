@@ -3,7 +3,6 @@
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { applyFiles, diffFiles } from '../../../model/apply.js';
 import { importFiles } from '../../../model/import.js';
-import { kinds } from '../../../model/read.js';
 import { applySetTag } from '../../../model-files/formats/key-tags.js';
 import {
   clientSettings,
@@ -13,7 +12,8 @@ import {
   understoodSetting,
   yesSetting,
 } from '../../config/common.js';
-import { anyText, choice, path, repeated, type SettingTable, text } from '../../config/setting.js';
+import { anyText, path, repeated, type SettingTable, text } from '../../config/setting.js';
+import { kindSetting } from '../../flags/model.js';
 import { stageSettings, waitSettings } from '../../flags/rollout.js';
 import { always, argument, defineCommand } from '../../framework/command.js';
 
@@ -27,13 +27,7 @@ const inputSettings = {
     describe: 'A YAML, JSON or CSV file, or a folder with such files at any depth; - is standard input',
     schema: repeated(path),
   }),
-  kind: setting({
-    flag: 'kind',
-    placeholder: 'KIND',
-    choices: kinds,
-    describe: 'Kind of the entities that do not name one',
-    schema: choice(kinds).optional(),
-  }),
+  kind: kindSetting('Kind of the entities that do not name one'),
   set: setting({
     flag: 'applyset',
     placeholder: 'NAME',
@@ -109,13 +103,7 @@ export const importCommand = defineCommand({
     }),
   },
   settings: {
-    kind: setting({
-      flag: 'kind',
-      placeholder: 'KIND',
-      choices: kinds,
-      describe: 'Kind of all rows of a table that has no column `kind`',
-      schema: choice(kinds).optional(),
-    }),
+    kind: kindSetting('Kind of all rows of a table that has no column `kind`'),
     dryRun: dryRunSetting(),
     yes: yesSetting,
     understood: understoodSetting(

@@ -6,21 +6,14 @@ import { softwareVersion } from '../../../../messaging/version.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { withoutNext } from '../../../../messaging/wire/kinds/config.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
-import { kinds } from '../../../model/read.js';
-import { readModel } from '../../../model-files/cluster/read-model.js';
-import {
-  type ExportFile,
-  type ExportSyntax,
-  makeExport,
-  writeExport,
-} from '../../../model-files/formats/export-file.js';
+import { readWhole } from '../../../model/read.js';
+import { type ExportFile, type ExportSyntax, exportOf, writeExport } from '../../../model-files/formats/export-file.js';
 import { countsInWords, plural } from '../../../presentation/format.js';
 import { harmlessLines } from '../../../presentation/text.js';
 import { withSession } from '../../../session/session.js';
 import type { Io } from '../../../terminal/output.js';
-import { ProgressLine } from '../../../terminal/progress.js';
 import { clientSettings, fileSetting, setting, yesSetting } from '../../config/common.js';
-import { choice } from '../../config/setting.js';
+import { choiceValue } from '../../config/setting.js';
 import { defineCommand } from '../../framework/command.js';
 
 export const exportCommand = defineCommand({
@@ -38,10 +31,9 @@ export const exportCommand = defineCommand({
     format: setting({
       flag: 'format',
       placeholder: 'FORMAT',
-      choices: ['json', 'yaml', 'csv'],
       describe: 'json, yaml or csv',
       defaultText: 'by the extension of the file, else json',
-      schema: choice(['json', 'yaml', 'csv']).optional(),
+      ...choiceValue(['json', 'yaml', 'csv']),
     }),
     yes: yesSetting,
     ...clientSettings,
@@ -52,38 +44,20 @@ export const exportCommand = defineCommand({
     'How many of each kind': "quorate export | jq '.counts'",
   },
   async run(context, given) {
-    const { out, signal } = context;
+    const { out } = context;
     const syntax: ExportSyntax = given.format ?? syntaxOf(given.file ?? '');
-    const made = await withSession(context, given, async ({ client }) => {
-      const progress = new ProgressLine(out, 'Reading the model');
-      try {
-        const { entities, position, status } = await readModel({ client, kinds, signal, onProgress: progress.show });
-        return makeExport(
-          {
-            cluster: given.cluster,
-            clusterId: status.clusterId,
-            position,
-            exportedAt: new Date().toISOString(),
-            softwareVersion,
-          },
-          // An export holds only the stable data of a config that is being rolled out.
-          entities.map(withoutNext),
-        );
-      } finally {
-        progress.end();
-      }
-    });
+    const model = await withSession(context, given, ({ client }) => readWhole(context, client));
+    // An export holds only the stable data of a config that is being rolled out.
+    const made = exportOf({ ...model, entities: model.entities.map(withoutNext) }, given.cluster, softwareVersion);
     if (given.file === undefined) return writeToStream(out.io, made, syntax);
     writeToFile(given.file, made, syntax);
     const { position, counts, entitiesSha256 } = made.head;
-    if (out.json) out.printJson({ file: given.file, position, counts, entitiesSha256 });
-    else {
-      const each = countsInWords(counts);
-      out.print(
-        `${given.file}  ${out.style('dim', `${plural(made.entities.length, 'entity')}${each === '' ? '' : `: ${each}`}; position ${formatPosition(position)}`)}`,
-      );
-      out.print(`sha256 of the entities ${entitiesSha256}`);
-    }
+
+    const each = countsInWords(counts);
+    out.result({ file: given.file, position, counts, entitiesSha256 }, () => [
+      `${given.file}  ${out.style('dim', `${plural(made.entities.length, 'entity')}${each === '' ? '' : `: ${each}`}; position ${formatPosition(position)}`)}`,
+      `sha256 of the entities ${entitiesSha256}`,
+    ]);
   },
 });
 

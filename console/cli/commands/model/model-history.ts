@@ -28,7 +28,7 @@ import {
 import { countValue, text } from '../../config/setting.js';
 import { kindArgument, refArgument } from '../../flags/model.js';
 import { stageSettings, waitSettings } from '../../flags/rollout.js';
-import { always, argument, defineCommand } from '../../framework/command.js';
+import { always, argument, defineCommand, defineSessionCommand, requiredArgument } from '../../framework/command.js';
 
 const limitDefault = 20;
 const limitMax = 100_000;
@@ -79,7 +79,7 @@ function columns({ out }: CommandContext): readonly Column<PastChange>[] {
   return printedColumns(out, pickColumns(changeColumns, ['position', 'when', 'who', 'what']), { now: Date.now() });
 }
 
-export const modelDiffCommand = defineCommand({
+export const modelDiffCommand = defineSessionCommand({
   path: ['model', 'diff'],
   summary: 'Show what a change did to an entity, field by field',
   description: 'Without CHANGE, it shows the last change of the entity.',
@@ -97,43 +97,40 @@ export const modelDiffCommand = defineCommand({
     'What was changed last?': 'quorate model diff router edge-1',
     'What did this change do?': 'quorate model diff router edge-1 r42@3',
   },
-  async run(context, { kind, ref, change, ...given }) {
-    return withSession(context, given, async ({ client }) => {
-      const { out } = context;
-      const found = await out.during('Asking the leader', findChange(client, kind, ref, change));
-      if (found.trimmed === true)
-        throw new QuorateError(
-          'not-found',
-          `the values of the change ${formatPosition(found.position)} are not kept any more`,
-          `The history keeps only the newest large values. See the present ones: \`quorate model get ${kind} ${shellOperands(ref)}\`.`,
-        );
-      const fields = fieldsOf(found);
-      if (fields === null)
-        throw new QuorateError(
-          'not-found',
-          `the version of the ${kind} ${ref} before ${formatPosition(found.position)} is not kept`,
-          `See the entity after the change: \`quorate model history ${kind} ${shellOperands(ref, ' --json')}\`.`,
-        );
-      if (out.json) return out.printJson({ change: found, fields });
-      out.note(`${changeHead(found)}`);
-      out.print(
-        tableLines(out, fields, [
-          { title: 'FIELD', value: ({ field }) => field },
-          {
-            title: 'BEFORE',
-            value: ({ before }) => valueText(before),
-            widthMin: 10,
-            paint: (_, shown) => out.style('bad', shown),
-          },
-          {
-            title: 'AFTER',
-            value: ({ after }) => valueText(after),
-            widthMin: 10,
-            paint: (_, shown) => out.style('good', shown),
-          },
-        ]).join('\n'),
+  async run({ out }, { kind, ref, change }, { client }) {
+    const found = await out.during('Asking the leader', findChange(client, kind, ref, change));
+    if (found.trimmed === true)
+      throw new QuorateError(
+        'not-found',
+        `the values of the change ${formatPosition(found.position)} are not kept any more`,
+        `The history keeps only the newest large values. See the present ones: \`quorate model get ${kind} ${shellOperands(ref)}\`.`,
       );
-    });
+    const fields = fieldsOf(found);
+    if (fields === null)
+      throw new QuorateError(
+        'not-found',
+        `the version of the ${kind} ${ref} before ${formatPosition(found.position)} is not kept`,
+        `See the entity after the change: \`quorate model history ${kind} ${shellOperands(ref, ' --json')}\`.`,
+      );
+    if (out.json) return out.printJson({ change: found, fields });
+    out.note(`${changeHead(found)}`);
+    out.print(
+      tableLines(out, fields, [
+        { title: 'FIELD', value: ({ field }) => field },
+        {
+          title: 'BEFORE',
+          value: ({ before }) => valueText(before),
+          widthMin: 10,
+          paint: (_, shown) => out.style('bad', shown),
+        },
+        {
+          title: 'AFTER',
+          value: ({ after }) => valueText(after),
+          widthMin: 10,
+          paint: (_, shown) => out.style('good', shown),
+        },
+      ]).join('\n'),
+    );
   },
 });
 
@@ -149,12 +146,11 @@ export const modelUndoCommand = defineCommand({
     'Deletes the entities that were created, re-creates those that were deleted, and restores the fields that were updated. All changes of one command are undone together. This is a change like any other: it can be undone, and it is refused if something depends on what it would delete. It is also refused if an entity was changed again since.',
   changes: always,
   args: {
-    change: argument({
-      placeholder: 'CHANGE',
-      required: true,
-      describe: 'Position of the change, such as r42@3, from `quorate model history`; or its request id',
-      schema: text(changeNameSchema),
-    }),
+    change: requiredArgument(
+      'CHANGE',
+      'Position of the change, such as r42@3, from `quorate model history`; or its request id',
+      text(changeNameSchema),
+    ),
   },
   settings: {
     only: switchSetting({

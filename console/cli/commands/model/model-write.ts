@@ -3,6 +3,7 @@
 import { entityIdSchema, entityNameSchema } from '../../../../messaging/wire/schemas/model.js';
 import { kinds } from '../../../model/read.js';
 import { createEntities, deleteEntity, editEntity, updateEntities } from '../../../model/write.js';
+import { replanning } from '../../../terminal/confirm.js';
 import { clientSettings, fileSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { anyText, integer, repeated, type SettingTable, text } from '../../config/setting.js';
 import { kindArgument, refArgument } from '../../flags/model.js';
@@ -124,7 +125,7 @@ export const modelEditCommand = defineSessionCommand({
   run: editEntity,
 });
 
-export const modelDeleteCommand = defineCommand({
+export const modelDeleteCommand = defineSessionCommand({
   path: ['model', 'delete'],
   summary: 'Delete an entity',
   changes: always,
@@ -141,5 +142,5 @@ export const modelDeleteCommand = defineCommand({
     'Asks for the name to be typed': 'quorate model delete service web',
     'In a script, only if nobody has changed it': 'quorate model delete service web --yes --if-version 3',
   },
-  run: deleteEntity,
+  run: (context, given, session) => replanning(() => deleteEntity(context, given, session)),
 });

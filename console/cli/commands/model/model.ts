@@ -17,9 +17,16 @@ import type { Output } from '../../../terminal/output.js';
 import { printedColumns } from '../../../terminal/shared-columns.js';
 import { type Column, tableLines } from '../../../terminal/table.js';
 import { printList, type Shown } from '../../../terminal/watch.js';
-import { clientSettings, setting, switchSetting, watchSetting } from '../../config/common.js';
-import { anyText, integer, repeated } from '../../config/setting.js';
-import { kindArgument, refArgument, tagColumnsOf, tagColumnsSetting, typedKind } from '../../flags/model.js';
+import { clientSettings, setting, switchSetting, textFlag, watchSetting } from '../../config/common.js';
+import { integer } from '../../config/setting.js';
+import {
+  kindArgument,
+  refArgument,
+  selectorSetting,
+  tagColumnsOf,
+  tagColumnsSetting,
+  typedKind,
+} from '../../flags/model.js';
 import { argument, defineCommand, defineGroup, defineSessionCommand } from '../../framework/command.js';
 
 const staleSetting = switchSetting({
@@ -41,20 +48,10 @@ export const modelListCommand = defineCommand({
   summary: 'List the entities of a kind; without a kind, count them',
   args: { kind: argument({ ...kindArgument, required: false, schema: typedKind.optional() }) },
   settings: {
-    filter: setting({
-      flag: 'filter',
-      placeholder: 'TEXT',
-      describe: 'Only entities whose name or id contains this text',
-      schema: anyText.optional(),
-    }),
-    selector: setting({
-      flag: 'selector',
-      alias: 'l',
-      placeholder: 'SELECTOR',
-      repeatable: true,
-      describe: "Only entities with these tags, role attributes or fields, such as site=berlin,tier!=db or '#edge'",
-      schema: repeated(anyText),
-    }),
+    filter: textFlag('filter', 'TEXT', 'Only entities whose name or id contains this text'),
+    selector: selectorSetting(
+      "Only entities with these tags, role attributes or fields, such as site=berlin,tier!=db or '#edge'",
+    ),
     tagColumns: tagColumnsSetting,
     limit: setting({
       flag: 'limit',

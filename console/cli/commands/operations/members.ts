@@ -14,7 +14,7 @@ import { watch } from '../../../terminal/watch.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { type Asked, choice } from '../../config/setting.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';
-import { always, argument, defineCommand, defineSessionCommand } from '../../framework/command.js';
+import { always, argument, defineCommand, defineSessionCommand, requiredArgument } from '../../framework/command.js';
 
 type Committed = ApiResult<'members.list'>;
 
@@ -34,7 +34,7 @@ const membersCommand = defineSessionCommand({
     const { out, signal } = context;
     if (given.watch) {
       const follower = await followCluster(session.client, session.connection, given.cluster);
-      await watch(out, { signal, show: async () => show(out, follower.view(), await committed(session, 500)) });
+      await watch(out, signal, async () => show(out, follower.view(), await committed(session, 500)));
       follower.stop();
       return 0;
     }
@@ -102,7 +102,7 @@ function show(out: Output, view: ClusterView, known: Committed | Error): { json:
 }
 
 const idOf = (completes: Asked, placeholder = 'ID', describe = 'Id of the controller') =>
-  argument({ placeholder, required: true, completes, describe, schema: nodeIdSchema });
+  requiredArgument(placeholder, describe, nodeIdSchema, completes);
 
 const joinCommand = defineCommand({
   path: ['members', 'join'],

@@ -2,7 +2,7 @@
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { runOperation } from '../../../operations/run.js';
 import { clientSettings, nodeSetting, setting, switchSetting } from '../../config/common.js';
-import { list, text } from '../../config/setting.js';
+import { listValue, text } from '../../config/setting.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';
 import { always, defineCommand } from '../../framework/command.js';
 
@@ -21,10 +21,9 @@ export const migrateCommand = defineCommand({
     leaveBehind: setting({
       flag: 'leave-behind',
       placeholder: 'ROUTER,...',
-      repeatable: true,
       completes: 'router',
       describe: 'Routers that do not understand the new indexes; they are refused until they are upgraded',
-      schema: list(text(identifierSchema)).optional(),
+      ...listValue(text(identifierSchema)),
     }),
     ...operationSettings,
     ...understoodSettings,

@@ -11,7 +11,7 @@ import { clean } from '../../../presentation/text.js';
 import { withSession } from '../../../session/session.js';
 import { type CommandContext, followUp, inTarget, usageError } from '../../../terminal/context.js';
 import { clientSettings, requestIdSetting, setting, yesSetting } from '../../config/common.js';
-import { choice, type SettingValues } from '../../config/setting.js';
+import { choiceValue, type SettingValues } from '../../config/setting.js';
 import { stageSettings } from '../../flags/rollout.js';
 import { argument, defineCommand } from '../../framework/command.js';
 
@@ -34,11 +34,10 @@ const policySettings = {
   retry: setting({
     flag: 'retry',
     placeholder: 'MODE',
-    choices: retryModes,
     describe:
       'For `set`: with `manual`, a change that has failed or was aborted is refused unless its command has --retry-failed',
     defaultText: 'auto',
-    schema: choice(retryModes).optional(),
+    ...choiceValue(retryModes),
   }),
 } as const;
 
@@ -51,9 +50,8 @@ export const rolloutPolicyCommand = defineCommand({
   args: {
     action: argument({
       placeholder: 'ACTION',
-      choices: actions,
       describe: 'What to do; `show` if omitted',
-      schema: choice(actions).optional(),
+      ...choiceValue(actions),
     }),
   },
   settings: { ...policySettings, requestId: requestIdSetting, ...clientSettings, yes: yesSetting },

@@ -19,7 +19,7 @@ import {
   routerNatsSetting,
   setting,
 } from '../../config/common.js';
-import { choice, durationMs, text } from '../../config/setting.js';
+import { choice, durationMs, settingNames, text } from '../../config/setting.js';
 import { applySetting } from '../../flags/agent.js';
 import { defineCommand } from '../../framework/command.js';
 import { routerLog, runDaemon } from '../../framework/signals.js';
@@ -32,9 +32,7 @@ export const routerCommand = defineCommand({
   runsUntilStopped: true,
   settings: {
     id: setting({
-      flag: 'id',
-      env: 'QUORATE_ROUTER_ID',
-      key: 'router.id',
+      ...settingNames('id', 'router.id', 'router'),
       placeholder: 'ID',
       required: true,
       describe: 'Id of the router, unique in the cluster',
@@ -42,27 +40,21 @@ export const routerCommand = defineCommand({
     }),
     dataDirectory: routerDirectorySetting,
     scope: setting({
-      flag: 'scope',
-      env: 'QUORATE_ROUTER_SCOPE',
-      key: 'router.scope',
+      ...settingNames('scope', 'router.scope', 'router'),
       placeholder: 'whole|own',
       describe:
         'Entities to keep: the whole model, or only those that concern this router. A key with the scope own implies own',
       schema: choice(['whole', 'own']).default('whole'),
     }),
     modelAgeMaxMs: setting({
-      flag: 'max-model-age',
-      env: 'QUORATE_ROUTER_MAX_MODEL_AGE',
-      key: 'router.maxModelAge',
+      ...settingNames('max-model-age', 'router.maxModelAge', 'router'),
       placeholder: 'TIME',
       describe: 'Start without a model if the saved one is older than this, such as 12h or 7d',
       defaultText: 'no limit',
       schema: durationMs(1, 3_650 * 86_400_000).optional(),
     }),
     keepaliveMs: setting({
-      flag: 'keepalive',
-      env: 'QUORATE_ROUTER_KEEPALIVE',
-      key: 'router.keepalive',
+      ...settingNames('keepalive', 'router.keepalive', 'router'),
       placeholder: 'TIME',
       describe:
         'For a metered link: how often an idle router reports, up to 5m. It is offline after three such intervals',

@@ -34,38 +34,35 @@ import { printList } from '../../../terminal/watch.js';
 import {
   clientSettings,
   dryRunSetting,
-  setting,
   switchSetting,
+  textFlag,
   verboseSetting,
   watchSetting,
   yesSetting,
 } from '../../config/common.js';
-import { anyText, repeated, text } from '../../config/setting.js';
+import { text } from '../../config/setting.js';
 import { acceptUntestedSetting, folderSetting } from '../../flags/auth.js';
-import { tagColumnsOf, tagColumnsSetting } from '../../flags/model.js';
+import { selectorSetting, tagColumnsOf, tagColumnsSetting } from '../../flags/model.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';
 import { waitSettings } from '../../flags/rollout.js';
-import { always, argument, defineCommand, defineFolderCommand, defineSessionCommand } from '../../framework/command.js';
+import {
+  always,
+  argument,
+  defineCommand,
+  defineFolderCommand,
+  defineSessionCommand,
+  requiredArgument,
+} from '../../framework/command.js';
 
 export const routersCommand = defineCommand({
   path: ['routers'],
   summary: 'List the routers with their sync state',
   description: 'Asks the controllers about the whole fleet. To run a router on this machine, use `quorate router`.',
   settings: {
-    filter: setting({
-      flag: 'filter',
-      placeholder: 'TEXT',
-      describe: 'Only routers whose id or version contains this text',
-      schema: anyText.optional(),
-    }),
-    selector: setting({
-      flag: 'selector',
-      alias: 'l',
-      placeholder: 'SELECTOR',
-      repeatable: true,
-      describe: "Only routers whose entity has these tags or role attributes, such as site=berlin or '#edge'",
-      schema: repeated(anyText),
-    }),
+    filter: textFlag('filter', 'TEXT', 'Only routers whose id or version contains this text'),
+    selector: selectorSetting(
+      "Only routers whose entity has these tags or role attributes, such as site=berlin or '#edge'",
+    ),
     tagColumns: tagColumnsSetting,
     offline: switchSetting({
       flag: 'offline',
@@ -189,7 +186,7 @@ export const routersRetireCommand = defineFolderCommand({
     'Revokes its keys and its token as `quorate auth revoke` does, and deletes its entity. The controllers then forget it: it is no longer listed or counted as offline, and alarms about it are cleared. If a NATS server has not received the revocation, the entity is only disabled; run the command again when that server is back.',
   changes: always,
   args: {
-    id: argument({ placeholder: 'ID', required: true, describe: 'Id of the router', schema: text(identifierSchema) }),
+    id: requiredArgument('ID', 'Id of the router', text(identifierSchema)),
   },
   settings: {
     directory: folderSetting,
