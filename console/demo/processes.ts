@@ -2,7 +2,7 @@ import { isAlive, signalIfThere } from '../../messaging/testing/children.js';
 import { type RunningProcess, startProcess, withoutOwnSettings } from '../../messaging/testing/process.js';
 import { pollUntil } from '../../messaging/util/poll.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
-import { DemoDirectory } from './record.js';
+import type { DemoDirectory } from './record.js';
 
 export interface ChildOptions {
   readonly id: string;

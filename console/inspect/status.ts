@@ -21,8 +21,8 @@ import { rolloutCommand } from '../rollout/flows/follow.js';
 import { type CommandContext, followUp } from '../terminal/context.js';
 import { markedLines } from '../terminal/operation-lines.js';
 import { type Output, styleOf } from '../terminal/output.js';
-import { printedColumns } from '../terminal/shared-columns.js';
-import { tableLines } from '../terminal/table.js';
+import { printedColumns, tableLines } from '../terminal/table.js';
+import type { Shown } from '../terminal/watch.js';
 
 const columns = pickColumns(memberColumns, [
   'id',
@@ -66,7 +66,7 @@ export function shownStatus(
   { facts, health: judged, rows }: ClusterView,
   { operations, entities }: FromLeader,
   verbose: boolean,
-): { json: unknown; lines: readonly string[] } {
+): Shown {
   const { out } = context;
   const controllers = [...facts.nodes.values()].map((record) => record.status);
   const found = withRouterReasons(judged.reasons, facts, entities, {
@@ -117,7 +117,7 @@ function remedyOf(context: CommandContext, { code, remedy, operation, resumable 
 }
 
 /** The health sentence, followed by the reasons with their remedies. */
-export function healthLines(out: Output, { health, facts }: ClusterView): readonly string[] {
+function healthLines(out: Output, { health, facts }: ClusterView): readonly string[] {
   const width = out.wrapWidth - 4;
   const [sentence = '', ...more] = wrap(health.sentence, width);
   const cluster = `cluster ${facts.cluster}`;

@@ -69,7 +69,7 @@ export async function verifyModels(
   });
 }
 
-export async function acknowledge(
+async function acknowledge(
   { out }: CommandContext,
   client: ApiClient,
   members: readonly MemberRow[],

@@ -1,4 +1,5 @@
 /** Reads entities from flags, or from the files that the command line names. */
+
 import { Lexer } from 'yaml';
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/wire/errors.js';

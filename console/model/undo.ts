@@ -13,7 +13,9 @@ import {
   countsText,
   fieldsOfStep,
   fieldText,
+  totalOf,
   undoPartsText,
+  undoVerbs,
   undoWarnings,
 } from '../presentation/past-changes.js';
 import { stepsOfUndo } from '../rollout/edit-plan.js';
@@ -143,7 +145,6 @@ function outcomeLine(context: CommandContext, { counts, position }: ApiResult<'m
   return `${out.style('good', '✔')} ${countsText(counts)}${inTarget(context)}  ${out.style('dim', `position ${at}; to undo it: ${followUp(context, 'model undo', at)}`)}`;
 }
 
-const verbs = { created: 'create', updated: 'update', deleted: 'delete' } as const;
 /** Maximum number of entities that the preview lists. */
 const shownMax = 20;
 
@@ -151,7 +152,7 @@ function planLines(context: CommandContext, plan: UndoPlan): readonly string[] {
   const { out } = context;
   const { change, counts, steps, obstacles } = plan;
   const shown = steps.slice(0, shownMax);
-  const total = counts.reduce((sum, { count }) => sum + count, 0);
+  const total = totalOf(counts);
   return [
     `${out.style('bold', `Undo: ${changeText(change)}`)}${inTarget(context)}`,
     out.style('dim', `${formatPosition(change.position)}, by ${change.by}, ${formatTime(change.at)}`),
@@ -160,10 +161,10 @@ function planLines(context: CommandContext, plan: UndoPlan): readonly string[] {
     ...shown.map((step) => {
       const name = (step.before ?? step.after)?.name ?? step.id;
       const fields = step.type === 'updated' ? `: ${fieldsOfStep(step).map(fieldText).join(', ')}` : '';
-      return `  ${verbs[step.type]} ${step.kind} ${name}${fields}`;
+      return `  ${undoVerbs[step.type]} ${step.kind} ${name}${fields}`;
     }),
     ...(total > shown.length && shown.length > 0
-      ? [`  ${out.style('dim', `in all: ${countsText(counts, verbs)}`)}`]
+      ? [`  ${out.style('dim', `in all: ${countsText(counts, undoVerbs)}`)}`]
       : []),
     ...(total > 1 ? [out.style('dim', undoPartsText(total))] : []),
     ...undoWarnings(plan).map((warning) => `${out.style('warn', '▲')} ${warning}`),

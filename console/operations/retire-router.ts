@@ -24,6 +24,7 @@ import { type CheckFlags, confirm, replanning } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, inTarget } from '../terminal/context.js';
 import { checkLines } from '../terminal/operation-lines.js';
 import { done } from '../terminal/output.js';
+import { failedCheck } from '../terminal/refusal.js';
 
 export interface RetireOptions extends ClientSettings, CheckFlags, Omit<FolderOptions, 'tlsFirst'> {
   readonly id: string;
@@ -53,11 +54,7 @@ export async function retireRouter(context: CommandContext, given: RetireOptions
       return failed === undefined ? 0 : 1;
     }
     out.note(lines.join('\n'));
-    if (failed !== undefined)
-      throw new QuorateError('check-failed', `${failed.sentence.replace(/\.$/, '')}; nothing was changed`, {
-        remedy: failed.remedy,
-        details: { findings },
-      });
+    if (failed !== undefined) throw failedCheck({ ...failed, sentence: failed.sentence.replace(/\.$/, '') }, findings);
     const recheck = async () => worseFindings(findings, await findingsOf(client, access, id));
     await confirm(context, {
       action: 'retire',

@@ -9,13 +9,12 @@ import {
   needsRetry,
   reasonsText,
 } from '../../messaging/rules/rollout/reports.js';
-import { exactDuration } from '../../messaging/util/words.js';
+import { exactDuration, plural } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { retriedAtOnceMax } from '../../messaging/wire/schemas/rollout.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import { allRouters } from '../model-files/cluster/read-routers.js';
 import { hasDrifted } from '../presentation/columns/routers.js';
-import { plural } from '../presentation/format.js';
 import { clean } from '../presentation/text.js';
 import { waitDefaultMs } from '../rollout/flows/wait.js';
 import { pollReports } from '../rollout/poll-reports.js';

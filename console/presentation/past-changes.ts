@@ -39,7 +39,7 @@ export function changeText(change: PastChange): string {
 
 function effectText(change: PastChange): string {
   const { counts, type, entity } = change;
-  if (counts.reduce((sum, { count }) => sum + count, 0) > 1) return countsText(counts);
+  if (totalOf(counts) > 1) return countsText(counts);
   const fields = type === 'updated' ? fieldsOf(change) : [];
   const what = `${type} ${entity.kind} ${entity.name}`;
   if (change.trimmed === true) return `${what}: its values are not kept`;
@@ -97,3 +97,8 @@ export function undoWarnings({ failedBefore = [] }: UndoPlan): readonly string[]
   if (failedBefore.length === 0) return [];
   return [...failedBefore.map(({ message }) => clean(message)), 'Without stages, an undo reaches all routers at once.'];
 }
+
+export const totalOf = (counts: readonly ChangeCount[]): number => counts.reduce((sum, { count }) => sum + count, 0);
+
+/** The verbs for the steps of an undo that has not happened yet. */
+export const undoVerbs = { created: 'create', updated: 'update', deleted: 'delete' } as const;

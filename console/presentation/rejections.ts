@@ -47,16 +47,8 @@ export function withRouterReasons(
   entities: Rejections['entities'],
   commands: RouterCommands,
 ): readonly Reason[] {
-  const {
-    rejecting = 0,
-    stalled,
-    stuck,
-    unhealthy,
-    notServing,
-    drifted,
-    duplicated,
-    missing,
-  } = servingStatus(facts)?.routers ?? {};
+  const leader = servingStatus(facts);
+  const { rejecting = 0, stalled, stuck, unhealthy, notServing, drifted, duplicated, missing } = leader?.routers ?? {};
   const found: Reason[] = rejecting === 0 ? [] : entities.map((entity) => rejectionReason(entity, commands));
   const add = (code: string, sentence: string, remedy: string) =>
     found.push({ code, level: 'warn', node: null, sentence, remedy });
@@ -89,7 +81,6 @@ export function withRouterReasons(
   if (missing !== undefined) found.push(missingReason(missing, commands));
   if (notServing !== undefined) found.push(notServingReason(notServing, commands));
   if (drifted !== undefined) found.push(driftReason(drifted, commands));
-  const leader = servingStatus(facts);
   if (leader?.rollout !== undefined) found.unshift(rolloutReason(leader.rollout, leader.at, commands));
   return found.length === 0 ? reasons : worstFirst([...reasons, ...found]);
 }

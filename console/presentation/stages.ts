@@ -3,10 +3,9 @@
 import { excusedText } from '../../messaging/rules/rollout/report-verdict.js';
 import { outcomeText } from '../../messaging/rules/rollout/reports.js';
 import { policyText } from '../../messaging/rules/rollout-policy/settings.js';
-import { formatDuration } from '../../messaging/util/words.js';
 import type { StagedRollout, StageProgress } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { formatAge, plural } from './format.js';
+import { formatAge, formatDuration, plural } from './format.js';
 import { clean } from './text.js';
 
 /** `stage 2 of 3`. A rollout that has not begun its first stage is shown as being at that stage. */

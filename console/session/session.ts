@@ -29,16 +29,11 @@ export interface ClientSettings extends ConnectionSettings {
   readonly timeoutMs: number;
 }
 
-export interface ConnectionSettings {
+type Credential = 'user' | 'password' | 'passwordFile' | 'token' | 'tokenFile' | 'nkeySeedFile' | 'credsFile';
+
+export interface ConnectionSettings extends Pick<ConnectionOptions, Credential> {
   readonly nats: string[];
   readonly cluster: string;
-  readonly user?: string;
-  readonly password?: string;
-  readonly passwordFile?: string;
-  readonly token?: string;
-  readonly tokenFile?: string;
-  readonly nkeySeedFile?: string;
-  readonly credsFile?: string;
   readonly tlsCa?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;

@@ -4,6 +4,7 @@ import { shellOption } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { confirmationFor, isConfirmed, outdatedHeading, quotedConfirmation } from '../presentation/confirmation.js';
 import { harmless } from '../presentation/text.js';
+import type { CommandContext } from './context.js';
 import type { Output } from './output.js';
 import { NothingChanged } from './refusal.js';
 
@@ -28,7 +29,7 @@ export interface Question {
 
 /** @throws QuorateError `not-confirmed` if the text differs, or there is no terminal to ask on. */
 export async function confirm(
-  { out, signal }: { readonly out: Output; readonly signal: AbortSignal },
+  { out, signal }: Pick<CommandContext, 'out' | 'signal'>,
   { action, word, released = word, purpose, yes, inScript = '--yes', recheck }: Question,
 ): Promise<void> {
   if (yes) return;

@@ -54,7 +54,7 @@ export function checkLines(out: Output, findings: readonly Finding[], verbose: b
   return [`  ${out.style('good', tick)} ${sum}`, ...findingLines(out, others)];
 }
 
-export function impactLines(before: Impact, after: Impact): readonly string[] {
+function impactLines(before: Impact, after: Impact): readonly string[] {
   const rows = impactRows(before, after).map(
     (row) => `  ${row.name.padEnd(18)} ${row.before === row.after ? row.before : `${row.before} → ${row.after}`}`,
   );

@@ -44,7 +44,7 @@ function fileStream(descriptor: number, onError: (error: unknown) => void): Stre
   };
 }
 
-export function writeAll(descriptor: number, bytes: Uint8Array): void {
+function writeAll(descriptor: number, bytes: Uint8Array): void {
   for (let at = 0; at < bytes.length; ) at += writeSync(descriptor, bytes, at);
 }
 

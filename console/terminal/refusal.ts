@@ -23,10 +23,7 @@ export function refusal(plan: { readonly findings: readonly Finding[] }): Quorat
   const failed = plan.findings.filter((finding) => finding.outcome === 'fail');
   const [first] = failed;
   const more = failed.length > 1 ? ` (and ${plural(failed.length - 1, 'more check')})` : '';
-  return new NothingChanged('check-failed', `${first?.sentence ?? 'a check failed'}${more}`, {
-    remedy: first?.remedy,
-    details: { findings: plan.findings },
-  });
+  return failedCheck({ ...first, sentence: `${first?.sentence ?? 'a check failed'}${more}` }, plan.findings);
 }
 
 /** Shows the findings. @throws QuorateError `check-failed` with the first one that has failed. */
@@ -36,3 +33,8 @@ export function requireChecks(out: Output, findings: readonly Finding[], verbose
   for (const line of checkLines(out, others, verbose)) out.note(line);
   if (failed !== undefined) throw refusal({ findings });
 }
+
+export const failedCheck = (
+  { sentence, remedy }: { sentence: string; remedy?: string },
+  findings: readonly Finding[],
+) => new NothingChanged('check-failed', sentence, { remedy, details: { findings } });

@@ -1,8 +1,10 @@
 /** Prints tables. Columns are as wide as their contents, and cut only if the terminal is too narrow. */
 
+import type { Column as SharedColumn } from '../presentation/columns/column.js';
 import { type ColumnHead, fitColumns } from '../presentation/fit-columns.js';
 import { cells, clean, cut, fitted } from '../presentation/text.js';
-import type { Output } from './output.js';
+import type { Tone } from '../presentation/tones.js';
+import type { Output, Style } from './output.js';
 
 export interface Column<Row> extends ColumnHead {
   readonly value: (row: Row) => string;
@@ -87,4 +89,38 @@ function fill<Row>(rows: readonly Row[], column: Column<Row>): Filled<Row> {
   const texts = rows.map((row) => clean(column.value(row)));
   const natural = texts.reduce((widest, text) => Math.max(widest, cells(text)), cells(column.title));
   return { ...column, texts, natural };
+}
+
+const styles: Readonly<Partial<Record<Tone, Style>>> = {
+  strong: 'bold',
+  dim: 'dim',
+  ok: 'good',
+  info: 'accent',
+  accent: 'accent',
+  warn: 'warn',
+  bad: 'bad',
+};
+
+/** Converts shared columns into table columns. `-o name` prints the first column that identifies the row. */
+export function printedColumns<Row, Context>(
+  out: Output,
+  columns: readonly SharedColumn<Row, Context>[],
+  context: Context,
+): readonly Column<Row>[] {
+  return columns.map(({ title, header, align, dropOrder, names, width, widthMax, cell }) => ({
+    title: header ?? title.toUpperCase(),
+    align,
+    dropOrder,
+    isName: names,
+    // Numbers and columns of a fixed width are never cut.
+    widthMin: widthMax === undefined || align === 'right' ? undefined : width,
+    value: (row) => {
+      const { plain, text } = cell(row, context);
+      return plain ?? text;
+    },
+    paint: (row, text) => {
+      const style = styles[cell(row, context).tone ?? 'plain'];
+      return style === undefined ? text : out.style(style, text);
+    },
+  }));
 }

@@ -3,6 +3,7 @@
  * update is appended.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { CommandContext } from './context.js';
 import type { Output } from './output.js';
 
 const everyMs = 1000;
@@ -23,7 +24,7 @@ export interface Shown {
  * answer.
  */
 export async function printList(
-  { out, signal }: { readonly out: Output; readonly signal: AbortSignal },
+  { out, signal }: Pick<CommandContext, 'out' | 'signal'>,
   given: { readonly watch: boolean },
   show: () => Shown | Promise<Shown>,
   awaited = 'Asking the leader',

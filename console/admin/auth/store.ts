@@ -87,14 +87,14 @@ export class AuthStore {
       throw new QuorateError('already-exists', `${this.directory} already contains a deployment`, {
         remedy: `Choose another folder with --dir. To list the identities in this one: \`quorate auth list --dir ${shellWord(this.directory)}\`.`,
       });
-    const authority = makeAuthority(authorityName(cluster), now);
+    const authority = makeAuthority(authorityNamePrefix + cluster, now);
     this.write(this.#authorityKeyFile, authority.privateKey);
     this.write(this.authorityFile, authority.certificate);
   }
 
   authority(cluster: string): Certificate & { readonly name: string } {
     return {
-      name: authorityName(cluster),
+      name: authorityNamePrefix + cluster,
       certificate: read(this.authorityFile),
       privateKey: read(this.#authorityKeyFile),
     };
@@ -238,10 +238,6 @@ function createLock(path: string): boolean {
     if (hasCode(error, 'EEXIST')) return false;
     throw unwritable(path, error);
   }
-}
-
-function authorityName(cluster: string): string {
-  return authorityNamePrefix + cluster;
 }
 
 function read(path: string): string {

@@ -7,32 +7,23 @@ import { authCertificateCommand, authGroup, authInitCommand, authSetCommand } fr
 import {
   authAddCommand,
   authEnrolCommand,
+  authLeafCommand,
   authPushCommand,
   authRevokeCommand,
   authRotateCommand,
   authServeCommand,
 } from './auth/keys.js';
-import { authLeafCommand } from './auth/leaf.js';
 import { authListCommand } from './auth/list.js';
-import { checkGroup, checkNatsCommand } from './cluster/check.js';
+import { checkGroup, checkNatsCommand, supportBundleCommand } from './cluster/diagnosis.js';
 import { eventsCommand, incidentsCommand } from './cluster/events.js';
-import {
-  snapshotCreateCommand,
-  snapshotGroup,
-  snapshotInspectCommand,
-  snapshotListCommand,
-  snapshotSaveCommand,
-  snapshotVerifyCommand,
-} from './cluster/snapshot.js';
+import { snapshotCommands } from './cluster/snapshot.js';
 import { statusCommand, verifyCommand } from './cluster/status.js';
-import { supportBundleCommand } from './cluster/support-bundle.js';
 import { consoleCommand } from './console.js';
 import { contextCommands } from './context.js';
-import { bootstrapCommand } from './controller/bootstrap.js';
 import { doctorCommand, resetCommand, withHostDefault } from './controller/data-directory.js';
 import { logLevelCommand } from './controller/log-level.js';
 import { nodeCommand } from './controller/node.js';
-import { recoverCommand } from './controller/recover.js';
+import { bootstrapCommand, recoverCommand } from './controller/recover.js';
 import { demoCommand } from './demo.js';
 import { deployAddCommand, deployRemoveCommand } from './deploy/hosts.js';
 import { deployInstallCommand, deployRouterCommand, deployUninstallCommand } from './deploy/install.js';
@@ -42,17 +33,16 @@ import { applyCommand, diffCommand, importCommand } from './model/apply.js';
 import { exportCommand } from './model/export.js';
 import { modelGetCommand, modelGroup, modelListCommand } from './model/model.js';
 import { modelDiffCommand, modelHistoryCommand, modelUndoCommand } from './model/model-history.js';
-import { modelCreateCommand, modelDeleteCommand, modelEditCommand, modelUpdateCommand } from './model/model-write.js';
+import { modelWriteCommands } from './model/model-write.js';
 import { memberCommands } from './operations/members.js';
-import { migrateCommand } from './operations/migrate.js';
+import { migrateCommand, upgradeCommand } from './operations/migrate.js';
 import { operationCommands } from './operations/operations.js';
 import { restoreCommand } from './operations/restore.js';
-import { upgradeCommand } from './operations/upgrade.js';
 import { rolloutPolicyCommand } from './rollout/policy.js';
 import { rolloutCommands } from './rollout/rollout.js';
 import { routerCommand } from './routers/router.js';
 import { routerEnrolCommand, routerRotateCommand } from './routers/router-keys.js';
-import { routersAdoptCommand, routersCommand, routersRetireCommand, routersRetryCommand } from './routers/routers.js';
+import { routersCommands } from './routers/routers.js';
 
 export const root: Command = defineGroup({
   path: [],
@@ -83,17 +73,11 @@ export const commands: readonly Command[] = [
   ...memberCommands,
   migrateCommand,
   ...operationCommands,
-  routersCommand,
-  routersAdoptCommand,
-  routersRetireCommand,
-  routersRetryCommand,
+  ...routersCommands,
   modelGroup,
   modelListCommand,
   modelGetCommand,
-  modelCreateCommand,
-  modelUpdateCommand,
-  modelEditCommand,
-  modelDeleteCommand,
+  ...modelWriteCommands,
   modelHistoryCommand,
   modelDiffCommand,
   modelUndoCommand,
@@ -105,12 +89,7 @@ export const commands: readonly Command[] = [
   importCommand,
   eventsCommand,
   incidentsCommand,
-  snapshotGroup,
-  snapshotSaveCommand,
-  snapshotCreateCommand,
-  snapshotListCommand,
-  snapshotInspectCommand,
-  snapshotVerifyCommand,
+  ...snapshotCommands,
   restoreCommand,
   verifyCommand,
   upgradeCommand,

@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { parseAddress, sortOutAddresses } from '../../../messaging/nats/address.js';
+import { logLevels } from '../../../messaging/util/log-line.js';
 import { identifierSchema, nodeIdSchema, requestIdSchema } from '../../../messaging/wire/identifiers.js';
 import { loginName } from '../../local/user.js';
 import { contextNameSchema } from '../../session/contexts.js';
@@ -302,10 +303,10 @@ export const logSettings = {
     ...settingNames('log-level', 'logLevel'),
     placeholder: 'LEVEL',
     group: 'Output',
-    choices: ['debug', 'info', 'warn', 'error'],
+    choices: logLevels,
     describe: 'Lowest level to log: debug, info, warn or error',
     defaultText: 'info',
-    schema: choice(['debug', 'info', 'warn', 'error']).default('info'),
+    schema: choice(logLevels).default('info'),
   }),
 } as const satisfies SettingTable;
 

@@ -27,7 +27,7 @@ export interface ConfigFile {
  * Default paths of the config file. Only the first file that exists is read, so settings from two files are never
  * mixed.
  */
-export function defaultConfigPaths(env: NodeJS.ProcessEnv): readonly string[] {
+function defaultConfigPaths(env: NodeJS.ProcessEnv): readonly string[] {
   return ['quorate.yaml', join(userFolder('config', env), 'config.yaml')];
 }
 

@@ -21,7 +21,7 @@ export function tagColumnsOf({ tagColumns }: { readonly tagColumns: readonly str
 }
 
 /** Parses a kind in the forms that operators type, such as `svc`, `services` or `Service`. */
-export const typedKind = z
+const typedKind = z
   .string()
   .transform((typed) => {
     const word = typed.toLowerCase().replaceAll('-', '');
@@ -52,3 +52,6 @@ export const selectorSetting = (describe: string) =>
 
 export const kindSetting = (describe: string) =>
   setting({ flag: 'kind', placeholder: 'KIND', describe, ...choiceValue(kinds) });
+
+export const optionalKindArgument = argument({ ...kindArgument, required: false, schema: typedKind.optional() });
+export const optionalRefArgument = argument({ ...refArgument, required: false, schema: entityNameSchema.optional() });

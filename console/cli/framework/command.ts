@@ -10,21 +10,15 @@ import { type ClientSettings, type Session, withSession } from '../../session/se
 import { type CommandContext, type ExitCode, usageError } from '../../terminal/context.js';
 import type { clientSettings } from '../config/common.js';
 import { resolveSettings, type Sources } from '../config/resolve.js';
-import type { Completes, SettingTable, SettingValues } from '../config/setting.js';
+import type { Completes, Setting, SettingTable, SettingValues } from '../config/setting.js';
 
-export interface Argument<T> {
+/** A repeatable argument takes all remaining words, and its schema parses an array. */
+export interface Argument<T>
+  extends Pick<Setting<T>, 'describe' | 'required' | 'repeatable' | 'choices' | 'completes' | 'schema'> {
   /** Name of the argument in help, e.g. `ID`. */
   readonly placeholder: string;
-  readonly describe: string;
-  readonly required?: boolean;
-  /** Accepts all remaining words. */
-  readonly repeatable?: boolean;
   /** Replaces the generated word in the usage line, which must stay the same once it is released. */
   readonly usage?: string;
-  readonly choices?: readonly string[];
-  readonly completes?: Completes;
-  /** Parses a string or undefined; for a repeatable argument, an array of strings. */
-  readonly schema: z.ZodType<T>;
 }
 
 export type ArgumentTable = Readonly<Record<string, Argument<unknown>>>;

@@ -3,8 +3,8 @@
  * definitions.
  */
 
-import type { Asked, Completes, Setting } from '../config/setting.js';
-import type { Command } from '../framework/command.js';
+import type { Asked, Setting } from '../config/setting.js';
+import type { Argument, Command } from '../framework/command.js';
 import { isCalled, splitLine } from '../framework/parse.js';
 import { allSettings, childrenOf } from './help.js';
 
@@ -114,12 +114,10 @@ function namesOf(setting: Setting<unknown>): readonly string[] {
   return [`--${setting.flag}`, ...(setting.alias === undefined ? [] : [`-${setting.alias}`])];
 }
 
-interface Completed {
-  readonly choices?: readonly string[];
-  readonly completes?: Completes;
-}
-
-function valuesOf({ choices, completes }: Completed, place: Omit<Question, 'asked'>): Completion {
+function valuesOf(
+  { choices, completes }: Setting<unknown> | Argument<unknown>,
+  place: Omit<Question, 'asked'>,
+): Completion {
   if (choices !== undefined) return listed(choices, place.typed);
   switch (completes) {
     case undefined:

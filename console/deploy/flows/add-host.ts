@@ -154,7 +154,7 @@ async function untilHeard({ client }: Session, id: string, signal: AbortSignal):
   stop();
 }
 
-export function workflowOf({ id, replaces }: PlannedHost): WorkflowParameters {
+function workflowOf({ id, replaces }: PlannedHost): WorkflowParameters {
   return replaces === undefined
     ? { workflow: 'join', node: id, role: 'voter' }
     : { workflow: 'replace', node: replaces, with: id, role: 'voter' };
@@ -172,7 +172,7 @@ async function hostOnSameMachine(added: PlannedHost, hosts: readonly PlannedHost
 }
 
 /** Asks the cluster. --dry-run and --no-wait also work without one, and then warn that nothing was checked. */
-export async function clusterFindings(
+async function clusterFindings(
   context: CommandContext,
   given: AddOptions,
   store: AuthStore,

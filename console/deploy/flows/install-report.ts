@@ -1,9 +1,9 @@
 /** The output of an installation. */
 
-import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { checkLines, findingLines } from '../../terminal/operation-lines.js';
 import { done, type Output } from '../../terminal/output.js';
+import { failedCheck } from '../../terminal/refusal.js';
 import type { Change } from '../changes.js';
 import { flushDisks } from '../system.js';
 
@@ -49,10 +49,7 @@ export class Report {
     const failed = findings.find(({ outcome }) => outcome === 'fail');
     if (failed === undefined) return;
     this.#show(this.#findings.filter((each) => each !== failed));
-    throw new QuorateError('check-failed', `${failed.sentence}; nothing was changed`, {
-      remedy: failed.remedy,
-      details: { findings: this.#findings },
-    });
+    throw failedCheck(failed, this.#findings);
   }
 
   apply(changes: readonly Change[]): void {

@@ -240,7 +240,7 @@ function report(
 }
 
 /** Returns the new plan, after it was confirmed and stored. @throws QuorateError `already-exists`, `not-confirmed` */
-export async function relocate(
+async function relocate(
   { out, signal }: CommandContext,
   folder: Access,
   stored: HostsPlan,
@@ -271,7 +271,7 @@ export async function relocate(
   return plan;
 }
 
-export function successorLines(store: AuthStore, plan: HostsPlan, servers: readonly string[], flag: string): string[] {
+function successorLines(store: AuthStore, plan: HostsPlan, servers: readonly string[], flag: string): string[] {
   return [
     'Install each bundle as root. The new controllers stay blank, and wait for a snapshot:',
     ...plan.hosts.map(

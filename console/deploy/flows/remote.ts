@@ -1,7 +1,7 @@
 /** What the commands that change hosts through ssh have in common. */
 
 import { shellOption } from '../../../messaging/util/shell-word.js';
-import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { type QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { folderFlags } from '../../admin/auth/folder-flags.js';
 import type { PlannedHost } from '../../admin/auth/plan-file.js';
 import type { AuthStore } from '../../admin/auth/store.js';

@@ -212,7 +212,7 @@ export async function ifInterrupted<T>(
  * separate request id. If it were part of the original command, the two would cancel out in the history.
  * @throws QuorateError `version-mismatch` if a later change has modified the same fields
  */
-export async function undoWrite(client: ApiClient, given: WaitSettings, position: Position): Promise<Position> {
+async function undoWrite(client: ApiClient, given: WaitSettings, position: Position): Promise<Position> {
   const requestId = undoIdOf(given.requestId ?? newRequestId());
   const change = formatPosition(position);
   for (let [attempt, overwrite] = [1, 0]; ; attempt += 1) {

@@ -8,7 +8,9 @@ import {
   countsText,
   fieldsOf,
   fieldsOfStep,
+  totalOf,
   undoPartsText,
+  undoVerbs,
   undoWarnings,
 } from '../../presentation/past-changes.js';
 import { glyphs } from '../../presentation/tones.js';
@@ -38,7 +40,7 @@ export function pastChangeLines(viewport: Viewport, change: PastChange): readonl
     },
     { name: 'Request', value: requestId },
   ];
-  const isOne = change.counts.reduce((sum, { count }) => sum + count, 0) === 1;
+  const isOne = totalOf(change.counts) === 1;
   const fields = fieldsOf(change);
   const gone = change.trimmed === true ? 'The values of this change are' : 'The previous version of the entity is';
   const details: readonly Spans[] = !isOne
@@ -59,9 +61,7 @@ export function pastChangeLines(viewport: Viewport, change: PastChange): readonl
 /** The title of a change. It omits the changed fields, which are shown below it. */
 function changeTitle(change: PastChange): string {
   const { counts, type, entity } = change;
-  return counts.reduce((sum, { count }) => sum + count, 0) > 1
-    ? countsText(counts)
-    : `${type} ${entity.kind} ${entity.name}`;
+  return totalOf(counts) > 1 ? countsText(counts) : `${type} ${entity.kind} ${entity.name}`;
 }
 
 export function Undo({ dialog, target }: { readonly dialog: UndoOverlay; readonly target: Target }) {
@@ -109,12 +109,10 @@ function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
   }
 }
 
-const verbs = { created: 'create', updated: 'update', deleted: 'delete' } as const;
-
 function planLines(viewport: Viewport, plan: UndoPlan, overwritable = false): readonly Spans[] {
   const { width } = viewport;
   const { change, counts, steps, obstacles } = plan;
-  const total = counts.reduce((sum, { count }) => sum + count, 0);
+  const total = totalOf(counts);
   return [
     ...undoWarnings(plan).flatMap((warning) => sentenceLines(glyphs.warn, warning, width, 'warn')),
     ...sentenceLines(' ', `${changeText(change)}; by ${change.by}, ${formatTime(change.at)}`, width, 'dim'),
@@ -126,12 +124,17 @@ function planLines(viewport: Viewport, plan: UndoPlan, overwritable = false): re
       : []),
     ...(total > 1
       ? [
-          [{ text: ` In all: ${countsText(counts, verbs)}`, tone: 'strong' as const }],
+          [{ text: ` In all: ${countsText(counts, undoVerbs)}`, tone: 'strong' as const }],
           ...sentenceLines(' ', undoPartsText(total), width, 'dim'),
         ]
       : []),
     ...steps.flatMap((step): readonly Spans[] => [
-      [{ text: ` ${verbs[step.type]} ${step.kind} ${(step.before ?? step.after)?.name ?? step.id}`, tone: 'strong' }],
+      [
+        {
+          text: ` ${undoVerbs[step.type]} ${step.kind} ${(step.before ?? step.after)?.name ?? step.id}`,
+          tone: 'strong',
+        },
+      ],
       ...(total === 1 || step.type === 'updated'
         ? fieldsOfStep(step).flatMap((field) => changeOfField(field, width))
         : []),

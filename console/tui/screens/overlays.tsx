@@ -125,14 +125,7 @@ export function Menu({ title, entries, cursor }: MenuProps) {
   const titleWidth = Math.min(columns - wordsWidthMin, Math.max(paletteTitleWidth(columns - 2), ...titles));
   return (
     <Box flexDirection="column" aria-role="menu">
-      <Line
-        spans={headingSpans({
-          title,
-          info: [dim('choose an action')],
-          width: columns,
-        })}
-        width={columns}
-      />
+      <Line spans={headingSpans({ title, info: [dim('choose an action')], width: columns })} width={columns} />
       {entries.map(({ id, digit, command }, index) => {
         const spans: Spans =
           command === null

@@ -19,7 +19,14 @@ import { Heading, roomTaken } from './components/heading.js';
 import { cutSpans, dim, justify, Line, type Span, type Spans, widthOf } from './components/line.js';
 import { Lines } from './components/lines.js';
 import { sparklineSpans } from './components/spark.js';
-import { filterSpans, keyHintSpans, moreSpans, TableView, useRowsInSight } from './components/table.js';
+import {
+  filterSpans,
+  keyHintSpans,
+  moreSpans,
+  type TableProps,
+  TableView,
+  useRowsInSight,
+} from './components/table.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { hostsInfo } from './hosts.js';
 
@@ -92,15 +99,10 @@ export function Overview({ facts, data }: { readonly facts: Facts; readonly data
   );
 }
 
-interface PanelProps {
+/** A panel with a height of 0 shows only its heading. */
+interface PanelProps extends TableProps {
   readonly name: PanelName;
-  readonly list: ShownList;
   readonly info: Spans;
-  readonly active: boolean;
-  readonly width: number;
-  /** Number of list rows; 0 shows only the heading. */
-  readonly height: number;
-  readonly titles: boolean;
 }
 
 const panelTitles = { members: 'Controllers', routers: 'Routers', events: 'Events', hosts: 'Hosts' } as const;

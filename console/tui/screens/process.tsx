@@ -19,11 +19,7 @@ export function ProcessDialog({ dialog, target }: { readonly dialog: ProcessOver
     action === 'kill'
       ? `The process ends at once (SIGKILL), as in a crash. Its data is kept, and ${commandHint(keyOf('palette'), `start ${id}`)} starts it again.`
       : 'The controller is stopped, and its data is moved to a backup in its data directory. It then starts blank, and can be joined.';
-  const title = headingSpans({
-    title: `${capital(action)} ${id}`,
-    info: [dim('nothing was changed yet')],
-    width,
-  });
+  const title = headingSpans({ title: `${capital(action)} ${id}`, info: [dim('nothing was changed yet')], width });
   return (
     <Dialog
       lines={[title, ...sentenceLines(glyphs.warn, effect, width, 'plain', 'warn')]}

@@ -8,7 +8,7 @@ import { formatCount } from '../../presentation/format.js';
 import { cells, cutNames, fitted, wrapPhrase } from '../../presentation/text.js';
 import { glyphs, type Tone } from '../../presentation/tones.js';
 import { countersInWords } from '../state/data/counters.js';
-import type { Message } from '../state/messages.js';
+import type { MessageOf } from '../state/messages.js';
 import type { TextSearch } from '../state/state.js';
 import { dim, Line, type Spans } from './components/line.js';
 import { Lines } from './components/lines.js';
@@ -17,7 +17,7 @@ import { markMatches } from './text-matches.js';
 
 /** Receives the facts about a text that the reducer needs, and that only the screen knows. */
 export const TextDrawn = createContext<(message: TextMessage) => void>(() => undefined);
-export type TextMessage = Extract<Message, { type: 'text-drawn' | 'text-searched' }>;
+export type TextMessage = MessageOf<'text-drawn' | 'text-searched'>;
 
 interface TextScreenProps {
   readonly lines: readonly Spans[];

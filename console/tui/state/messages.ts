@@ -213,3 +213,6 @@ export type Effect =
 
 /** Result of a step of the reducer: the next state, and the effects to carry out. */
 export type Step<State> = readonly [State, readonly Effect[]];
+
+export type AnswerTo<Verb extends Answer['verb']> = Extract<Answer, { verb: Verb }>;
+export type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;

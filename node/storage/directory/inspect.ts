@@ -67,7 +67,7 @@ export function inspectDirectory(directory: string, options: InspectOptions = {}
   // After a committed reset, the directory counts as blank. The remaining files are removed when it is next opened.
   if (pendingReset(directory) !== undefined) return blank;
   const thorough = options.thorough ?? false;
-  const raft = inspectRaft(directory, thorough);
+  const raft = inspectDatabase(join(directory, raftFileName), raftSchema, thorough, blankRaft, readRaftFacts);
   const model = inspectModel(directory, raft, thorough);
   // If another process has locked the directory in the meantime, the facts may be inconsistent, so discard them.
   if (options.lockedByUs !== true && isDirectoryLocked(directory)) return { ...blank, locked: true };
@@ -101,10 +101,6 @@ function withDamagedEntries(directory: string, raft: RaftFacts, { meta }: ModelF
     return { ...raft, droppable: damaged };
   const sentence = `Entries that are missing or do not match their checksum: ${damaged.join(', ')}.`;
   return { ...raft, damage: [...raft.damage, sentence] };
-}
-
-function inspectRaft(directory: string, thorough: boolean): RaftFacts {
-  return inspectDatabase(join(directory, raftFileName), raftSchema, thorough, blankRaft, readRaftFacts);
 }
 
 function readRaftFacts(database: Connection, base: DatabaseFacts): RaftFacts {

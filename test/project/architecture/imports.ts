@@ -68,7 +68,12 @@ export const directions: readonly Direction[] = [
     packages: true,
   },
   ...serverRooms.map((folder, at) => ({ folder, ours: [...belowServer, ...serverRooms.slice(0, at)], packages: true })),
-  ...consoleRooms.map((folder, at) => ({ folder, ours: ['messaging', ...consoleRooms.slice(0, at)], packages: true, lazily: loadsController })),
+  ...consoleRooms.map((folder, at) => ({
+    folder,
+    ours: ['messaging', ...consoleRooms.slice(0, at)],
+    packages: true,
+    lazily: loadsController,
+  })),
   { folder: 'console/data-directory', ours: ['messaging', 'node', ...consoleRooms], packages: true },
   { folder: 'console/main', ours: ['console'], packages: true },
   { folder: 'console/cli', ours: ['messaging', ...consoleRooms], packages: true, lazily: loadsController },

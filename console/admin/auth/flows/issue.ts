@@ -48,7 +48,7 @@ export async function addKey({ out }: CommandContext, given: AddOptions): Promis
 }
 
 /** @throws QuorateError `usage` */
-export function checkName(role: ManagedRole, name: string): void {
+function checkName(role: ManagedRole, name: string): void {
   const checked = nameSchemaOf(role).safeParse(name);
   if (!checked.success)
     throw usageError(`NAME: "${name}" ${checked.error.issues[0]?.message ?? 'is not valid'}`, 'Choose another name.');

@@ -162,11 +162,7 @@ function planFor(
 }
 
 /** The plan for a dry run; null if the controller loses no key. */
-export async function planRotation(
-  context: CommandContext,
-  access: Access,
-  given: RotateSettings,
-): Promise<KeyPlan | null> {
+async function planRotation(context: CommandContext, access: Access, given: RotateSettings): Promise<KeyPlan | null> {
   const { name, keepOld, dropOld } = given;
   const { publicKey, previousKey } = known(access.deployment, 'controller', name);
   if (previousKey === null && (keepOld || dropOld)) return null;
@@ -197,7 +193,7 @@ async function endOldKey(
   });
 }
 
-export async function rotateController(
+async function rotateController(
   context: CommandContext,
   { keys, access }: OpenKeys,
   given: RotateSettings,

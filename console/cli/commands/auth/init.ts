@@ -19,7 +19,7 @@ import { usageError } from '../../../terminal/context.js';
 import { done } from '../../../terminal/output.js';
 import { connectionSettings, setting, switchSetting, textFlag, yesSetting } from '../../config/common.js';
 import { choice, integer, list, path, text } from '../../config/setting.js';
-import { folderSetting, folderSettings, hostsValue } from '../../flags/auth.js';
+import { folderSetting, folderSettings, hostsValue } from '../../flags/deployment.js';
 import { defineFolderCommand, defineGroup } from '../../framework/command.js';
 
 const natsHosts = {

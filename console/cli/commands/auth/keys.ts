@@ -1,20 +1,24 @@
 /** The commands of `quorate auth` that add, replace and revoke keys. */
 
+import * as z from 'zod';
 import { isPublicUserKey } from '../../../../messaging/nats/nkeys.js';
 import { operatorAccesses } from '../../../../messaging/nats/permissions.js';
 import { escapedLine } from '../../../../messaging/util/escapes.js';
+import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { managedRoles } from '../../../admin/auth/deployment.js';
 import { addKey, issueToken } from '../../../admin/auth/flows/issue.js';
+import { configureLeaf, defaultFolder, defaultPort, defaultStateFolder } from '../../../admin/auth/flows/leaf.js';
 import { accessOf } from '../../../admin/auth/flows/outcome.js';
 import { pushKeys, revokeKey } from '../../../admin/auth/flows/revoke.js';
 import { rotateKey } from '../../../admin/auth/flows/rotate.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
+import { hostSchema } from '../../../admin/auth/host.js';
 import { modeOf } from '../../../admin/auth/mode.js';
 import { runRegistrar } from '../../../admin/auth/registrar.js';
 import { AuthStore } from '../../../admin/auth/store.js';
 import { usageError } from '../../../terminal/context.js';
 import { parentSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
-import { anyText, choice, choiceValue, timeValue } from '../../config/setting.js';
+import { anyText, choice, choiceValue, integer, list, path, text, timeValue } from '../../config/setting.js';
 import {
   acceptUntestedSetting,
   folderSettings,
@@ -22,8 +26,8 @@ import {
   nameArgument,
   reachSetting,
   roleArgument,
-} from '../../flags/auth.js';
-import { argument, defineFolderCommand } from '../../framework/command.js';
+} from '../../flags/deployment.js';
+import { argument, defineFolderCommand, requiredArgument } from '../../framework/command.js';
 import { stopSignal } from '../../framework/signals.js';
 
 export const authAddCommand = defineFolderCommand({
@@ -197,4 +201,61 @@ export const authPushCommand = defineFolderCommand({
   },
   examples: { 'After routers have rotated their keys, or a leaf node was disconnected': 'quorate auth push' },
   run: pushKeys,
+});
+
+export const authLeafCommand = defineFolderCommand({
+  path: ['auth', 'leaf'],
+  summary: 'Create the configuration of a NATS leaf node for some routers',
+  description:
+    "Writes the folder leaves/NAME, with everything that nats-server needs on that host. Its link carries only the subjects of the named routers, so clients behind it cannot use the API or act as a controller. The tokens of these routers then name the leaf node. To change the list, run the command again, copy the folder, restart the leaf's server, and revoke the earlier link with --drop-old. Needs operator mode.",
+  args: {
+    name: requiredArgument('NAME', 'Name of the leaf node', text(identifierSchema)),
+  },
+  settings: {
+    ...folderSettings,
+    acceptsUntested: acceptUntestedSetting,
+    host: setting({
+      flag: 'host',
+      placeholder: 'HOST',
+      describe: 'Its name or address, as its routers reach it',
+      defaultText: 'as before',
+      schema: text(hostSchema).optional(),
+    }),
+    port: setting({
+      flag: 'port',
+      placeholder: 'PORT',
+      describe: 'Its port for routers',
+      defaultText: `as before, or ${defaultPort}`,
+      schema: integer(1, 65_535).optional(),
+    }),
+    routers: setting({
+      flag: 'routers',
+      placeholder: 'ID,...',
+      describe: 'Ids of all routers behind it, including those that will enrol later',
+      defaultText: 'as before',
+      schema: z.union([z.undefined(), list(text(identifierSchema))]),
+    }),
+    folder: setting({
+      flag: 'nats-folder',
+      placeholder: 'DIR',
+      describe: 'Where the folder will be on that host',
+      defaultText: `as before, or ${defaultFolder}`,
+      schema: path.optional(),
+    }),
+    stateFolder: setting({
+      flag: 'state-folder',
+      placeholder: 'DIR',
+      describe: 'Where its server keeps the revocations',
+      defaultText: `as before, or ${defaultStateFolder}`,
+      schema: path.optional(),
+    }),
+    dropOld: switchSetting({
+      flag: 'drop-old',
+      describe:
+        'Create nothing, but revoke the links before the one that this leaf node uses, and record that its new certificate is installed',
+    }),
+    yes: yesSetting,
+  },
+  examples: { 'A site with two routers': 'quorate auth leaf site1 --host 10.0.1.1 --routers edge-8,edge-9' },
+  run: configureLeaf,
 });

@@ -12,7 +12,7 @@ import type { Output } from '../../../terminal/output.js';
 import { type Column, tableLines } from '../../../terminal/table.js';
 import { printList, type Shown } from '../../../terminal/watch.js';
 import { watchSetting } from '../../config/common.js';
-import { folderSettings } from '../../flags/auth.js';
+import { folderSettings } from '../../flags/deployment.js';
 import { defineFolderCommand } from '../../framework/command.js';
 
 interface Row {

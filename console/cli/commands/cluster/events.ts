@@ -6,8 +6,7 @@ import { historyKinds } from '../../../../messaging/wire/history-kinds.js';
 import { showEvents } from '../../../inspect/events.js';
 import { incidentColumns } from '../../../presentation/columns/incidents.js';
 import { formatTime } from '../../../presentation/format.js';
-import { printedColumns } from '../../../terminal/shared-columns.js';
-import { tableLines } from '../../../terminal/table.js';
+import { printedColumns, tableLines } from '../../../terminal/table.js';
 import { printList, type Shown } from '../../../terminal/watch.js';
 import { clientSettings, setting, switchSetting, watchSetting } from '../../config/common.js';
 import { anyText, choice, integer, list, listValue, pastTime } from '../../config/setting.js';
@@ -19,7 +18,7 @@ const sinceSchema = z.union(
   { error: 'must be a time, such as 2h (two hours ago) or 2026-12-20T09:30, or an index of the model' },
 );
 
-export const namespaces = ['cluster', 'router', 'entityChange', 'alert'] as const;
+const namespaces = ['cluster', 'router', 'entityChange', 'alert'] as const;
 
 export const eventsCommand = defineCommand({
   path: ['events'],

@@ -14,8 +14,7 @@ import { unprunedNote } from '../../../presentation/snapshots.js';
 import { clean } from '../../../presentation/text.js';
 import { withSession } from '../../../session/session.js';
 import { inTarget } from '../../../terminal/context.js';
-import { printedColumns } from '../../../terminal/shared-columns.js';
-import { tableLines } from '../../../terminal/table.js';
+import { printedColumns, tableLines } from '../../../terminal/table.js';
 import { printList, type Shown } from '../../../terminal/watch.js';
 import {
   clientSettings,
@@ -30,7 +29,7 @@ import {
 import { anyText } from '../../config/setting.js';
 import { always, defineCommand, defineGroup, defineSessionCommand, requiredArgument } from '../../framework/command.js';
 
-export const snapshotGroup = defineGroup({
+const snapshotGroup = defineGroup({
   path: ['snapshot'],
   summary: 'Back up the model to one file, and examine such files (alias: backup)',
   examples: {
@@ -39,7 +38,7 @@ export const snapshotGroup = defineGroup({
   },
 });
 
-export const snapshotCreateCommand = defineSessionCommand({
+const snapshotCreateCommand = defineSessionCommand({
   path: ['snapshot', 'create'],
   summary: "Write a snapshot to a file on a controller's machine",
   description:
@@ -80,7 +79,7 @@ export const snapshotCreateCommand = defineSessionCommand({
   },
 });
 
-export const snapshotListCommand = defineSessionCommand({
+const snapshotListCommand = defineSessionCommand({
   path: ['snapshot', 'list'],
   summary: 'List the snapshots on the controllers',
   description:
@@ -134,7 +133,7 @@ function problemsOf({ snapshots, silent }: SnapshotList): readonly string[] {
 
 const listColumns = pickColumns(snapshotColumns, ['node', 'name', 'position', 'created', 'size', 'origin']);
 
-export const snapshotVerifyCommand = defineCommand({
+const snapshotVerifyCommand = defineCommand({
   path: ['snapshot', 'verify'],
   summary: 'Check a whole snapshot against its checksums',
   description:
@@ -183,7 +182,7 @@ interface Verified
   readonly sha256: string;
 }
 
-export const snapshotInspectCommand = defineCommand({
+const snapshotInspectCommand = defineCommand({
   path: ['snapshot', 'inspect'],
   summary: 'Verify a snapshot file and show what is in it',
   description:
@@ -235,7 +234,7 @@ const originWords = {
   transfer: 'written for transfer to another member',
 } as const;
 
-export const snapshotSaveCommand = defineCommand({
+const snapshotSaveCommand = defineCommand({
   path: ['snapshot', 'save'],
   summary: 'Save a snapshot of the model to a file on this machine',
   description:
@@ -256,3 +255,12 @@ export const snapshotSaveCommand = defineCommand({
   },
   run: saveSnapshot,
 });
+
+export const snapshotCommands = [
+  snapshotGroup,
+  snapshotSaveCommand,
+  snapshotCreateCommand,
+  snapshotListCommand,
+  snapshotInspectCommand,
+  snapshotVerifyCommand,
+];

@@ -23,7 +23,7 @@ import { type Command, defineCommand } from '../../framework/command.js';
 
 const loadDoctor = () => import('../../../data-directory/doctor.js');
 
-export const doctorSettings = {
+const doctorSettings = {
   dataDirectory: dataDirectorySetting,
   id: setting({
     ...controllerIdFlag,

@@ -1,5 +1,6 @@
 /** `quorate log-level`: shows or changes the log level of a running controller. */
 
+import { logLevels } from '../../../../messaging/util/log-line.js';
 import { exactDuration } from '../../../../messaging/util/words.js';
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { formatTime } from '../../../presentation/format.js';
@@ -20,7 +21,7 @@ export const logLevelCommand = defineCommand({
     level: argument({
       placeholder: 'LEVEL',
       describe: 'debug, info, warn or error; without it, the current level is shown',
-      ...choiceValue(['debug', 'info', 'warn', 'error']),
+      ...choiceValue(logLevels),
     }),
   },
   settings: {

@@ -4,8 +4,7 @@ import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { hostSchema } from '../../../admin/auth/host.js';
 import { clientSettings, dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
 import { text } from '../../config/setting.js';
-import { acceptUntestedSetting, folderSetting } from '../../flags/auth.js';
-import { hostTimeoutSetting, sshUserSchema } from '../../flags/deploy.js';
+import { acceptUntestedSetting, folderSetting, hostTimeoutSetting, sshUserSchema } from '../../flags/deployment.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';
 import { always, argument, defineFolderCommand, requiredArgument } from '../../framework/command.js';
 

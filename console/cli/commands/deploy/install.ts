@@ -16,16 +16,14 @@ import { parseConfigFile } from '../../config/file.js';
 import { asHostController } from '../../config/host.js';
 import { resolveSettings } from '../../config/resolve.js';
 import { durationMs, path } from '../../config/setting.js';
-import { agentToInstall } from '../../flags/agent.js';
-import { reachSetting } from '../../flags/auth.js';
-import { acceptDowntimeSetting } from '../../flags/deploy.js';
-import { givenToken, tokenSettings } from '../../flags/token.js';
+import { acceptDowntimeSetting, reachSetting } from '../../flags/deployment.js';
+import { agentToInstall, givenToken, tokenSettings } from '../../flags/router.js';
 import { type Command, configKeysOf, defineCommand, requiredArgument } from '../../framework/command.js';
 import { nodeSettings, refuseUnusable } from '../controller/node.js';
 
 const loadInstall = () => import('../../../deploy/flows/install.js');
 
-export const installSettings = {
+const installSettings = {
   dryRun: dryRunSetting('Run the checks, list what would change, and change nothing'),
   timeoutMs: setting({
     flag: 'timeout',

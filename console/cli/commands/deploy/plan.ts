@@ -12,7 +12,7 @@ import { firstPlan } from '../../../deploy/plan.js';
 import { usageError } from '../../../terminal/context.js';
 import { dryRunSetting, setting, switchSetting, understoodSetting, yesSetting } from '../../config/common.js';
 import { integer, type SettingValues, text } from '../../config/setting.js';
-import { folderSettings, hostsValue } from '../../flags/auth.js';
+import { folderSettings, hostsValue } from '../../flags/deployment.js';
 import { defineFolderCommand, defineGroup } from '../../framework/command.js';
 
 export const deployGroup = defineGroup({
@@ -110,7 +110,7 @@ export const deployPlanCommand = defineFolderCommand({
 });
 
 /** Returns a new plan, or the stored plan updated with those options that are allowed to change. */
-export function planOf(stored: Plan | null, given: Given): Plan {
+function planOf(stored: Plan | null, given: Given): Plan {
   const isKubernetes = given.kubernetes || stored?.platform === 'kubernetes';
   if (isKubernetes && (given.hosts !== undefined || given.standalone || stored?.platform === 'systemd'))
     throw usageError('a plan is either for hosts or for Kubernetes', 'Leave out one of them, or choose another --dir.');

@@ -10,8 +10,7 @@ import {
   yesSetting,
 } from '../../config/common.js';
 import { path, timeValue } from '../../config/setting.js';
-import { folderSetting } from '../../flags/auth.js';
-import { acceptDowntimeSetting, hostTimeoutSetting, sshUserSchema } from '../../flags/deploy.js';
+import { acceptDowntimeSetting, folderSetting, hostTimeoutSetting, sshUserSchema } from '../../flags/deployment.js';
 import { always, defineFolderCommand, requiredArgument } from '../../framework/command.js';
 
 const settings = {

@@ -4,7 +4,6 @@ import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import { changeNameSchema, type PastChange } from '../../../../messaging/wire/schemas/changes.js';
-import { entityNameSchema } from '../../../../messaging/wire/schemas/model.js';
 import { findChange, readHistory } from '../../../model/read.js';
 import { undoChange } from '../../../model/undo.js';
 import { changeColumns } from '../../../presentation/columns/changes.js';
@@ -13,8 +12,7 @@ import { formatTime } from '../../../presentation/format.js';
 import { fieldsOf, valueText } from '../../../presentation/past-changes.js';
 import { withSession } from '../../../session/session.js';
 import { type CommandContext, usageError } from '../../../terminal/context.js';
-import { printedColumns } from '../../../terminal/shared-columns.js';
-import { type Column, tableLines } from '../../../terminal/table.js';
+import { type Column, printedColumns, tableLines } from '../../../terminal/table.js';
 import { printList } from '../../../terminal/watch.js';
 import {
   clientSettings,
@@ -26,7 +24,7 @@ import {
   yesSetting,
 } from '../../config/common.js';
 import { countValue, text } from '../../config/setting.js';
-import { kindArgument, refArgument } from '../../flags/model.js';
+import { kindArgument, optionalKindArgument, optionalRefArgument, refArgument } from '../../flags/model.js';
 import { stageSettings, waitSettings } from '../../flags/rollout.js';
 import { always, argument, defineCommand, defineSessionCommand, requiredArgument } from '../../framework/command.js';
 
@@ -39,8 +37,8 @@ export const modelHistoryCommand = defineCommand({
   description:
     'Newest first. Without KIND and NAME, it lists all changes, with one line for each command. A deleted entity has a history too. The cluster keeps the last 100,000 changes, and the newest 64 MiB of large values; a restore clears the history.',
   args: {
-    kind: argument({ ...kindArgument, required: false, schema: kindArgument.schema.optional() }),
-    ref: argument({ ...refArgument, required: false, schema: entityNameSchema.optional() }),
+    kind: optionalKindArgument,
+    ref: optionalRefArgument,
   },
   settings: {
     limit: setting({
@@ -135,7 +133,7 @@ export const modelDiffCommand = defineSessionCommand({
 });
 
 /** Formats the heading of a change, such as `updated by alice, 2026-12-20 10:32:11 (r42@3)`. */
-export function changeHead({ type, by, at, position }: PastChange): string {
+function changeHead({ type, by, at, position }: PastChange): string {
   return `${type} by ${by}, ${formatTime(at)} (${formatPosition(position)})`;
 }
 

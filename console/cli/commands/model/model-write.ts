@@ -1,21 +1,15 @@
 /** `quorate model create|update|edit|delete`: changes the entities of the model. */
 
 import { entityIdSchema, entityNameSchema } from '../../../../messaging/wire/schemas/model.js';
-import { kinds } from '../../../model/read.js';
 import { createEntities, deleteEntity, editEntity, updateEntities } from '../../../model/write.js';
 import { replanning } from '../../../terminal/confirm.js';
 import { clientSettings, fileSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { anyText, integer, repeated, type SettingTable, text } from '../../config/setting.js';
-import { kindArgument, refArgument } from '../../flags/model.js';
+import { kindArgument, optionalKindArgument, optionalRefArgument, refArgument } from '../../flags/model.js';
 import { overrideSetting, stageSettings, waitSettings } from '../../flags/rollout.js';
-import { always, argument, defineCommand, defineSessionCommand } from '../../framework/command.js';
+import { always, defineCommand, defineSessionCommand } from '../../framework/command.js';
 
-const optionalKind = argument({
-  placeholder: 'KIND',
-  choices: kinds,
-  describe: 'Kind of entity; if omitted, the one in the file',
-  schema: kindArgument.schema.optional(),
-});
+const optionalKind = { ...optionalKindArgument, describe: 'Kind of entity; if omitted, the one in the file' };
 const versionSetting = setting({
   flag: 'if-version',
   placeholder: 'N',
@@ -52,7 +46,7 @@ const inputSettings = {
   }),
 } as const satisfies SettingTable;
 
-export const modelCreateCommand = defineCommand({
+const modelCreateCommand = defineCommand({
   path: ['model', 'create'],
   summary: 'Create an entity, from flags or from a file',
   changes: always,
@@ -81,7 +75,7 @@ export const modelCreateCommand = defineCommand({
   run: createEntities,
 });
 
-export const modelUpdateCommand = defineCommand({
+const modelUpdateCommand = defineCommand({
   path: ['model', 'update'],
   summary: 'Change an entity, from flags or from a file',
   description:
@@ -89,12 +83,7 @@ export const modelUpdateCommand = defineCommand({
   changes: always,
   args: {
     kind: optionalKind,
-    ref: argument({
-      placeholder: 'NAME',
-      completes: 'entity',
-      describe: 'Name or id of the entity; if omitted, the one in the file',
-      schema: entityNameSchema.optional(),
-    }),
+    ref: { ...optionalRefArgument, describe: 'Name or id of the entity; if omitted, the one in the file' },
   },
   settings: {
     ...inputSettings,
@@ -113,7 +102,7 @@ export const modelUpdateCommand = defineCommand({
   run: updateEntities,
 });
 
-export const modelEditCommand = defineSessionCommand({
+const modelEditCommand = defineSessionCommand({
   path: ['model', 'edit'],
   summary: 'Change an entity in your editor',
   description:
@@ -125,7 +114,7 @@ export const modelEditCommand = defineSessionCommand({
   run: editEntity,
 });
 
-export const modelDeleteCommand = defineSessionCommand({
+const modelDeleteCommand = defineSessionCommand({
   path: ['model', 'delete'],
   summary: 'Delete an entity',
   changes: always,
@@ -144,3 +133,5 @@ export const modelDeleteCommand = defineSessionCommand({
   },
   run: (context, given, session) => replanning(() => deleteEntity(context, given, session)),
 });
+
+export const modelWriteCommands = [modelCreateCommand, modelUpdateCommand, modelEditCommand, modelDeleteCommand];

@@ -14,20 +14,19 @@ import { didYouMean } from '../../../presentation/suggest.js';
 import { withSession } from '../../../session/session.js';
 import { usageError } from '../../../terminal/context.js';
 import type { Output } from '../../../terminal/output.js';
-import { printedColumns } from '../../../terminal/shared-columns.js';
-import { type Column, tableLines } from '../../../terminal/table.js';
+import { type Column, printedColumns, tableLines } from '../../../terminal/table.js';
 import { printList, type Shown } from '../../../terminal/watch.js';
 import { clientSettings, setting, switchSetting, textFlag, watchSetting } from '../../config/common.js';
 import { integer } from '../../config/setting.js';
 import {
   kindArgument,
+  optionalKindArgument,
   refArgument,
   selectorSetting,
   tagColumnsOf,
   tagColumnsSetting,
-  typedKind,
 } from '../../flags/model.js';
-import { argument, defineCommand, defineGroup, defineSessionCommand } from '../../framework/command.js';
+import { defineCommand, defineGroup, defineSessionCommand } from '../../framework/command.js';
 
 const staleSetting = switchSetting({
   flag: 'stale',
@@ -46,7 +45,7 @@ export const modelGroup = defineGroup({
 export const modelListCommand = defineCommand({
   path: ['model', 'list'],
   summary: 'List the entities of a kind; without a kind, count them',
-  args: { kind: argument({ ...kindArgument, required: false, schema: typedKind.optional() }) },
+  args: { kind: optionalKindArgument },
   settings: {
     filter: textFlag('filter', 'TEXT', 'Only entities whose name or id contains this text'),
     selector: selectorSetting(

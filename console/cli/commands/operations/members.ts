@@ -10,7 +10,7 @@ import { memberStanding } from '../../../presentation/columns/members.js';
 import { listed } from '../../../presentation/format.js';
 import type { Session } from '../../../session/session.js';
 import type { Output } from '../../../terminal/output.js';
-import { watch } from '../../../terminal/watch.js';
+import { type Shown, watch } from '../../../terminal/watch.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { type Asked, choice } from '../../config/setting.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';
@@ -59,7 +59,7 @@ async function committed(session: Session, timeoutMs: number): Promise<Committed
     .catch((error: unknown) => (error instanceof Error ? error : new Error(String(error))));
 }
 
-function show(out: Output, view: ClusterView, known: Committed | Error): { json: unknown; lines: readonly string[] } {
+function show(out: Output, view: ClusterView, known: Committed | Error): Shown {
   const members = view.rows.filter((row) => row.membership !== 'none');
   const outside = view.rows.filter((row) => row.membership === 'none');
   const blank = outside.filter((row) => row.record?.status.state === 'blank' && !row.silent).map((row) => row.id);

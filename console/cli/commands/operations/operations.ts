@@ -9,9 +9,8 @@ import { titleOf } from '../../../presentation/operation.js';
 import { shortId } from '../../../presentation/workflow-names.js';
 import { operationLines } from '../../../terminal/operation-lines.js';
 import type { Output } from '../../../terminal/output.js';
-import { printedColumns } from '../../../terminal/shared-columns.js';
-import { type Column, tableLines } from '../../../terminal/table.js';
-import { printList } from '../../../terminal/watch.js';
+import { type Column, printedColumns, tableLines } from '../../../terminal/table.js';
+import { printList, type Shown } from '../../../terminal/watch.js';
 import { clientSettings, setting, verboseSetting, watchSetting } from '../../config/common.js';
 import { countValue } from '../../config/setting.js';
 import { operationArgument, operationSettings, understoodSettings } from '../../flags/operations.js';
@@ -47,7 +46,7 @@ const operationsListCommand: Command = {
   summary: 'List operations, newest first',
 };
 
-function listed(out: Output, operations: readonly OperationView[]): { json: unknown; lines: readonly string[] } {
+function listed(out: Output, operations: readonly OperationView[]): Shown {
   const lines = operations.length === 0 ? ['No operation was started yet.'] : tableLines(out, operations, columns(out));
   return { json: { operations }, lines };
 }
@@ -93,7 +92,7 @@ function columns(out: Output): readonly Column<OperationView>[] {
   ];
 }
 
-export const operationCancelCommand = defineSessionCommand({
+const operationCancelCommand = defineSessionCommand({
   path: ['operations', 'cancel'],
   summary: 'Cancel an operation, and undo what it has done',
   description:
@@ -109,7 +108,7 @@ export const operationCancelCommand = defineSessionCommand({
   run: confirmAndCancel,
 });
 
-export const operationResumeCommand = defineSessionCommand({
+const operationResumeCommand = defineSessionCommand({
   path: ['operations', 'resume'],
   summary: 'Resume an operation that has failed',
   description:

@@ -3,10 +3,9 @@ import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { defaultBakeMs, withoutFinalAll } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { checkPolicy, policyText, requirePolicyGates } from '../../../../messaging/rules/rollout-policy/settings.js';
-import { formatDuration, plural } from '../../../../messaging/util/words.js';
 import { type PolicyView, type RolloutPolicy, retryModes } from '../../../../messaging/wire/schemas/rollout-policy.js';
 import { allOfKind } from '../../../model-files/cluster/read-routers.js';
-import { formatTime } from '../../../presentation/format.js';
+import { formatDuration, formatTime, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
 import { withSession } from '../../../session/session.js';
 import { type CommandContext, followUp, inTarget, usageError } from '../../../terminal/context.js';
@@ -48,11 +47,7 @@ export const rolloutPolicyCommand = defineCommand({
     'The cluster enforces the policy for every client. Outside a rollout, writes may change or stop only as many routers in one bake time as the first stage has. An offline router counts for a day. A rollout uses the settings of the policy by default, and cannot be laxer. `set` replaces the whole policy.',
   changes: (words) => words.includes('set') || words.includes('clear'),
   args: {
-    action: argument({
-      placeholder: 'ACTION',
-      describe: 'What to do; `show` if omitted',
-      ...choiceValue(actions),
-    }),
+    action: argument({ placeholder: 'ACTION', describe: 'What to do; `show` if omitted', ...choiceValue(actions) }),
   },
   settings: { ...policySettings, requestId: requestIdSetting, ...clientSettings, yes: yesSetting },
   examples: {

@@ -20,7 +20,7 @@ import {
   yesSetting,
 } from '../../config/common.js';
 import { path } from '../../config/setting.js';
-import { givenToken, tokenSettings } from '../../flags/token.js';
+import { givenToken, tokenSettings } from '../../flags/router.js';
 import { defineCommand } from '../../framework/command.js';
 
 export const routerEnrolCommand = defineCommand({

@@ -20,7 +20,7 @@ import {
   setting,
 } from '../../config/common.js';
 import { choice, durationMs, settingNames, text } from '../../config/setting.js';
-import { applySetting } from '../../flags/agent.js';
+import { applySetting } from '../../flags/router.js';
 import { defineCommand } from '../../framework/command.js';
 import { routerLog, runDaemon } from '../../framework/signals.js';
 

@@ -28,9 +28,8 @@ import {
 import { wrap } from '../../../presentation/text.js';
 import { withSession } from '../../../session/session.js';
 import type { Output } from '../../../terminal/output.js';
-import { printedColumns } from '../../../terminal/shared-columns.js';
-import { type Column, tableLines } from '../../../terminal/table.js';
-import { printList } from '../../../terminal/watch.js';
+import { type Column, printedColumns, tableLines } from '../../../terminal/table.js';
+import { printList, type Shown } from '../../../terminal/watch.js';
 import {
   clientSettings,
   dryRunSetting,
@@ -41,7 +40,7 @@ import {
   yesSetting,
 } from '../../config/common.js';
 import { text } from '../../config/setting.js';
-import { acceptUntestedSetting, folderSetting } from '../../flags/auth.js';
+import { acceptUntestedSetting, folderSetting } from '../../flags/deployment.js';
 import { selectorSetting, tagColumnsOf, tagColumnsSetting } from '../../flags/model.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';
 import { waitSettings } from '../../flags/rollout.js';
@@ -54,7 +53,7 @@ import {
   requiredArgument,
 } from '../../framework/command.js';
 
-export const routersCommand = defineCommand({
+const routersCommand = defineCommand({
   path: ['routers'],
   summary: 'List the routers with their sync state',
   description: 'Asks the controllers about the whole fleet. To run a router on this machine, use `quorate router`.',
@@ -102,7 +101,7 @@ function shown(
     readonly selector: readonly string[];
     readonly tagColumns: readonly string[];
   },
-): { json: unknown; lines: readonly string[] } {
+): Shown {
   const isWanted = (each: LabelledRouter): boolean => `${each.id} ${each.version}`.includes(given.filter ?? '');
   // Missing routers stay out of the table and the counts, which scripts read.
   const all = listed.filter((each) => each.missing !== true);
@@ -179,7 +178,7 @@ function columns(out: Output, tags: readonly string[], showsHealth: boolean): re
   );
 }
 
-export const routersRetireCommand = defineFolderCommand({
+const routersRetireCommand = defineFolderCommand({
   path: ['routers', 'retire'],
   summary: 'Remove a router permanently: its key, its entity, and its presence',
   description:
@@ -208,7 +207,7 @@ export const routersRetireCommand = defineFolderCommand({
   run: retireRouter,
 });
 
-export const routersRetryCommand = defineSessionCommand({
+const routersRetryCommand = defineSessionCommand({
   path: ['routers', 'retry'],
   summary: 'Ask routers to try a rejected change again, or to repair drift',
   description:
@@ -230,7 +229,7 @@ export const routersRetryCommand = defineSessionCommand({
   run: retryRouters,
 });
 
-export const routersAdoptCommand = defineCommand({
+const routersAdoptCommand = defineCommand({
   path: ['routers', 'adopt'],
   summary: 'Make routers discard their model and follow this cluster',
   description:
@@ -244,3 +243,5 @@ export const routersAdoptCommand = defineCommand({
   },
   run: (context, given) => runOperation(context, given, { workflow: 'adopt', clusterIds: [], epoch: null }),
 });
+
+export const routersCommands = [routersCommand, routersAdoptCommand, routersRetireCommand, routersRetryCommand];

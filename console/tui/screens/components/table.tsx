@@ -60,7 +60,7 @@ export function useRowsInSight(list: ShownList, height: number): number {
   return Math.min(height, Math.max(1, Math.floor((height + 2) / Math.max(1, ...lines))));
 }
 
-interface TableProps {
+export interface TableProps {
   readonly list: ShownList;
   readonly width: number;
   /** Number of rows, without the column titles. */

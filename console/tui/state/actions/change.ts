@@ -19,7 +19,7 @@ import { readEntity, readModel } from '../data/model-data.js';
 import { flash, flashed, unconfirmed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { changeTimeoutMs } from '../limits.js';
-import type { Answer, Effect, Message, Request, Step } from '../messages.js';
+import type { AnswerTo, Effect, MessageOf, Request, Step } from '../messages.js';
 import type { ChangeOverlay, ChangePhase } from '../overlays.js';
 import { pollRequest } from '../poll.js';
 import { placeOf, type State, withDialog, withView } from '../state.js';
@@ -97,7 +97,7 @@ export function editAgain(state: State, dialog: ChangeOverlay): Step<State> {
   return [withDialog(state, dialog, { phase: { step: 'editing' }, input: emptyInput }), [editorFor(dialog)]];
 }
 
-export function takeEdited(state: State, { number, outcome }: Extract<Message, { type: 'edited' }>): Step<State> {
+export function takeEdited(state: State, { number, outcome }: MessageOf<'edited'>): Step<State> {
   const dialog = changeOf(state);
   if (dialog === null || dialog.number !== number || dialog.phase.step !== 'editing') return [state, []];
   if (!outcome.ok) return [withDialog(state, dialog, { phase: { step: 'invalid', error: outcome.error } }), []];
@@ -128,10 +128,7 @@ function check(state: State, dialog: ChangeOverlay): Step<State> {
 }
 
 /** The confirmation is asked for only after the change was found valid. */
-export function takeChecked(
-  state: State,
-  { number, outcome }: Extract<Message, { type: 'write-checked' }>,
-): Step<State> {
+export function takeChecked(state: State, { number, outcome }: MessageOf<'write-checked'>): Step<State> {
   const dialog = changeOf(state);
   if (dialog === null || dialog.number !== number || dialog.phase.step !== 'checking') return [state, []];
   if (!outcome.ok) {
@@ -189,7 +186,7 @@ function writeOf({ aim, entityKind, base, document }: ChangeOverlay): EntityWrit
   return { verb: 'model.create', params: id === undefined ? draft : { ...draft, id } };
 }
 
-type Written = Extract<Answer, { verb: 'model.create' | 'model.update' | 'model.delete' }>;
+type Written = AnswerTo<'model.create' | 'model.update' | 'model.delete'>;
 
 const doneWords = { create: 'created', update: 'changed', delete: 'deleted' } as const;
 
@@ -235,7 +232,7 @@ export function changeAgain(state: State, dialog: ChangeOverlay): Step<State> {
  * Applies the operator's changes, value by value, to the newest version of the entity, and asks for a new confirmation.
  * Concurrent changes to other values are kept.
  */
-export function rebaseChange(state: State, answer: Extract<Answer, { verb: 'model.get' }>): Step<State> {
+export function rebaseChange(state: State, answer: AnswerTo<'model.get'>): Step<State> {
   const dialog = changeOf(state);
   if (dialog === null || dialog.phase.step !== 'reading' || dialog.base === null) return [state, []];
   if (answer.request.params.id !== dialog.base.id || answer.request.params.stale) return [state, []];

@@ -9,19 +9,13 @@ import { isFresh, leaderOf, type MemberRow, mayJoin, membersOf } from '../../../
 import { viewOfRecovery } from '../../../../messaging/rules/operations/recovery.js';
 import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { successorAmong } from '../../../presentation/recovery.js';
+import type { Command } from '../commands/command.js';
 import { paletteHint, type State } from '../state.js';
 
-export interface Offer {
-  /** The command in words that can be typed, e.g. `join n4`. */
-  readonly id: string;
-  readonly title: string;
-  /** Additional words for the search. */
-  readonly words: string;
+export interface Offer extends Pick<Command, 'id' | 'title' | 'words' | 'blocked'> {
   /** The controller whose menu contains the command. */
   readonly node: string | null;
   readonly parameters: OperationParameters;
-  /** The reason why the workflow cannot be started now; null if it can. */
-  readonly blocked: string | null;
 }
 
 export function offersOf(state: State): readonly Offer[] {

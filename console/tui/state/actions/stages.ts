@@ -14,7 +14,7 @@ import { edited } from '../input/moves.js';
 import { flash, flashed, goTo, unconfirmed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { undoTimeoutMs } from '../limits.js';
-import type { Answer, Effect, Message, Outcome, Step } from '../messages.js';
+import type { AnswerTo, Effect, MessageOf, Outcome, Step } from '../messages.js';
 import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay, UndoOverlay } from '../overlays.js';
 import { paletteHint, placeOf, type State, withDialog, withView } from '../state.js';
 import { barredBy } from './offers.js';
@@ -151,10 +151,7 @@ export function confirmStages(state: State, dialog: StagesOverlay): Step<State> 
   return [sending, [{ type: 'request', request, timeoutMs: undoTimeoutMs }]];
 }
 
-export function takeStagesPlanned(
-  state: State,
-  { number, outcome }: Extract<Message, { type: 'stages-planned' }>,
-): State {
+export function takeStagesPlanned(state: State, { number, outcome }: MessageOf<'stages-planned'>): State {
   const dialog = dialogFor(state, number);
   if (dialog?.aim.type !== 'start') return state;
   if (!outcome.ok) return withDialog(state, dialog, { phase: { step: 'refused', error: outcome.error } });
@@ -162,17 +159,14 @@ export function takeStagesPlanned(
 }
 
 /** The rollout is driven even if the operator has closed the dialog in the meantime. */
-export function takeRolloutStarted(
-  state: State,
-  { number, outcome }: Extract<Message, { type: 'rollout-started' }>,
-): Step<State> {
+export function takeRolloutStarted(state: State, { number, outcome }: MessageOf<'rollout-started'>): Step<State> {
   const dialog = dialogFor(state, number);
   if (!outcome.ok) return [refused(state, dialog, outcome), []];
   const [shown, effects] = dialog === null ? [state, []] : goTo(state, 'rollout');
   return [shown, [...effects, { type: 'drive-rollout', rollout: outcome.value }]];
 }
 
-export function takeRolloutEnded(state: State, { request, outcome }: Extract<Answer, { verb: 'rollout.end' }>): State {
+export function takeRolloutEnded(state: State, { request, outcome }: AnswerTo<'rollout.end'>): State {
   const dialog = dialogFor(state, request.number);
   if (!outcome.ok) return refused(state, dialog, outcome);
   return takeRolloutOutcome(dialog === null ? state : withView(state, { overlay: null }), outcome);

@@ -10,7 +10,7 @@ import { flash, flashed, unconfirmed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { undoTimeoutMs } from '../limits.js';
 import { readChanges } from '../lists/change-list.js';
-import type { Answer, Step } from '../messages.js';
+import type { AnswerTo, Step } from '../messages.js';
 import type { UndoOverlay, UndoPhase } from '../overlays.js';
 import { placeOf, type State, withDialog, withView } from '../state.js';
 import { barredBy } from './offers.js';
@@ -53,7 +53,7 @@ function dialogFor(state: State, number: number): UndoOverlay | null {
   return overlay?.kind === 'undo' && overlay.number === number ? overlay : null;
 }
 
-export function takeUndoPlan(state: State, answer: Extract<Answer, { verb: 'model.plan-undo' }>): Step<State> {
+export function takeUndoPlan(state: State, answer: AnswerTo<'model.plan-undo'>): Step<State> {
   const dialog = dialogFor(state, answer.request.number);
   if (dialog === null || dialog.phase.step !== 'planning') return [state, []];
   const { outcome } = answer;
@@ -64,7 +64,7 @@ export function takeUndoPlan(state: State, answer: Extract<Answer, { verb: 'mode
   return needsStages ? beginStages(state, { ...dialog, phase }) : [withDialog(state, dialog, { phase }), []];
 }
 
-export function takeUndone(state: State, answer: Extract<Answer, { verb: 'model.undo' }>): Step<State> {
+export function takeUndone(state: State, answer: AnswerTo<'model.undo'>): Step<State> {
   const dialog = dialogFor(state, answer.request.number);
   if (dialog === null || dialog.phase.step !== 'undoing') return [state, []];
   const { outcome } = answer;

@@ -14,7 +14,7 @@ import { takeOperation } from '../data/operations.js';
 import { flash, unconfirmed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { changeTimeoutMs, operationSilentMs } from '../limits.js';
-import type { Answer, Effect, Request, Step } from '../messages.js';
+import type { AnswerTo, Effect, Request, Step } from '../messages.js';
 import type { SnapshotPlace, WorkflowAim, WorkflowOverlay, WorkflowPhase } from '../overlays.js';
 import { pollRequest } from '../poll.js';
 import { type State, withDialog, withView } from '../state.js';
@@ -140,7 +140,7 @@ function start(state: State, dialog: WorkflowOverlay, plan: ShownPlan | null, re
 
 type PlanVerb = 'operation.plan' | 'operation.plan-resume';
 
-export function takePlan(state: State, answer: Extract<Answer, { verb: PlanVerb }>): Step<State> {
+export function takePlan(state: State, answer: AnswerTo<PlanVerb>): Step<State> {
   const dialog = dialogOf(state);
   if (dialog === null || dialog.number !== answer.request.number || dialog.phase.step !== 'planning')
     return [state, []];
@@ -160,7 +160,7 @@ export function takePlan(state: State, answer: Extract<Answer, { verb: PlanVerb 
 
 type StartVerb = 'operation.start' | 'operation.resume' | 'operation.cancel';
 
-export function takeStarted(state: State, answer: Extract<Answer, { verb: StartVerb }>): Step<State> {
+export function takeStarted(state: State, answer: AnswerTo<StartVerb>): Step<State> {
   const held = answer.outcome.ok ? takeOperation(state, answer.outcome.value) : state;
   const dialog = dialogOf(held);
   if (dialog === null || dialog.number !== answer.request.number || dialog.phase.step !== 'starting') return [held, []];
@@ -180,7 +180,7 @@ export function takeStarted(state: State, answer: Extract<Answer, { verb: StartV
   return [withDialog(held, dialog, { phase: watching(state, answer.outcome.value.id), top: 0 }), []];
 }
 
-export function takeOperationRecord(state: State, answer: Extract<Answer, { verb: 'operation.get' }>): Step<State> {
+export function takeOperationRecord(state: State, answer: AnswerTo<'operation.get'>): Step<State> {
   const held = answer.outcome.ok ? takeOperation(state, answer.outcome.value) : state;
   const dialog = dialogOf(held);
   if (dialog === null || dialog.phase.step !== 'watching' || dialog.phase.operation !== answer.request.params.id)

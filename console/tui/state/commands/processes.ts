@@ -6,7 +6,7 @@ import { withheldBy } from '../actions/offers.js';
 import { edited } from '../input/moves.js';
 import { flash, flashed, unconfirmed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
-import type { Message, Step } from '../messages.js';
+import type { MessageOf, Step } from '../messages.js';
 import type { MenuItem, ProcessOverlay } from '../overlays.js';
 import { findProcess, type ProcessAction, type ProcessRequest } from '../processes.js';
 import { paletteHint, type State, withView } from '../state.js';
@@ -68,10 +68,7 @@ function request(state: State, { action, id }: ProcessRequest): Step<State> {
   return flashed(state, 'info', `${verb} ${id} ...`, [{ type: 'control-process', action, id }]);
 }
 
-export function takeProcessOutcome(
-  state: State,
-  { action, id, outcome }: Extract<Message, { type: 'process-controlled' }>,
-): State {
+export function takeProcessOutcome(state: State, { action, id, outcome }: MessageOf<'process-controlled'>): State {
   if (!outcome.ok) return flash(state, 'bad', outcome.error.message, outcome.error.remedy);
   const sentences = {
     kill: `${id} was killed. ${paletteHint(state, `start ${id}`)} starts it again.`,

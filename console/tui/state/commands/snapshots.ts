@@ -7,7 +7,7 @@ import { restoreBarredBy, withheldBy } from '../actions/offers.js';
 import { prepareRestore, snapshotRows, verifySnapshot } from '../data/snapshots.js';
 import { flash, flashed } from '../input/navigation.js';
 import { snapshotTimeoutMs } from '../limits.js';
-import type { Answer, Step } from '../messages.js';
+import type { AnswerTo, Step } from '../messages.js';
 import { paletteHint, type State } from '../state.js';
 import { type Command, changing, openMenu, plain } from './command.js';
 
@@ -65,7 +65,7 @@ function takeSnapshot(state: State, node: string): Step<State> {
 }
 
 /** Shows the result as a flash message, because the operator may have moved to another screen. */
-export function takeSnapshotAnswer(state: State, answer: Extract<Answer, { verb: 'snapshot.create' }>): Step<State> {
+export function takeSnapshotAnswer(state: State, answer: AnswerTo<'snapshot.create'>): Step<State> {
   if (!answer.outcome.ok) return [flash(state, 'bad', answer.outcome.error.message, answer.outcome.error.remedy), []];
   const { path, sizeBytes, position } = answer.outcome.value;
   const what = `${answer.request.node} wrote a snapshot: ${formatBytes(sizeBytes)} at ${formatPosition(position)}`;

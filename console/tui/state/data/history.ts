@@ -13,7 +13,7 @@ import { type EventRow, eventRowOf, isWrite } from '../../../presentation/event-
 import { formatAge } from '../../../presentation/format.js';
 import { lastResultOf } from '../last-result.js';
 import { eventBytesMax, historyPollMs, historyRetryMs, historyRowsMax } from '../limits.js';
-import type { Answer, Step } from '../messages.js';
+import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { type HistoryData, type HistoryRow, type IncidentRow, mayAsk, type State } from '../state.js';
 
@@ -45,7 +45,7 @@ export function pollHistory(state: State): Step<State> {
   return [{ ...state, history: { ...history, pending: effects.length, isPartial: false } }, effects];
 }
 
-export function takeHistory(state: State, { outcome }: Extract<Answer, { verb: 'history.list' }>): State {
+export function takeHistory(state: State, { outcome }: AnswerTo<'history.list'>): State {
   if (!outcome.ok) {
     const error = isWithoutHistory(outcome.error) ? { ...outcome.error, ...withoutHistory } : outcome.error;
     // A missing permission will not change soon, so wait longer.

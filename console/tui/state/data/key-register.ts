@@ -4,7 +4,7 @@ import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { type Cell, type Column, none, sortedText, stateCell } from '../../../presentation/columns/column.js';
 import { formatTime } from '../../../presentation/format.js';
 import { registerMax, registerPollMs, registerPollMsPerEntry } from '../limits.js';
-import type { Answer, Step } from '../messages.js';
+import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pauseAfter, pollRequest } from '../poll.js';
 import { mayAsk, placeOf, type RegisterRow, type State } from '../state.js';
 import { oneEach } from './model-data.js';
@@ -17,7 +17,7 @@ export function pollRegister(state: State): Step<State> {
 }
 
 /** Adds one page. The shown list changes only when all pages have arrived. */
-export function takeRegister(state: State, { outcome }: Extract<Answer, { verb: 'key.list' }>): Step<State> {
+export function takeRegister(state: State, { outcome }: AnswerTo<'key.list'>): Step<State> {
   const { register, now } = state;
   if (!outcome.ok)
     return [

@@ -3,7 +3,7 @@ import { type ApiResult, sinceOf } from '../../../../messaging/wire/schemas/api.
 import { type Cell, type Column, dayAndTimeColumn, none, stateCell } from '../../../presentation/columns/column.js';
 import { plural } from '../../../presentation/format.js';
 import { logBytesMax, logPollMs } from '../limits.js';
-import type { Answer, Step } from '../messages.js';
+import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pauseAfter, pollRequest } from '../poll.js';
 import { type LogData, type LogRow, mayAsk, placeOf, type State, unreadLog, withView } from '../state.js';
 
@@ -26,7 +26,7 @@ export function pollLog(state: State): Step<State> {
   return [{ ...state, log: { ...log, pending: 1 } }, [pollRequest({ verb: 'log.tail', node, params: { after } })]];
 }
 
-export function takeLog(state: State, { request, outcome }: Extract<Answer, { verb: 'log.tail' }>): State {
+export function takeLog(state: State, { request, outcome }: AnswerTo<'log.tail'>): State {
   const { log, now } = state;
   if (request.node !== log.node) return state;
   if (!outcome.ok)

@@ -11,7 +11,7 @@ import { byText, formatCount } from '../../../presentation/format.js';
 import { servingStatus } from '../../../presentation/rejections.js';
 import { entitiesMax, entitiesPageLimit, entityBytesMax, modelPollMs, modelPollMsPerEntity } from '../limits.js';
 import { selected, splitFilter } from '../lists/search.js';
-import type { Answer, Step } from '../messages.js';
+import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest, unread } from '../poll.js';
 import { type ModelData, mayAsk, placeOf, type State, withList } from '../state.js';
 
@@ -97,7 +97,7 @@ export function oneEach<Item extends { readonly id: string }>(items: readonly It
   return byId.size === items.length ? items : [...byId.values()];
 }
 
-export function takeModelPage(state: State, answer: Extract<Answer, { verb: 'model.list' }>): Step<State> {
+export function takeModelPage(state: State, answer: AnswerTo<'model.list'>): Step<State> {
   const { reading } = state.model;
   if (reading === null || reading.number !== answer.request.number) return [state, []];
   if (!answer.outcome.ok)
@@ -132,7 +132,7 @@ export function readEntity(state: State, kind: string, id: string): Step<State> 
   ];
 }
 
-export function takeEntity(state: State, { request, outcome }: Extract<Answer, { verb: 'model.get' }>): Step<State> {
+export function takeEntity(state: State, { request, outcome }: AnswerTo<'model.get'>): Step<State> {
   const entity = outcome.ok
     ? answered({ ...state.entity, found: outcome.value, staleFrom: request.node }, state.now, modelPollMs)
     : failed(state.entity, state.now, outcome.error, modelPollMs);

@@ -4,7 +4,7 @@
  */
 import type { OperationView } from '../../../../messaging/index.js';
 import { operationsMax, operationsPollMs } from '../limits.js';
-import type { Answer, Step } from '../messages.js';
+import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { mayAsk, type State } from '../state.js';
 
@@ -26,7 +26,7 @@ export function pollOperations(state: State): Step<State> {
   return [{ ...state, operations }, [pollRequest({ verb: 'operation.list', params: { limit: 100 } })]];
 }
 
-export function takeOperations(state: State, { outcome }: Extract<Answer, { verb: 'operation.list' }>): State {
+export function takeOperations(state: State, { outcome }: AnswerTo<'operation.list'>): State {
   if (!outcome.ok) return { ...state, operations: failed(state.operations, state.now, outcome.error) };
   const taken = outcome.value.operations.reduce(takeOperation, state);
   return { ...taken, operations: answered(taken.operations, state.now, operationsPollMs) };

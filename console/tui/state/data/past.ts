@@ -5,7 +5,7 @@ import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { isRetryable, QuorateError } from '../../../../messaging/wire/errors.js';
 import { sinceOf } from '../../../../messaging/wire/schemas/api.js';
 import { eventsMax, historyRetryMs, seriesMax } from '../limits.js';
-import type { Answer, Step } from '../messages.js';
+import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { mayAsk, type State } from '../state.js';
 import { newestEvents } from './history.js';
@@ -15,7 +15,7 @@ import { withPast } from './metrics.js';
 const pastMs = seriesMax * 1_000;
 
 /** Adds the recent events from the history to the events that the console has received. */
-export function withPastEvents(state: State, { outcome }: Extract<Answer, { verb: 'history.list' }>): State {
+export function withPastEvents(state: State, { outcome }: AnswerTo<'history.list'>): State {
   if (!outcome.ok) return state;
   const { events, history } = state;
   const recent = [...history.rare, ...history.frequent].filter(({ at }) => at >= wallTime(state) - pastMs);
@@ -48,7 +48,7 @@ export function pollPastMetrics(state: State): Step<State> {
   ];
 }
 
-export function takePastMetrics(state: State, answer: Extract<Answer, { verb: 'metrics.recent' }>): State {
+export function takePastMetrics(state: State, answer: AnswerTo<'metrics.recent'>): State {
   const { request, outcome } = answer;
   const { pastMetrics, now } = state;
   if (!outcome.ok && isRetryable(QuorateError.fromWire(outcome.error)))

@@ -8,7 +8,7 @@ import { formatPosition, type Position } from '../../../../messaging/wire/positi
 import { type EndedRollout, isUnfinished } from '../../../../messaging/wire/schemas/stages.js';
 import { rejectingRouters, servingStatus } from '../../../presentation/rejections.js';
 import { rejectionsPollMs, rolloutPollMs, rolloutSettledPollMs } from '../limits.js';
-import type { Answer, Step } from '../messages.js';
+import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest, unread } from '../poll.js';
 import { mayAsk, placeOf, type State } from '../state.js';
 
@@ -54,7 +54,7 @@ export function followsUndo(state: State): boolean {
 }
 
 /** The routers of the stages never change, so they are read once for each rollout. */
-export function takeStagedRollout(state: State, { outcome }: Extract<Answer, { verb: 'rollout.get' }>): State {
+export function takeStagedRollout(state: State, { outcome }: AnswerTo<'rollout.get'>): State {
   const { rollout, now } = state;
   if (rollout.of !== null) return state;
   if (!outcome.ok) return { ...state, rollout: failed(rollout, now, outcome.error, rolloutSettledPollMs) };
@@ -69,7 +69,7 @@ export function takeStagedRollout(state: State, { outcome }: Extract<Answer, { v
   return { ...state, rollout: answered({ ...rollout, staged, value }, now, rolloutPollMs) };
 }
 
-export function takeRollout(state: State, { request, outcome }: Extract<Answer, { verb: 'routers.rollout' }>): State {
+export function takeRollout(state: State, { request, outcome }: AnswerTo<'routers.rollout'>): State {
   const { rollout, now } = state;
   if (formatPosition(request.params.position ?? null) !== formatPosition(rollout.of)) return state;
   if (!outcome.ok) return { ...state, rollout: failed(rollout, now, outcome.error, rolloutSettledPollMs) };
@@ -92,7 +92,7 @@ export function pollRejections(state: State): Step<State> {
   return [{ ...state, rejections: { ...rejections, pending: 1 } }, [request]];
 }
 
-export function takeRejections(state: State, { outcome }: Extract<Answer, { verb: 'routers.rejections' }>): State {
+export function takeRejections(state: State, { outcome }: AnswerTo<'routers.rejections'>): State {
   const rejections = outcome.ok
     ? answered({ ...state.rejections, entities: outcome.value.entities }, state.now, rejectionsPollMs)
     : failed(state.rejections, state.now, outcome.error, rejectionsPollMs);

@@ -8,7 +8,7 @@ import { type LabelledRouter, labelledRouters, nameOf } from '../../../presentat
 import { nameCutter } from '../../../presentation/text.js';
 import { entitiesPageLimit, modelPollMs, routerNamesPollMs, routersMax, routersPollMsPerRouter } from '../limits.js';
 import { routerTrouble, troubledFirst } from '../lists/trouble.js';
-import type { Answer, Step } from '../messages.js';
+import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { mayAsk, placeOf, type RouterEntities, type State } from '../state.js';
 
@@ -35,10 +35,7 @@ export function pollRouterEntities(state: State): Step<State> {
 }
 
 /** Adds one page. Returns null if the answer belongs to another read. */
-export function takeRouterEntities(
-  state: State,
-  { request, outcome }: Extract<Answer, { verb: 'model.list' }>,
-): Step<State> | null {
+export function takeRouterEntities(state: State, { request, outcome }: AnswerTo<'model.list'>): Step<State> | null {
   const { routerEntities: held, now } = state;
   if (held.reading?.number !== request.number) return null;
   if (!outcome.ok)

@@ -5,7 +5,7 @@ import { isRejecting } from '../../../presentation/columns/routers.js';
 import { byText } from '../../../presentation/format.js';
 import { routersMax, routersPageLimit, routersPollMs, routersPollMsPerRouter } from '../limits.js';
 import { routerTrouble } from '../lists/trouble.js';
-import type { Answer, Step } from '../messages.js';
+import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { mayAsk, type RouterData, type State } from '../state.js';
 import { oneEach } from './model-data.js';
@@ -20,10 +20,7 @@ export function pollRouters(state: State): Step<State> {
 }
 
 /** Adds one page. The shown list changes only when all pages have arrived. */
-export function takeRouters(
-  state: State,
-  { request, outcome }: Extract<Answer, { verb: 'routers.list' }>,
-): Step<State> {
+export function takeRouters(state: State, { request, outcome }: AnswerTo<'routers.list'>): Step<State> {
   const { routers: held, now } = state;
   if (held.pending === 0) return [state, []];
   if (!outcome.ok) return [{ ...state, routers: failed({ ...held, pages: [] }, now, outcome.error) }, []];

@@ -14,7 +14,7 @@ import { restoreBarredBy, successorHost } from '../actions/offers.js';
 import { beginWorkflow } from '../actions/workflow.js';
 import { flash, flashed } from '../input/navigation.js';
 import { preparingPollMs, snapshotsMax, snapshotsPollMs, snapshotTimeoutMs } from '../limits.js';
-import type { Answer, Message, Request, Step } from '../messages.js';
+import type { AnswerTo, MessageOf, Request, Step } from '../messages.js';
 import type { PreparingOverlay, SnapshotPlace } from '../overlays.js';
 import { answered, isDue, pollRequest, unread } from '../poll.js';
 import {
@@ -85,7 +85,7 @@ function withoutSnapshots(state: State): State {
   return withList({ ...state, snapshots: { ...unread, byNode: new Map() } }, 'snapshots', { id: null, index: 0 });
 }
 
-export function takeSnapshots(state: State, { request, outcome }: Extract<Answer, { verb: 'snapshot.list' }>): State {
+export function takeSnapshots(state: State, { request, outcome }: AnswerTo<'snapshot.list'>): State {
   const { snapshots } = state;
   const before = snapshots.byNode.get(request.node)?.views ?? [];
   const entry = outcome.ok ? { views: outcome.value.snapshots, error: null } : { views: before, error: outcome.error };
@@ -103,7 +103,7 @@ export function verifySnapshot(state: State, { node, name }: SnapshotRow): Step<
   ]);
 }
 
-export function takeVerified(state: State, answer: Extract<Answer, { verb: 'snapshot.verify' }>): State {
+export function takeVerified(state: State, answer: AnswerTo<'snapshot.verify'>): State {
   const { node, params } = answer.request;
   if (!answer.outcome.ok) return flash(state, 'bad', answer.outcome.error.message, answer.outcome.error.remedy);
   const { sizeBytes, sha256 } = answer.outcome.value;
@@ -147,16 +147,13 @@ export function prepareRestore(state: State, { node, name }: SnapshotPlace): Ste
   return [opened, [{ type: 'request', request, timeoutMs: snapshotTimeoutMs }]];
 }
 
-export function takeUploadProgress(state: State, sent: Extract<Message, { type: 'uploading' }>): State {
+export function takeUploadProgress(state: State, sent: MessageOf<'uploading'>): State {
   const dialog = preparingOf(state);
   const progress = `sent ${formatBytes(sent.sentBytes)} of ${formatBytes(sent.sizeBytes)}`;
   return dialog?.number === sent.number ? withDialog(state, dialog, { progress }) : state;
 }
 
-export function onRestoreFileRead(
-  state: State,
-  answer: Omit<Extract<Message, { type: 'uploaded' }>, 'type'>,
-): Step<State> {
+export function onRestoreFileRead(state: State, answer: Omit<MessageOf<'uploaded'>, 'type'>): Step<State> {
   const dialog = preparingOf(state);
   if (dialog === null || dialog.number !== answer.number || dialog.file !== null) return [state, []];
   if (!answer.outcome.ok) return [withDialog(state, dialog, { asking: false, error: answer.outcome.error }), []];
@@ -182,7 +179,7 @@ function askStaged(state: State, dialog: PreparingOverlay): Step<State> {
   return [withDialog({ ...state, count }, dialog, { asking: true }), [pollRequest(request)]];
 }
 
-export function takeStaged(state: State, answer: Extract<Answer, { verb: 'restore.stage' }>): Step<State> {
+export function takeStaged(state: State, answer: AnswerTo<'restore.stage'>): Step<State> {
   const dialog = preparingOf(state);
   if (dialog === null || dialog.number !== answer.request.number || dialog.file === null) return [state, []];
   if (!answer.outcome.ok) return [withDialog(state, dialog, { asking: false, error: answer.outcome.error }), []];

@@ -181,23 +181,19 @@ function backOrClear(state: State): Step<State> {
   return applyFilter(state, '');
 }
 
-/** The next choice on the metrics screen. The choices are the current leader (null), followed by each controller. */
-function nextController(state: State, by: 1 | -1): string | null {
-  const choices: readonly (string | null)[] = [null, ...[...state.nodes.keys()].sort(byText)];
-  const at = Math.max(0, choices.indexOf(state.view.metricsOf));
-  return choices[(at + by + choices.length) % choices.length] ?? null;
-}
-
 function sideways(state: State, by: 1 | -1): Step<State> {
-  if (placeOf(state).screen === 'overview') {
-    const panels = ['members', 'routers', 'events'] as const;
-    const at = panels.indexOf(state.view.panel);
-    return [withView(state, { panel: panels[(at + by + panels.length) % panels.length] ?? 'members' }), []];
+  const after = <Choice>(present: Choice, choices: readonly Choice[]) =>
+    choices[(choices.indexOf(present) + by + choices.length) % choices.length];
+  const { panel, metricsOf } = state.view;
+  if (placeOf(state).screen === 'overview')
+    return [withView(state, { panel: after(panel, ['members', 'routers', 'events']) ?? panel }), []];
+  if (placeOf(state).screen === 'metrics') {
+    // Null stands for the current leader.
+    const choices = [null, ...[...state.nodes.keys()].sort(byText)];
+    return [withView(state, { metricsOf: after(choices.includes(metricsOf) ? metricsOf : null, choices) ?? null }), []];
   }
-  if (placeOf(state).screen === 'metrics') return [withView(state, { metricsOf: nextController(state, by) }), []];
   const kinds = kindsOf(state).map((each) => each.kind);
-  const at = kinds.indexOf(state.model.kind);
-  return chooseKind(state, kinds[(at + by + kinds.length) % kinds.length] ?? state.model.kind);
+  return chooseKind(state, after(state.model.kind, kinds) ?? state.model.kind);
 }
 
 function inList(state: State, list: ListName, action: Action): Step<State> {

@@ -1,5 +1,6 @@
 /** The search in a text screen. As in a pager, the text scrolls to a match and keeps its other lines. */
-import type { Message } from '../messages.js';
+
+import type { MessageOf } from '../messages.js';
 import { type State, withView } from '../state.js';
 
 /** Number of lines that stay visible above a match. */
@@ -11,7 +12,7 @@ export function searchFor(state: State, text: string): State {
 }
 
 /** A new search scrolls to its first match. A text that changes later does not scroll. */
-export function takeMatches(state: State, { text, lines }: Extract<Message, { type: 'text-searched' }>): State {
+export function takeMatches(state: State, { text, lines }: MessageOf<'text-searched'>): State {
   const { search } = state.view;
   if (search?.text !== text) return state;
   const current = Math.max(0, Math.min(search.current, lines.length - 1));

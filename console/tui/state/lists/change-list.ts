@@ -11,7 +11,7 @@ import { newestChange } from '../../../presentation/columns/routers.js';
 import { formatCount } from '../../../presentation/format.js';
 import { changeText } from '../../../presentation/past-changes.js';
 import { changeBytesMax, changesMax, changesPageLimit, changesPollMs } from '../limits.js';
-import type { Answer, Step } from '../messages.js';
+import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { type ChangeList, type ChangesOf, mayAsk, placeOf, type State, unreadChanges } from '../state.js';
 
@@ -29,10 +29,7 @@ function readPage(state: State, changes: ChangeList): Step<State> {
   return [{ ...state, changes: { ...changes, pending: 1 } }, [pollRequest({ verb: 'model.history', params })]];
 }
 
-export function takeChanges(
-  state: State,
-  { request, outcome }: Extract<Answer, { verb: 'model.history' }>,
-): Step<State> {
+export function takeChanges(state: State, { request, outcome }: AnswerTo<'model.history'>): Step<State> {
   const { of, reading, rows: held } = state.changes;
   const { kind, ref, before } = request.params;
   if (kind !== of?.kind || ref !== of?.id || before !== reading?.before) return [state, []];

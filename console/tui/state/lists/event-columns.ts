@@ -1,8 +1,14 @@
 /** Columns of the lists of events. The command line prints events as lines instead. */
-import { type Column, dayAndTimeColumn, sortedNumber, sortedText } from '../../../presentation/columns/column.js';
+import {
+  type Column,
+  dayAndTimeColumn,
+  sortedNumber,
+  sortedText,
+  stateCell,
+} from '../../../presentation/columns/column.js';
 import { type EventRow, isWrite } from '../../../presentation/event-row.js';
 import { formatClock } from '../../../presentation/format.js';
-import { glyphs, levelWords } from '../../../presentation/tones.js';
+import { levelWords } from '../../../presentation/tones.js';
 import { routerName, routerNameCutter } from '../data/router-entities.js';
 import type { HistoryRow, State } from '../state.js';
 
@@ -33,10 +39,7 @@ const happenedColumns: readonly Column<HistoryRow, State>[] = [
     title: 'Level',
     width: 7,
     dropOrder: 1,
-    cell: (row) => ({
-      text: `${glyphs[row.level]} ${levelWords[row.level]}`,
-      tone: row.level === 'info' ? 'dim' : row.level,
-    }),
+    cell: (row) => stateCell(row.level, levelWords[row.level], row.level === 'info' ? 'dim' : row.level),
     by: (row) => row.level,
   },
   { key: 'type', title: 'Event', width: 20, widthMax: 26, dropOrder: 2, ...sortedText((row) => row.type) },

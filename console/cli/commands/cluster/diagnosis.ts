@@ -1,13 +1,21 @@
-/** `quorate check nats`: tests whether the NATS servers meet the needs of a deployment. */
+/** `quorate check nats` and `quorate support-bundle`: gather what a diagnosis needs. */
 
 import { holderOfCreds } from '../../../../messaging/nats/creds.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
-import type { Role } from '../../../admin/nats-check/facts.js';
+import { checkedRoles, type Role } from '../../../admin/nats-check/facts.js';
 import { plural } from '../../../presentation/format.js';
 import { connectionOptions } from '../../../session/session.js';
 import { checkLines } from '../../../terminal/operation-lines.js';
-import { clientSettings, connectionSettings, controllerIdFlag, setting, verboseSetting } from '../../config/common.js';
-import { choiceValue, durationMs, text } from '../../config/setting.js';
+import {
+  clientSettings,
+  connectionSettings,
+  controllerIdFlag,
+  fileSetting,
+  setting,
+  verboseSetting,
+  yesSetting,
+} from '../../config/common.js';
+import { choiceValue, durationMs, path, repeated, text, timeValue } from '../../config/setting.js';
 import { defineCommand, defineGroup } from '../../framework/command.js';
 
 export const checkGroup = defineGroup({
@@ -69,7 +77,7 @@ export const checkNatsCommand = defineCommand({
       describe:
         'Whose permissions to test: controller, router, operator, or read-only (an operator who may change nothing). A config file with `node.id` or `router.id` implies the role of that service, and a creds file from `quorate auth` implies the role of its owner',
       defaultText: 'operator',
-      ...choiceValue(['controller', 'router', 'operator', 'read-only']),
+      ...choiceValue(checkedRoles),
     }),
     id: setting({
       flag: 'id',
@@ -136,4 +144,41 @@ export const checkNatsCommand = defineCommand({
     out.result({ role, name, servers, findings }, () => [...checkLines(out, findings, given.verbose), '', verdict]);
     return wrong === 0 ? 0 : 1;
   },
+});
+
+export const supportBundleCommand = defineCommand({
+  path: ['support-bundle'],
+  summary: 'Collect diagnostic data into one archive, without secrets',
+  description:
+    'Contains status, health, members, operations, routers, the history of events with its incidents, the events and metrics received while it listens, the last changes of the model, the configuration without secrets, and the logs you name. For entities, it contains only kind, id, name and version. It also works if the cluster is down, and says what could not be collected, and why.',
+  settings: {
+    output: fileSetting({
+      flag: 'output',
+      alias: 'o',
+      describe: 'Where to write it',
+      defaultText: './quorate-support-CLUSTER-TIME.tar.gz',
+    }),
+    listenMs: setting({
+      flag: 'listen',
+      describe: 'How long to listen to events and metrics',
+      ...timeValue({ min: 0, max: 600_000, byDefault: 10_000 }),
+    }),
+    logs: setting({
+      flag: 'log',
+      placeholder: 'FILE',
+      repeatable: true,
+      completes: 'file',
+      describe: 'Include this log of a controller, router or nats-server (at most the last 8 MiB)',
+      schema: repeated(path),
+    }),
+    yes: yesSetting,
+    ...clientSettings,
+  },
+  examples: {
+    'Everything available over NATS': 'quorate support-bundle',
+    'With the log of the controller on this machine':
+      'journalctl -u quorate-controller > ctrl1.log; quorate support-bundle --log ctrl1.log --listen 60s',
+  },
+  run: async (context, given) =>
+    (await import('../../../inspect/support-bundle.js')).writeSupportBundle(context, given),
 });

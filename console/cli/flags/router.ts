@@ -1,4 +1,4 @@
-/** The setting `router.apply`, which makes `quorate router` an agent. It has no flag and no variable. */
+/** The settings of a router: `router.apply`, which makes it an agent, and its enrolment token. */
 
 import { existsSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
@@ -6,14 +6,17 @@ import * as z from 'zod';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { entityIdSchema } from '../../../messaging/wire/schemas/model.js';
+import type { EnrolmentToken } from '../../admin/auth/token.js';
 import type { ApplyRules } from '../../agent/rule.js';
 import type { AgentInstallation } from '../../deploy/agent-unit.js';
 import { hostConfigPaths } from '../../deploy/layout.js';
+import { readGiven } from '../../local/given-file.js';
 import { didYouMean } from '../../presentation/suggest.js';
-import { setting } from '../config/common.js';
+import { usageError } from '../../terminal/context.js';
+import { fileSetting, setting } from '../config/common.js';
 import { loadConfigFile } from '../config/file.js';
 import { resolveSettings } from '../config/resolve.js';
-import { choice, durationMs, list, path, text } from '../config/setting.js';
+import { anyText, choice, durationMs, list, path, type SettingValues, text } from '../config/setting.js';
 
 const hourMs = 3_600_000;
 
@@ -138,4 +141,30 @@ export async function agentToInstall(given: string | undefined): Promise<AgentIn
     files: Object.values(rules).flatMap((rule) => rule.files.map((each) => targetOf(each.path))),
     section: given === undefined ? undefined : section,
   };
+}
+
+export const tokenSettings = {
+  token: setting({
+    flag: 'token',
+    env: 'QUORATE_ENROL_TOKEN',
+    placeholder: 'TOKEN',
+    describe:
+      'The token that `quorate auth enrol router NAME` printed; other users of this machine may see it, but it works only once',
+    schema: anyText.optional(),
+  }),
+  tokenFrom: fileSetting({
+    flag: 'token-from',
+    describe: 'File that holds the token, - for standard input',
+  }),
+} as const;
+
+/** @throws QuorateError `usage`, `invalid-request` */
+export async function givenToken({ token, tokenFrom }: SettingValues<typeof tokenSettings>): Promise<EnrolmentToken> {
+  if ((token === undefined) === (tokenFrom === undefined))
+    throw usageError(
+      'exactly one of --token and --token-from is needed',
+      'Give the token that `quorate auth enrol` printed.',
+    );
+  const { decodeToken } = await import('../../admin/auth/token.js');
+  return decodeToken(token ?? (await readGiven(tokenFrom ?? '')));
 }

@@ -1,4 +1,4 @@
-/** Flags and arguments of the commands that use the folder of keys. */
+/** Flags and arguments of `quorate auth` and `quorate deploy`, which share the folder of keys. */
 
 import * as z from 'zod';
 import { managedRoles, nameSchemaOf } from '../../admin/auth/deployment.js';
@@ -13,7 +13,7 @@ import {
   verboseSetting,
   yesSetting,
 } from '../config/common.js';
-import { choice, list, path, type SettingTable, settingNames, text } from '../config/setting.js';
+import { choice, list, path, type SettingTable, settingNames, text, timeValue } from '../config/setting.js';
 import { argument, requiredArgument } from '../framework/command.js';
 
 export const folderSetting = setting({
@@ -74,3 +74,16 @@ export const hostsValue = {
   repeatable: true,
   schema: z.union([z.undefined(), list(text(hostSchema))]),
 };
+
+export const sshUserSchema = text(z.string().regex(/^\w[\w.-]*$/, 'is not the name of a user, such as root'));
+
+export const hostTimeoutSetting = setting({
+  flag: 'host-timeout',
+  describe: 'With --ssh: how long each step on a host may take',
+  ...timeValue({ min: 1_000, max: 3_600_000, byDefault: 300_000 }),
+});
+
+export const acceptDowntimeSetting = switchSetting({
+  flag: 'accept-downtime',
+  describe: 'Stop the services of this host even if the cluster then loses its quorum',
+});
