@@ -16,7 +16,6 @@ export type Tone =
   | 'accent'
   | 'key'
   | 'selected'
-  | 'selected-dim'
   | 'input'
   | 'badge-ok'
   | 'badge-info'

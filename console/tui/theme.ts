@@ -1,4 +1,6 @@
 /** Colour themes. Each theme defines how a tone looks at the terminal's colour depth. */
+
+import { cached } from '../../messaging/util/caches.js';
 import type { Level, Tone } from '../presentation/tones.js';
 import { nearestIndexed } from './indexed-colors.js';
 
@@ -64,7 +66,6 @@ function themeOf(palette: Palette): Theme {
     accent: { color: palette.accent },
     key: { color: palette.accent, bold: true },
     selected: { ...selected, bold: true },
-    'selected-dim': selected,
     input: { bold: true },
     'badge-ok': { color: palette.onBadge, backgroundColor: palette.ok, bold: true },
     'badge-info': { color: palette.onBadge, backgroundColor: palette.info, bold: true },
@@ -173,7 +174,6 @@ const withoutColor: Theme = {
   accent: {},
   key: { bold: true },
   selected: { inverse: true },
-  'selected-dim': { inverse: true },
   input: { bold: true },
   'badge-ok': { inverse: true },
   'badge-info': { inverse: true },
@@ -198,10 +198,7 @@ const made = new Map<string, Theme>();
 /** Returns the same object for the same theme and colour depth. */
 export function themeFor(name: ThemeName, depth: ColorDepth): Theme {
   if (name === 'none' || depth === 'none') return withoutColor;
-  const key = `${name} ${depth}`;
-  const theme = made.get(key) ?? themeOf(paletteFor(name, depth));
-  made.set(key, theme);
-  return theme;
+  return cached(made, `${name} ${depth}`, () => themeOf(paletteFor(name, depth)));
 }
 
 export function badgeTone(level: Level): Tone {

@@ -5,6 +5,7 @@
  */
 
 import { referencesOf } from '../../../messaging/rules/model/rules.js';
+import { cached } from '../../../messaging/util/caches.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { usesConfigs } from '../../../messaging/wire/kinds/config.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
@@ -186,9 +187,7 @@ class SetsByKind {
   readonly #sets = new Map<string, Set<string>>();
 
   of(kind: string): Set<string> {
-    const set = this.#sets.get(kind) ?? new Set();
-    this.#sets.set(kind, set);
-    return set;
+    return cached(this.#sets, kind, () => new Set<string>());
   }
 
   kinds(): readonly string[] {

@@ -8,6 +8,8 @@
  * may use at the time of the import, so that an import never grants more access than before. Pure.
  */
 
+import { cached } from '../../../messaging/util/caches.js';
+
 export type RouterPolicy = {
   readonly semantic: 'AnyOf' | 'AllOf';
   /** Roles that select identities or services. */
@@ -142,12 +144,8 @@ export class RouterRoles {
     semantic: RouterPolicy['semantic'],
   ): ReadonlySet<string> {
     const key = `${kind} ${semantic} ${roles.join(' ')}`;
-    let selected = this.#selected.get(key);
-    if (selected === undefined) {
-      selected = new Set(pool.filter((each) => selects(roles, semantic, each)).map(({ id }) => id));
-      this.#selected.set(key, selected);
-    }
-    return selected;
+    const select = () => new Set(pool.filter((each) => selects(roles, semantic, each)).map(({ id }) => id));
+    return cached(this.#selected, key, select);
   }
 }
 

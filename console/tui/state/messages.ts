@@ -20,17 +20,17 @@ import type { ManagedProcess, ProcessRequest } from './processes.js';
 
 /** The requests that the console makes. `number` distinguishes the awaited answer from late ones. */
 export type Request =
-  | { readonly verb: 'routers.list'; readonly params: ApiParams<'routers.list'> }
-  | { readonly verb: 'routers.rollout'; readonly params: ApiParams<'routers.rollout'> }
-  | { readonly verb: 'routers.rejections'; readonly params: ApiParams<'routers.rejections'> }
-  | { readonly verb: 'rollout.get'; readonly params: ApiParams<'rollout.get'> }
+  | Asking<'routers.list'>
+  | Asking<'routers.rollout'>
+  | Asking<'routers.rejections'>
+  | Asking<'rollout.get'>
   | Changing<'rollout.end'>
-  | { readonly verb: 'history.list'; readonly params: ApiParams<'history.list'> }
-  | { readonly verb: 'metrics.recent'; readonly params: ApiParams<'metrics.recent'>; readonly node: string }
-  | { readonly verb: 'log.tail'; readonly params: ApiParams<'log.tail'>; readonly node: string }
-  | { readonly verb: 'key.list'; readonly params: ApiParams<'key.list'> }
-  | { readonly verb: 'operation.list'; readonly params: ApiParams<'operation.list'> }
-  | { readonly verb: 'operation.get'; readonly params: ApiParams<'operation.get'> }
+  | Asking<'history.list'>
+  | (Asking<'metrics.recent'> & { readonly node: string })
+  | (Asking<'log.tail'> & { readonly node: string })
+  | Asking<'key.list'>
+  | Asking<'operation.list'>
+  | Asking<'operation.get'>
   | {
       readonly verb: 'operation.plan';
       readonly params: ApiParams<'operation.plan'> | Beginning;
@@ -40,60 +40,32 @@ export type Request =
   | (Omit<Changing<'operation.start'>, 'params'> & {
       readonly params: ApiParams<'operation.start'> | (Beginning & { readonly confirmed?: ConfirmedPlan });
     })
-  | {
-      readonly verb: 'operation.plan-resume';
-      readonly params: ApiParams<'operation.plan-resume'>;
-      readonly number: number;
-    }
+  | (Asking<'operation.plan-resume'> & { readonly number: number })
   | Changing<'operation.resume'>
   | Changing<'operation.cancel'>
-  | {
-      readonly verb: 'model.list';
-      readonly params: ApiParams<'model.list'>;
-      readonly number: number;
-      readonly node?: string;
-    }
-  | { readonly verb: 'model.get'; readonly params: ApiParams<'model.get'>; readonly node?: string }
-  | {
-      readonly verb: 'snapshot.create';
-      readonly params: ApiParams<'snapshot.create'>;
-      readonly node: string;
-      readonly requestId: string;
-    }
-  | { readonly verb: 'snapshot.list'; readonly params: ApiParams<'snapshot.list'>; readonly node: string }
-  | {
-      readonly verb: 'snapshot.verify';
-      readonly params: ApiParams<'snapshot.verify'>;
-      readonly node: string;
-      readonly requestId: string;
-    }
-  | {
-      readonly verb: 'restore.take';
-      readonly params: ApiParams<'restore.take'>;
-      readonly node: string;
-      readonly number: number;
-      readonly requestId: string;
-    }
-  | {
-      readonly verb: 'restore.stage';
-      readonly params: ApiParams<'restore.stage'>;
-      readonly node?: string;
-      readonly number: number;
-      readonly requestId: string;
-    }
-  | { readonly verb: 'model.history'; readonly params: ApiParams<'model.history'> }
-  | { readonly verb: 'model.plan-undo'; readonly params: ApiParams<'model.plan-undo'>; readonly number: number }
+  | (Asking<'model.list'> & { readonly number: number; readonly node?: string })
+  | (Asking<'model.get'> & { readonly node?: string })
+  | (Asking<'snapshot.create'> & { readonly node: string; readonly requestId: string })
+  | (Asking<'snapshot.list'> & { readonly node: string })
+  | (Asking<'snapshot.verify'> & { readonly node: string; readonly requestId: string })
+  | (Changing<'restore.take'> & { readonly node: string })
+  | (Changing<'restore.stage'> & { readonly node?: string })
+  | Asking<'model.history'>
+  | (Asking<'model.plan-undo'> & { readonly number: number })
   | (Changing<'model.undo'> & { readonly shown?: UndoPlan })
   | Changing<'model.create'>
   | Changing<'model.update'>
   | Changing<'model.delete'>;
 
+interface Asking<Verb extends ApiVerb> {
+  readonly verb: Verb;
+  readonly params: ApiParams<Verb>;
+}
+
 /**
  * A request that changes the cluster. The change is made only once, even if the request is repeated with the same id.
  */
-interface Changing<Verb extends ApiVerb> {
-  readonly verb: Verb;
-  readonly params: ApiParams<Verb>;
+interface Changing<Verb extends ApiVerb> extends Asking<Verb> {
   readonly number: number;
   readonly requestId: string;
   readonly overridePolicy?: string;

@@ -10,7 +10,6 @@ import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import type { EntityDocument } from '../../model-files/formats/entity-document.js';
 import type { CheckedUndo, PreparedEdit, Reach } from '../../rollout/check-write.js';
 import type { TextInput } from './input/text-input.js';
-import type {} from './messages.js';
 
 /** Name of a snapshot, and the controller that holds it. Without a controller, the name is a path on this machine. */
 export interface SnapshotPlace {
@@ -82,20 +81,26 @@ export type Overlay =
   | { readonly kind: 'help'; readonly top: number }
   | { readonly kind: 'palette'; readonly input: TextInput; readonly index: number; readonly recall: number }
   | { readonly kind: 'menu'; readonly title: string; readonly items: readonly MenuItem[]; readonly index: number }
-  | {
-      readonly kind: 'workflow';
-      /** Distinguishes answers for this dialog from those for a closed one. */
-      readonly number: number;
-      readonly aim: WorkflowAim;
-      readonly parameters: ParametersView;
-      readonly input: TextInput;
-      readonly top: number;
-      /** Whether the entities that a restore would change are listed. */
-      readonly lists?: boolean;
-      /** Why the leader refused the last confirmation. */
-      readonly outdated?: Omit<PlanChange, 'plan'>;
-      readonly phase: WorkflowPhase;
-    };
+  | WorkflowOverlay;
+
+interface Dialog {
+  /** Distinguishes answers for this dialog from those for a closed one. */
+  readonly number: number;
+  readonly input: TextInput;
+  readonly top: number;
+}
+
+export interface WorkflowOverlay extends Dialog {
+  readonly kind: 'workflow';
+  readonly aim: WorkflowAim;
+  readonly parameters: ParametersView;
+  /** Whether the entities that a restore would change are listed. */
+  readonly lists?: boolean;
+  /** Why the leader refused the last confirmation. */
+  readonly outdated?: Omit<PlanChange, 'plan'>;
+  readonly phase: WorkflowPhase;
+}
+
 /** The dialog that is shown while a snapshot is sent to the leader, before the checks of a restore. */
 export interface PreparingOverlay extends SnapshotPlace {
   readonly kind: 'preparing';
@@ -112,10 +117,8 @@ export interface PreparingOverlay extends SnapshotPlace {
 }
 
 /** The change of one entity, from the editor to the leader's answer. */
-export interface ChangeOverlay {
+export interface ChangeOverlay extends Dialog {
   readonly kind: 'change';
-  /** Distinguishes answers for this dialog from those for a closed one. */
-  readonly number: number;
   readonly aim: 'create' | 'update' | 'delete';
   readonly entityKind: string;
   /** The entity before the change; null for a new one. */
@@ -123,8 +126,6 @@ export interface ChangeOverlay {
   /** The operator's last text, kept after every refusal. */
   readonly text: string;
   readonly document: EntityDocument | null;
-  readonly input: TextInput;
-  readonly top: number;
   readonly phase: ChangePhase;
   /** Set if the last check found that the rollout policy forbids the change, so that confirming it is an override. */
   readonly exceedsPolicy?: boolean;
@@ -145,20 +146,14 @@ export type ChangePhase =
   /** `requestId` is set if the change may have been written. A repeated request with this id writes it only once. */
   | { readonly step: 'refused'; readonly error: WireError; readonly requestId: string | null };
 
-export type WorkflowOverlay = Extract<Overlay, { kind: 'workflow' }>;
-
-export interface UndoOverlay {
+export interface UndoOverlay extends Dialog {
   readonly kind: 'undo';
-  /** Distinguishes answers for this dialog from those for a closed one. */
-  readonly number: number;
   /** The position of the change, formatted as text. */
   readonly change: string;
   /** Whether to undo only this entity's change, and not the other changes of the same command. */
   readonly only: boolean;
   /** Later changes up to this index may be overwritten. If it is 0, none may be. */
   readonly overwrite: number;
-  readonly input: TextInput;
-  readonly top: number;
   readonly phase: UndoPhase;
 }
 
@@ -174,12 +169,10 @@ export type UndoPhase =
     };
 
 /** Starts the rollout of an edited config or of an undo, or continues, completes or aborts the unfinished rollout. */
-export interface StagesOverlay {
+export interface StagesOverlay extends Dialog {
   readonly kind: 'stages';
   /** Whether the leader can finish a rollout without the console. */
   readonly isDetached: boolean;
-  /** Distinguishes answers for this dialog from those for a closed one. */
-  readonly number: number;
   readonly aim: /** `edit` is the dialog to return to. `prepared` is null until the stages are planned. */
     | {
         readonly type: 'start';
@@ -190,8 +183,6 @@ export interface StagesOverlay {
     | { readonly type: 'resume' | 'promote' | 'abort'; readonly rollout: StagedRollout };
   /** Set while the operator changes the settings, during which the rollout cannot be confirmed. */
   readonly form: StageForm | null;
-  readonly input: TextInput;
-  readonly top: number;
   readonly phase:
     | { readonly step: 'planning' | 'sending'; readonly since: number }
     | { readonly step: 'shown' }

@@ -1,3 +1,4 @@
+import { globSync, readFileSync } from 'node:fs';
 import test from 'ava';
 import { importsOf, violationsIn } from './imports.js';
 import { checkCheckout } from './main.js';
@@ -6,6 +7,11 @@ test('no file in the checkout violates the import rules', (t) => {
   const { files, violations } = checkCheckout();
   t.true(files > 10);
   t.deepEqual(violations, []);
+});
+
+test('every file among the commands defines a command, except for their table', (t) => {
+  const definesNone = (file: string) => !/define\w*Command/u.test(readFileSync(file, 'utf8'));
+  t.deepEqual(globSync('console/cli/commands/**/*.ts').filter(definesNone), ['console/cli/commands/index.ts']);
 });
 
 const refused: readonly (readonly [file: string, source: string])[] = [

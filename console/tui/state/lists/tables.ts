@@ -64,7 +64,7 @@ export interface Table<Row> {
   readonly select?: (rows: readonly Row[], selectors: readonly string[]) => readonly Row[];
   readonly columns: readonly Column<Row, State>[] | ((state: State) => readonly Column<Row, State>[]);
   /** Whether new rows appear at the top, in which case a cursor on the first row stays on the first row. */
-  readonly follows: boolean;
+  readonly follows?: boolean;
   /** Text for an empty list. */
   readonly empty: (state: State) => string;
   /** Replaces the statement that no row matches the filter, if there are rows that the console has not read. */
@@ -80,7 +80,6 @@ const members: Table<MemberRow> = {
   search: (row) =>
     `${row.id} ${row.name} ${memberState(row).text} ${memberRole(row).text} ${row.record?.status.version ?? ''}`,
   columns: pickColumns(memberColumns, ['id', 'state', 'role', 'lag', 'version', 'name', 'up', 'age']),
-  follows: false,
   empty: (state) => unheardText(state) ?? 'No member has answered yet.',
 };
 
@@ -103,7 +102,6 @@ const routers: Table<LabelledRouter> = {
   search: (row) =>
     `${nameOf(row)} ${row.id} ${routerState(row).text} ${routerSync(row).text} ${routerApplied(row).text} ${routerHealth(row).text} ${row.version} ${row.connectedTo ?? ''}`,
   columns: [routerNameColumn, ...routerStateColumns],
-  follows: false,
   empty: (state) => unansweredText(state, state.routers) ?? 'No router has connected yet.',
 };
 
@@ -166,7 +164,6 @@ export const tables = {
     search: (row: Entity) => `${row.name} ${row.id} ${Object.entries(row.tags).flat().join(' ')}`,
     select: (rows: readonly Entity[], selectors: readonly string[]) => selected(rows, selectors),
     columns: ({ model: { kind }, view }: State) => entityColumns(kind, view.tagColumns.get(kind) ?? []),
-    follows: false,
     empty: (state: State) => {
       const { filter } = state.view.lists.model;
       return (
@@ -181,7 +178,6 @@ export const tables = {
     search: (row: PastChange) => changeSearchText(row),
     unsearched: (state: State) => unsearchedChanges(state),
     columns: Object.values(changeColumns),
-    follows: false,
     empty: (state: State) => unansweredText(state, state.changes) ?? 'No changes are recorded.',
   } satisfies Table<PastChange>,
   events,
@@ -218,7 +214,6 @@ export const tables = {
     id: (row: OperationView) => row.id,
     search: (row: OperationView) => `${operationTitle(row)} ${row.state} ${row.requestedBy} ${row.id}`,
     columns: pickColumns(operationColumns, ['started', 'what', 'state', 'id', 'took', 'by', 'step']),
-    follows: false,
     empty: (state: State) => unansweredText(state, state.operations) ?? 'No operation was started yet.',
   } satisfies Table<OperationView>,
   backups: {
@@ -236,7 +231,6 @@ export const tables = {
       ...pickColumns(snapshotColumns, ['created', 'node', 'size', 'origin', 'name']),
       ...(snapshotRows(state).some(({ problem }) => problem !== null) ? [problemColumn] : []),
     ],
-    follows: false,
     empty: (state: State) => noSnapshotsText(state),
   } satisfies Table<SnapshotRow>,
   hosts: {
@@ -252,7 +246,6 @@ export const tables = {
     search: ({ host, controller, version, natsServer }: HostRow) =>
       [host, controller, version, natsServer?.address, natsServer?.state].join(' '),
     columns: Object.values(hostColumns),
-    follows: false,
     empty: members.empty,
   } satisfies Table<HostRow>,
   register: {
@@ -261,7 +254,6 @@ export const tables = {
     search: (row: RegisterRow, state: State) =>
       `${row.id} ${holderName(row, state)} ${row.kind} ${row.state} ${accessText(row)}`,
     columns: registerColumns,
-    follows: false,
     empty: (state: State) =>
       unansweredText(state, state.register) ??
       'No key is registered. `quorate auth push` sends them, except static keys.',
@@ -279,7 +271,6 @@ export const tables = {
     id: (row: ContextRow) => row.name,
     search: (row: ContextRow) => `${row.name} ${row.cluster} ${row.mark.label ?? ''} ${row.look?.sentence ?? ''}`,
     columns: contextColumns,
-    follows: false,
     empty: () => 'There is no context: `quorate context add NAME` adds one.',
   } satisfies Table<ContextRow>,
 } as const satisfies { readonly [Name in ListName]: unknown };
