@@ -1,10 +1,10 @@
 // The name of a test file says when it runs. `npm test` runs the quick tier, and `npm run test:long` the long tier.
 //
-//   NAME.test.ts         quick tier
-//   NAME.long.test.ts    long tier
-//   NAME.slow.test.ts    long tier; takes minutes, so it starts first
-//   NAME.alone.test.ts   long tier; saturates the machine and expects no election, so no other file runs beside it
+//   NAME.test.ts           quick tier
+//   NAME.long.test.ts      long tier
+//   NAME.systemd.test.ts   long tier; boots systemd, so one such file runs at a time, beside the others
+//   NAME.alone.test.ts     long tier; saturates the machine and expects no election, so no other file runs beside it
 
-export const kindOf = (file) => /\.(long|slow|alone)\.test\.[jt]sx?$/.exec(file)?.[1] ?? 'quick';
+export const kindOf = (file) => /\.(long|systemd|alone)\.test\.[jt]sx?$/.exec(file)?.[1] ?? 'quick';
 
 export const tierOf = (file) => (kindOf(file) === 'quick' ? 'quick' : 'long');

@@ -10,7 +10,10 @@ function withGrace(...ids: string[]): Cluster {
 
 test('grace: leader and term outlast an outage of all links that is shorter than the grace', (t) => {
   const cluster = withGrace('a', 'b', 'c').cut('a', 'b', 'c').tick(90);
-  t.deepEqual(['a', 'b', 'c'].map((id) => cluster.raft(id).leader), ['a', 'a', 'a']);
+  t.deepEqual(
+    ['a', 'b', 'c'].map((id) => cluster.raft(id).leader),
+    ['a', 'a', 'a'],
+  );
   cluster.heal().tick(5).propose('a', 'after');
   t.deepEqual(cluster.tick(5).values('c'), ['after']);
   t.is(cluster.raft('a').term, 2);
@@ -18,7 +21,10 @@ test('grace: leader and term outlast an outage of all links that is shorter than
 
 test('grace: after it, the leader steps down, and the followers campaign', (t) => {
   const cluster = withGrace('a', 'b', 'c').cut('a', 'b', 'c').tick(125);
-  t.deepEqual(['a', 'b', 'c'].map((id) => cluster.raft(id).leader), [undefined, undefined, undefined]);
+  t.deepEqual(
+    ['a', 'b', 'c'].map((id) => cluster.raft(id).leader),
+    [undefined, undefined, undefined],
+  );
 });
 
 test('grace: one follower that has kept its connection replaces a silent leader in the usual time', (t) => {

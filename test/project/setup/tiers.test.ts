@@ -15,7 +15,7 @@ test('the name of a file decides its tier, whatever its folder', async (t) => {
   const { tierOf } = await load<{ tierOf(file: string): Tier }>('tiers.mjs');
   for (const file of ['faults/a.test.ts', 'ui/long.test.tsx', 'core/a.property.test.ts'])
     t.is(tierOf(file), 'quick', file);
-  for (const file of ['core/a.long.test.ts', 'ui/a.long.test.tsx', 'core/a.slow.test.ts', 'core/a.alone.test.ts'])
+  for (const file of ['core/a.long.test.ts', 'ui/a.long.test.tsx', 'core/a.systemd.test.ts', 'core/a.alone.test.ts'])
     t.is(tierOf(file), 'long', file);
 });
 

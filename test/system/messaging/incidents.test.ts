@@ -259,7 +259,10 @@ test('an outage of NATS is named as the cause, but only of troubles that began d
 
 test('an outage of NATS that the leader outlasts is an incident, with the wait of the writes', (t) => {
   const outage = (downMs: number, ...others: QuorateEvent[]) =>
-    incidentsOf([said(20, 'c1', 'nats.reconnected', { downMs, leaderId: 'c1' }), ...others]).map((each) => [each.title, writesDuring(each)]);
+    incidentsOf([said(20, 'c1', 'nats.reconnected', { downMs, leaderId: 'c1' }), ...others]).map((each) => [
+      each.title,
+      writesDuring(each),
+    ]);
   t.deepEqual(outage(100), []);
   t.deepEqual(outage(1_200, said(20, 'c2', 'nats.reconnected', { downMs: 1_300 })), [['NATS outage', 'waited 1.2 s']]);
   const replaced = said(17, 'c2', 'writes.resumed', { leaderId: 'c2', previousLeaderId: 'c1', waitedMs: 300 });

@@ -17,7 +17,10 @@ test('whenever the server returns, as many routers arrive in each second', (t) =
   for (const nowMs of [0, 1_234, 86_400_001]) {
     const waits = Array.from({ length: 4_000 }, (_, at) => spreadOf(4_000, (at + 0.5) / 4_000, nowMs).untilTurnMs());
     const bySecond = Object.values(Object.groupBy(waits, (ms) => Math.floor(ms / 1_000)));
-    t.deepEqual(bySecond.map((each) => each?.length), [1_000, 1_000, 1_000, 1_000]);
+    t.deepEqual(
+      bySecond.map((each) => each?.length),
+      [1_000, 1_000, 1_000, 1_000],
+    );
   }
 });
 
@@ -27,10 +30,16 @@ test('a router pauses only when each of its servers has failed', (t) => {
 });
 
 test('no answer of a controller keeps a router away for long', (t) => {
-  t.deepEqual([undefined, 0, -5, 1e12].map((periodMs) => spreadOf(periodMs, 0).untilTurnMs()), [0, 0, 0, 10_000]);
+  t.deepEqual(
+    [undefined, 0, -5, 1e12].map((periodMs) => spreadOf(periodMs, 0).untilTurnMs()),
+    [0, 0, 0, 10_000],
+  );
 });
 
-for (const [routers, isSpread] of [[199, false], [200, true]] as const)
+for (const [routers, isSpread] of [
+  [199, false],
+  [200, true],
+] as const)
   test(`with ${routers} routers in the model, attempts to reconnect are ${isSpread ? '' : 'not '}spread`, async (t) => {
     const cluster = await startCluster({ standalone: true });
     const ids = Array.from({ length: routers }, (_, number) => `r${number}`);
@@ -51,7 +60,10 @@ for (const [routers, isSpread] of [[199, false], [200, true]] as const)
       attempts.length = 0;
       await cluster.nats.kill();
       await eventually(() => attempts.length >= 2, { what: 'two attempts' });
-      t.deepEqual(attempts.slice(0, 2), [false, isSpread].map((hasPaused) => ({ hasPaused, makesTrials: !isSpread })));
+      t.deepEqual(
+        attempts.slice(0, 2),
+        [false, isSpread].map((hasPaused) => ({ hasPaused, makesTrials: !isSpread })),
+      );
       await cluster.nats.restart();
     }
     await router.whenLive();

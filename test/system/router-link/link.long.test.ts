@@ -4,7 +4,11 @@ import { Worker } from 'node:worker_threads';
 import test from 'ava';
 import * as z from 'zod';
 import { realClock } from '../../../messaging/clients/router/clock.js';
-import { outageWaitMs, ReconnectSchedule, SearchSchedule } from '../../../messaging/clients/router/connection/backoff.js';
+import {
+  outageWaitMs,
+  ReconnectSchedule,
+  SearchSchedule,
+} from '../../../messaging/clients/router/connection/backoff.js';
 import { type LinkOptions, RouterLink } from '../../../messaging/clients/router/connection/link.js';
 import { routesOf } from '../../../messaging/clients/router/connection/servers.js';
 import { contactIn, isWorthMoving, obeys } from '../../../messaging/clients/router/connection/trials.js';

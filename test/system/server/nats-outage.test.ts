@@ -46,5 +46,8 @@ test('an outage of NATS lasts from the first lost connection until the last is b
     outage.lost(name, 0);
     nowMs += 100;
   }
-  t.deepEqual([...all, ...all].map((name) => outage.restored(name) ?? 0), [0, 0, 300, 0, 0, 0]);
+  t.deepEqual(
+    [...all, ...all].map((name) => outage.restored(name) ?? 0),
+    [0, 0, 300, 0, 0, 0],
+  );
 });

@@ -18,7 +18,7 @@ import { sshRefused } from '../hosts/sshd.js';
 
 const refused =
   machinesRefused('systemd') ?? sshRefused() ?? (findTool('prometheus') === undefined ? 'needs prometheus' : null);
-/** kubernetes.long.test.ts, upgrade.slow.test.ts and by-hand.long.test.ts run the blocks of these sections. */
+/** kubernetes.long.test.ts, upgrade.systemd.test.ts and by-hand.long.test.ts run the blocks of these sections. */
 const elsewhere = ['Kubernetes', 'Upgrade', 'Manual setup'];
 const unread = new Set(blocksOf('deployment.md').filter(({ heading }) => !elsewhere.includes(heading)));
 const securityBlocks = blocksOf('security.md');
