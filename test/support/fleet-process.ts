@@ -24,7 +24,8 @@ interface Watched {
 const routers: Watched[] = [];
 /** Number of changes that arrived out of order within a timeline. */
 let disorder = 0;
-let disconnects = 0;
+/** The routers that have lost their connection since the last mark. */
+const disconnected = new Set<RouterClient>();
 /** When each router received an entity, by its tag `timed` or its id, in milliseconds of the machine's clock. */
 const arrivals = new Map<string, number[]>();
 
@@ -101,7 +102,7 @@ async function start(settings: FleetSettings, ids: readonly string[]): Promise<v
     routers.push(watched);
     client.on('change', (change) => onChange(watched, change));
     client.on('phase', (phase) => {
-      if (phase === 'disconnected') disconnects += 1;
+      if (phase === 'disconnected') disconnected.add(client);
     });
     if (settings.reports) client.onApply(() => {});
     if (settings.configType !== undefined)
@@ -126,7 +127,6 @@ function report(): FleetReport {
     entities: routers.reduce((sum, { client }) => sum + client.model.size, 0),
     counted: distinct(routers.map(({ counted }) => counted)),
     disorder,
-    disconnects,
     counters,
     cpuMs: Math.round((usage.userCPUTime + usage.systemCPUTime) / 1000),
     rssMb: Math.round(process.memoryUsage.rss() / 2 ** 20),
@@ -167,8 +167,11 @@ async function obey(order: FleetOrder): Promise<unknown> {
       return null;
     case 'mark':
       stalledMs = 0;
+      disconnected.clear();
       for (const watched of routers) Object.assign(watched, { changedAt: performance.now(), quietMs: 0 });
       return null;
+    case 'returned':
+      return [...disconnected].filter(({ phase }) => phase === 'live').length;
     case 'pauses':
       return routers.map(({ quietMs }) => quietMs);
     case 'hashes':

@@ -33,6 +33,7 @@ export type FleetOrder =
   | { readonly order: 'start-reports' }
   | { readonly order: 'mark' }
   | { readonly order: 'pauses' }
+  | { readonly order: 'returned' }
   | { readonly order: 'hashes' }
   | { readonly order: 'differences'; readonly model: readonly Entity[] }
   | { readonly order: 'arrivals'; readonly id: string; readonly forget: boolean }
@@ -50,8 +51,6 @@ export interface FleetReport {
   readonly routers: number;
   readonly live: number;
   readonly connected: number;
-  /** Number of times that a router has lost its connection. */
-  readonly disconnects: number;
   /** The lowest index of any router, or -1 if a router has no model. */
   readonly lowestIndex: number;
   readonly timelines: readonly string[];
@@ -109,6 +108,8 @@ export interface Fleet {
   mark(): Promise<void>;
   /** For each router, the longest time since the last mark in which it got no change. */
   pauses(): Promise<readonly number[]>;
+  /** Number of live routers that have been disconnected since the last mark. Much cheaper than a report. */
+  returned(): Promise<number>;
   /** Waits until every router has reached this index. Under load, some may still be fetching newer changes. */
   reaches(index: number, timeoutMs: number, timeline?: string): Promise<FleetReport>;
   /**
@@ -192,6 +193,11 @@ class ForkedFleet implements Fleet {
     return (await Promise.all(this.#children.map((child) => child.ask<number[]>({ order: 'pauses' })))).flat();
   }
 
+  async returned(): Promise<number> {
+    const counts = await Promise.all(this.#children.map((child) => child.ask<number>({ order: 'returned' })));
+    return counts.reduce((sum, count) => sum + count);
+  }
+
   reaches(index: number, timeoutMs: number, timeline?: string): Promise<FleetReport> {
     const isThere = (report: FleetReport): boolean =>
       report.routers === this.routers &&
@@ -259,7 +265,6 @@ const nobody: FleetReport = {
   routers: 0,
   live: 0,
   connected: 0,
-  disconnects: 0,
   lowestIndex: Number.POSITIVE_INFINITY,
   timelines: [],
   entities: 0,
@@ -278,7 +283,6 @@ function together(one: FleetReport, other: FleetReport): FleetReport {
     routers: one.routers + other.routers,
     live: one.live + other.live,
     connected: one.connected + other.connected,
-    disconnects: one.disconnects + other.disconnects,
     lowestIndex: Math.min(one.lowestIndex, other.lowestIndex),
     timelines: [...new Set([...one.timelines, ...other.timelines])],
     entities: one.entities + other.entities,

@@ -28,7 +28,6 @@ export async function prepareFleet(build: string, sizes: Sizes) {
     scope: 'own',
     mix: dist === undefined ? undefined : { whole: [], released: routerIds(sizes), releasedDist: dist },
     execArgv: ['--max-semi-space-size=64'],
-    hasLowPriority: true,
   });
   return {
     cluster,

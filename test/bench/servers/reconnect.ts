@@ -25,17 +25,16 @@ type Running = Awaited<ReturnType<typeof prepareFleet>>;
 
 async function restart({ cluster: { nats }, fleet, controllerPids, term }: Running): Promise<readonly string[]> {
   const [before, termBefore, cpuBefore] = [await fleet.report(), await term(), cpuMsOf(controllerPids)];
+  await fleet.mark();
   await nats.stop();
   await sleep(Number(given['down-ms']));
   await nats.restart();
   const beganAtMs = performance.now();
-  await eventually(
-    async () => {
-      const { live, disconnects } = await fleet.report();
-      return live === fleet.routers && disconnects >= before.disconnects + fleet.routers;
-    },
-    { what: 'all routers to return', timeoutMs: patienceMs, intervalMs: 500 },
-  );
+  await eventually(async () => (await fleet.returned()) === fleet.routers, {
+    what: 'all routers to return',
+    timeoutMs: patienceMs,
+    intervalMs: 500,
+  });
   const tookMs = performance.now() - beganAtMs;
   await sleep(settleMs);
   const after = await fleet.report();
