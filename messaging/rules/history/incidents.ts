@@ -65,8 +65,9 @@ export function incidentsOf(events: readonly QuorateEvent[]): readonly Incident[
     if (event.namespace === 'cluster') readClusterEvent(groups, event, at);
     if (event.namespace === 'alert') readAlarm(groups, event, at);
   }
+  for (const group of groups.all) addWaitsForNats(group);
   return groups.all
-    .filter(({ troubles, events }) => !troubles.every(isBriefDisconnect) || waitedForNatsMs(events) !== null)
+    .filter(({ troubles, writesWaitedMs }) => !troubles.every(isBriefDisconnect) || writesWaitedMs !== null)
     .map(asIncident)
     .sort((a, b) => b.startedAt - a.startedAt);
 }
@@ -252,12 +253,18 @@ function isBriefDisconnect(trouble: Trouble): boolean {
   return isDisconnect(trouble) && (trouble.endedAt ?? 0) - trouble.startedAt < outageMs;
 }
 
-/** How long writes waited for a leader that lost NATS and stayed in office; null if there was no such wait. */
-function waitedForNatsMs(events: Iterable<QuorateEvent>): number | null {
-  const ofLeader = [...events].map((event) =>
-    event.namespace === 'cluster' && event.eventType === 'nats.reconnected' && event.leaderId ? (event.downMs ?? 0) : 0,
-  );
-  return ofLeader.some((ms) => ms >= noticedAfterMs / 2) ? ofLeader.reduce((sum, ms) => sum + ms) : null;
+/** Adds the time that writes waited for a leader that lost NATS and stayed in office. */
+function addWaitsForNats(group: Group): void {
+  const events = [...group.events].filter((event) => event.namespace === 'cluster');
+  const elections = events.flatMap((each) => (each.eventType === 'writes.resumed' ? Date.parse(each.timestamp) : []));
+  for (const { eventType, leaderId, downMs = 0, timestamp } of events) {
+    if (eventType !== 'nats.reconnected' || !leaderId || downMs < noticedAfterMs / 2) continue;
+    const at = Date.parse(timestamp);
+    // A leader does not know yet whether it has been replaced. Its successor has then measured the wait.
+    if (elections.some((resumedAt) => resumedAt >= at - downMs && resumedAt <= at + outageMs)) continue;
+    group.writesWaitedMs = (group.writesWaitedMs ?? 0) + downMs;
+    group.troubles[0]?.clauses.push(['writes', 'waited', at]);
+  }
 }
 
 /** A controller can report a lost connection only afterwards, so the trouble begins and ends with one event. */
@@ -388,7 +395,7 @@ function asIncident({ troubles, events, writesWaitedMs }: Group): Incident {
     ),
     startedAt: Math.min(...troubles.map(({ startedAt }) => startedAt)),
     endedAt: ends.includes(null) ? null : Math.max(...ends.map((each) => each ?? 0)),
-    writesWaitedMs: writesWaitedMs ?? waitedForNatsMs(events),
+    writesWaitedMs,
     events: [...events],
   };
 }

@@ -58,6 +58,12 @@ export class NatsOutage {
     return this.#lost.delete(name) && this.#lost.size === 0 ? Math.round(nowMs - this.#beganAtMs) : undefined;
   }
 
+  /** When `control` was lost, if it is still down, or has only just come back. */
+  get cutOffAtMs(): number | undefined {
+    const isRecent = this.#lost.has('control') || this.#clock.monotonicMs() - this.#restoredAtMs < 2 * briefGraceMs;
+    return isRecent ? this.#controlLostAtMs : undefined;
+  }
+
   get graceMs(): number {
     const lastedMs = this.#restoredAtMs - this.#controlLostAtMs;
     const sinceMs = this.#clock.monotonicMs() - this.#restoredAtMs;

@@ -17,7 +17,7 @@ const handoverMaxMs = 2_000;
 export class LeadershipNews {
   readonly #context: Context;
   #ledTerm: number | null = null;
-  /** When this member ceased to lead. */
+  /** When this member ceased to lead, or lost NATS before that. */
   #ledUntilMs: number | undefined;
   #writableInTerm: number | null = null;
   #cancel: (() => void) | undefined;
@@ -88,8 +88,8 @@ export class LeadershipNews {
   }
 
   #lost(ledTerm: number, term: number, leader: string | undefined): void {
-    const { events, nodeId, clock } = this.#context;
-    this.#ledUntilMs = clock.monotonicMs();
+    const { events, nodeId, clock, outage } = this.#context;
+    this.#ledUntilMs = outage.cutOffAtMs ?? clock.monotonicMs();
     events.cluster('leadership.lost', {
       term,
       leaderId: leader ?? null,

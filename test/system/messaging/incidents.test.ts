@@ -268,3 +268,12 @@ test('an outage of NATS that the leader outlasts is an incident, with the wait o
   const replaced = said(17, 'c2', 'writes.resumed', { leaderId: 'c2', previousLeaderId: 'c1', waitedMs: 300 });
   t.deepEqual(outage(3_300, replaced), [['c1 lost NATS', 'waited 0.3 s']]);
 });
+
+test('the cause of repeated outages of NATS has their total wait, with and without an election', (t) => {
+  const outlasted = [10, 20].map((seconds) =>
+    said(seconds, 'c1', 'nats.reconnected', { downMs: 3_000, leaderId: 'c1' }),
+  );
+  t.regex(incidentsOf(outlasted)[0]?.cause ?? '', /; writes waited 6\.0 s$/);
+  const elected = said(47, 'c2', 'writes.resumed', { leaderId: 'c2', previousLeaderId: 'c1', waitedMs: 22_000 });
+  t.regex(incidentsOf([...outlasted, elected])[0]?.cause ?? '', /; writes waited 28 s$/);
+});

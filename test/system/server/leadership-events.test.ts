@@ -1,8 +1,9 @@
 import test from 'ava';
 import type { Clock } from '../../../node/member/clock.js';
 import type { Role } from '../../../node/raft/index.js';
+import { NatsOutage } from '../../../node/server/context/nats-outage.js';
 import { LeadershipNews, leaderlessAfterMs } from '../../../node/server/leader/leadership-events.js';
-import { fakeContext } from '../../support/context.js';
+import { clockAt, fakeContext } from '../../support/context.js';
 
 /** Records the leadership events of one member, with a clock that the test advances. */
 function member() {
@@ -93,3 +94,27 @@ test('only a member that reported a lost quorum reports its return, also under a
   becomes('follower', 5, 'n2');
   t.deepEqual(told(), ['quorum.regained']);
 });
+
+for (const [what, restoredAtMs, expectedMs] of [
+  ['from the loss of NATS, if the leader stepped down without it', undefined, 22_000],
+  ['from the loss of NATS, if the others did not return with the leader', 4_000, 22_000],
+  ['from the end of the leadership, if NATS had long been back', 1_000, 17_000],
+] as const)
+  test(`the wait of writes counts ${what}`, (t) => {
+    let nowMs = 0;
+    const clock = clockAt(() => nowMs);
+    const outage = new NatsOutage(clock);
+    const waits: unknown[] = [];
+    const events = { cluster: (_type: string, fields?: { waitedMs?: number }) => void waits.push(fields?.waitedMs) };
+    const news = new LeadershipNews(fakeContext({ clock, events, outage }));
+    news.changed({ role: 'leader', term: 2, leader: 'n1' });
+    outage.lost('control', 0);
+    nowMs = restoredAtMs ?? 0;
+    if (restoredAtMs !== undefined) outage.restored('control');
+    nowMs = 5_000;
+    news.changed({ role: 'follower', term: 2, leader: undefined });
+    nowMs = 22_000;
+    news.changed({ role: 'leader', term: 3, leader: 'n1' });
+    news.writable(undefined);
+    t.is(waits.at(-1), expectedMs);
+  });
