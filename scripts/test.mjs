@@ -31,39 +31,32 @@ const env = {
   ...(process.stdout.isTTY && process.env.NO_COLOR === undefined ? { FORCE_COLOR: '1' } : {}),
 };
 
-/** The arguments of each run of AVA, by phase. The runs of one phase take place at the same time. */
-function phasesFor(args) {
+/** The arguments of each run of AVA. */
+function runsFor(args) {
   const given = args
     .filter((each) => each !== '--long')
     .map((each) => (/^(\.\/)?test(\/|$)/.test(each) ? builtFrom(each) : each));
   const namesFiles = given.some((each, at) => !each.startsWith('-') && !optionWithValue.test(given[at - 1] ?? ''));
-  if (namesFiles) return [[given]];
-  const { together, inTurn, alone } = testFiles(args.includes('--long') ? 'long' : 'quick');
+  if (namesFiles) return [given];
+  const { systemd, together, alone } = testFiles(args.includes('--long') ? 'long' : 'quick');
   // AVA fails a run in which no title matches, so options apply to a single run of all files.
-  if (given.length > 0) return [[[...given, ...inTurn, ...together, ...alone]]];
-  // The services of booted machines use processor time for as long as they run, so several such files hold up each other.
-  const first =
-    inTurn.length === 0
-      ? [together]
-      : [
-          ['--concurrency=1', ...inTurn],
-          ['--concurrency=3', ...together],
-        ];
-  return [first, ...alone.map((file) => [[file]])];
+  if (given.length > 0) return [[...given, ...systemd, ...together, ...alone]];
+  // The services of booted machines use processor time for as long as they run, and starve the tests beside them.
+  const first = systemd.length === 0 ? [] : [['--concurrency=2', ...systemd]];
+  return [...first, together, ...alone.map((file) => [file])];
 }
 
-const started = [];
+let ava;
 let isInterrupted = false;
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
   process.on(signal, () => {
     isInterrupted = true;
-    for (const ava of started) ava.kill(signal);
+    ava?.kill(signal);
   });
 
 async function runAva(args) {
   const program = path.join(root, 'node_modules/ava/entrypoints/cli.mjs');
-  const ava = spawn(process.execPath, [program, ...args], { cwd: root, stdio: ['ignore', 'pipe', 'inherit'], env });
-  started.push(ava);
+  ava = spawn(process.execPath, [program, ...args], { cwd: root, stdio: ['ignore', 'pipe', 'inherit'], env });
   let output = '';
   ava.stdout.setEncoding('utf8').on('data', (text) => {
     process.stdout.write(text);
@@ -78,8 +71,7 @@ async function runAva(args) {
 const seedLine = `Random choices follow QUORATE_TEST_SEED=${seed}`;
 console.log(seedLine);
 const results = [];
-for (const runs of phasesFor(process.argv.slice(2)))
-  if (!isInterrupted) results.push(...(await Promise.all(runs.map(runAva))));
+for (const args of runsFor(process.argv.slice(2))) if (!isInterrupted) results.push(await runAva(args));
 
 const total = (field) => results.reduce((sum, result) => sum + result[field], 0);
 const problems = results.flatMap((result) => result.problems);

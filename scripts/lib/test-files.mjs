@@ -40,16 +40,16 @@ export function sourcesOf(tier) {
     .sort();
 }
 
-/** The files to pass to AVA: those that may run together, those that run in turn beside them, and those that run alone. */
+/** The files to pass to AVA: those that boot systemd, those that may run together, and those that run alone. */
 export function testFiles(tier) {
   const all = sourcesOf(tier);
   if (tier === 'long') {
     const named = (kind) => all.filter((file) => kindOf(file) === kind).map(built);
-    return { together: named('long'), inTurn: named('systemd'), alone: named('alone') };
+    return { together: named('long'), systemd: named('systemd'), alone: named('alone') };
   }
   const byFolder = Map.groupBy(all.filter(isSynchronous), (file) => path.basename(path.dirname(file)));
   const shared = [...byFolder].map(([folder, files]) => importAll(folder, files));
   // In reverse order, the slow files of `ui` and `system` start before the short ones of `core`.
   const separate = all.filter((file) => !isSynchronous(file)).reverse();
-  return { together: [...shared.reverse(), ...separate.map(built)], inTurn: [], alone: [] };
+  return { together: [...shared.reverse(), ...separate.map(built)], systemd: [], alone: [] };
 }

@@ -2,7 +2,7 @@
 //
 //   NAME.test.ts           quick tier
 //   NAME.long.test.ts      long tier
-//   NAME.systemd.test.ts   long tier; boots systemd, so one such file runs at a time, beside the others
+//   NAME.systemd.test.ts   long tier; boots systemd, so these files run first, and only two at a time
 //   NAME.alone.test.ts     long tier; saturates the machine and expects no election, so no other file runs beside it
 
 export const kindOf = (file) => /\.(long|systemd|alone)\.test\.[jt]sx?$/.exec(file)?.[1] ?? 'quick';
