@@ -78,7 +78,8 @@ for (const tests of ownTests) {
       t.timeout(runMaxMs + 60_000);
       const args = [
         'node_modules/.bin/ava',
-        '--concurrency=3',
+        // Older tests run with the shipped election timeout, and fail if a busy machine causes an election.
+        `--concurrency=${tests === newest ? 3 : 1}`,
         ...Object.keys(excluded).map((title) => `--match=!${title}*`),
         ...files.map((name) => `dist/test/${name}.test.js`),
       ];
