@@ -13,7 +13,7 @@ const commitOfRelease: Readonly<Record<string, string>> = commits;
  * Starts the servers, and creates the model. The caller starts the routers.
  * @param build `this`, the version of a release, or a commit
  */
-export async function prepareFleet(build: string, sizes: Sizes) {
+export async function prepareFleet(build: string, sizes: Sizes & { readonly hasLowPriority?: boolean }) {
   const dist = build === 'this' ? undefined : olderBuildOf(commitOfRelease[build] ?? build);
   const cluster = await startCluster({
     timing: 'shipped',

@@ -15,6 +15,7 @@ const given = readOptions(
     systems: { type: 'string', default: 'this', describe: '`this`, releases or commits' },
     routers: { type: 'string', default: '2500,5000,10000', describe: 'sizes of the fleet' },
     rounds: { type: 'string', number: 'whole', default: '1', describe: 'restarts of each fleet' },
+    'equal-priority': { type: 'boolean', default: false, describe: 'routers compete with the servers for processors' },
     'down-ms': { type: 'string', number: 'whole', default: '1000', describe: 'time for which NATS is stopped' },
   },
 );
@@ -52,7 +53,7 @@ console.log(`| --- |${' ---: |'.repeat(8)}`);
 for (const name of given.systems.split(','))
   for (const routers of given.routers.split(',').map(Number)) {
     const sizes = { routers, processes: 2, rounds: Number(given.rounds) };
-    const running = await prepareFleet(name, sizes);
+    const running = await prepareFleet(name, { ...sizes, hasLowPriority: !given['equal-priority'] });
     await running.fleet.start(patienceMs);
     await sleep(settleMs);
     for (let round = 0; round < sizes.rounds; round += 1)
