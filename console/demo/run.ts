@@ -33,11 +33,6 @@ export interface DemoOptions extends ConsoleLook, Pick<DemoPlan, 'directory' | '
   readonly stopArguments: string;
 }
 
-/**
- * How long to delay the start of the routers, so that the console can draw its first screen before they use the CPU.
- */
-const screensFirstMs = 300;
-
 export async function runDemo(context: CommandContext, options: DemoOptions): Promise<void> {
   const { out, signal } = context;
   // Aborted by a signal and when the console is closed, so that no further process is started.
@@ -63,7 +58,7 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
   try {
     const up = await Promise.race([started, aborted(leaving.signal)]);
     if (up === undefined) return;
-    const filling = fill(plan, up, options.mode === 'console' ? screensFirstMs : 0);
+    const filling = fill(plan, up);
     if (options.mode === 'console') {
       // From here on, print nothing, because the console shows any failure.
       quiet = true;

@@ -1,10 +1,9 @@
 /**
- * Starts the parts of a demo in the order in which they are useful: server, controllers, routers, model.
+ * Starts the parts of a demo in the order in which they are useful: server, controllers, model, routers.
  */
 import type { EventEmitter } from 'node:events';
 import { cp } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import type { NatsConnection } from '../../messaging/nats/connection.js';
 import type { ClusterProcesses } from '../../messaging/testing/cluster-processes.js';
@@ -12,7 +11,8 @@ import type { LaunchOptions } from '../../messaging/testing/managed-process.js';
 import { startNatsServer } from '../../messaging/testing/nats.js';
 import { seeLog } from '../../messaging/testing/process.js';
 import { eventually } from '../../messaging/testing/wait.js';
-import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { retryWhile } from '../../messaging/util/poll.js';
+import { isRetryable, QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { program } from '../place.js';
 import { plural } from '../presentation/format.js';
@@ -130,25 +130,35 @@ export function isAlone(status: NodeStatus | undefined): boolean {
 }
 
 /**
- * Completes the demo once there is a leader: creates a model that keeps changing, and starts the routers. Starting the
- * routers earlier would only slow down the start of the controllers.
+ * Completes the demo once there is a leader. The routers start last, so that an operator who has waited for them finds
+ * the model and its snapshot, whichever controller is then killed.
  */
-export async function fill(plan: DemoPlan, parts: RunningDemo, routersAfterMs: number): Promise<void> {
+export async function fill(plan: DemoPlan, parts: RunningDemo): Promise<void> {
   const { signal, say } = plan;
   const { client, processes, routers, fleet } = parts;
+  try {
+    await retryWhile(() => createData(plan, parts), isRetryable, { ...dataAttempts, signal }).catch(withoutSnapshot);
+  } finally {
+    for (const router of fleet.routers) await startRouter(plan, parts, router);
+  }
+  if (signal.aborted) return;
+  trickle(client, signal);
+  await routersOnline(processes, routers.size, signal);
+  if (routers.size > 0 && !signal.aborted)
+    say(`${plural(routers.size, 'router')} ${routers.size === 1 ? 'holds' : 'hold'} the model`);
+}
+
+/** A busy machine can cause a timeout or an election. */
+const dataAttempts = { timeoutMs: 30_000, everyMs: 200 };
+
+async function createData(plan: DemoPlan, { client, processes, fleet }: RunningDemo): Promise<void> {
   const members = servingStatus(processes)?.raft?.configuration.voters ?? [];
   await Promise.all([
     processes.untilMembers(plan.controllers.filter((id) => members.includes(id))),
     plan.spare !== null && processes.untilHeard(plan.spare, ({ state }) => state !== 'starting', 'start'),
-    createModel(client, [...configDrafts(fleet), ...demoDrafts(plan.routers, fleet.routers)], signal),
-    startRouters(plan, parts, routersAfterMs),
-  ]).catch(withoutSnapshot);
-  if (signal.aborted) return;
-  trickle(client, signal);
-  await createSnapshot(plan, processes).catch(withoutSnapshot);
-  await routersOnline(processes, routers.size, signal);
-  if (routers.size > 0 && !signal.aborted)
-    say(`${plural(routers.size, 'router')} ${routers.size === 1 ? 'holds' : 'hold'} the model`);
+    createModel(client, [...configDrafts(fleet), ...demoDrafts(plan.routers, fleet.routers)], plan.signal),
+  ]);
+  if (!plan.signal.aborted) await createSnapshot(plan, processes);
 }
 
 function withoutSnapshot(error: unknown): never {
@@ -172,16 +182,11 @@ async function createSnapshot({ directory, spare }: DemoPlan, processes: Cluster
   if (holder === undefined) throw new QuorateError('no-responders');
   const { node } = holder;
   const { snapshots } = await processes.api.request('snapshot.list', {}, { node });
-  if (snapshots.some(({ name }) => name === snapshotName)) return;
-  if (!isAlone(holder)) await processes.settles();
-  const { path } = await processes.api.request('snapshot.create', { name: snapshotName }, { node });
+  const existing = snapshots.find(({ name }) => name === snapshotName);
+  if (existing === undefined && !isAlone(holder)) await processes.settles();
+  const { path } = existing ?? (await processes.api.request('snapshot.create', { name: snapshotName }, { node }));
   if (spare !== null && spare !== node)
-    await cp(path, join(directory.folder(spare), relative(directory.folder(node), path)));
-}
-
-async function startRouters(plan: DemoPlan, demo: RunningDemo, afterMs: number): Promise<void> {
-  await sleep(afterMs, undefined, { signal: plan.signal }).catch(() => undefined);
-  for (const router of demo.fleet.routers) await startRouter(plan, demo, router);
+    await cp(path, join(directory.folder(spare), relative(directory.folder(node), path)), { force: false });
 }
 
 export async function startRouter(plan: DemoPlan, { routers }: RunningDemo, router: DemoRouter): Promise<void> {

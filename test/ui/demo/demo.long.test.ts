@@ -97,6 +97,19 @@ test.serial('a demo that is killed leaves no process, and the next one removes i
   await next.stop();
 });
 
+test.serial('the snapshot and its copy exist when the first router starts', async (t) => {
+  t.timeout(testTimeoutMs);
+  const directory = temporaryDirectory('order');
+  const args = ['demo', '--headless', '--routers', '1', '--data-dir', directory];
+  const demo = await startQuorate(args, { env: environment() });
+  const exists = (...names: string[]): boolean => existsSync(path.join(directory, ...names));
+  await eventually(() => exists('pids', 'router1'), { what: 'the router', timeoutMs: startMaxMs, intervalMs: 20 });
+  const holders = ['ctrl1', 'ctrl2', 'ctrl3', 'spare'].filter((id) => exists(id, 'backups', 'demo.snapshot'));
+  demo.signal('SIGTERM');
+  await demo.waitForExit();
+  t.regex(holders.join(), /^ctrl\d,spare$/);
+});
+
 test.serial('a demo that is terminated during startup leaves no process', async (t) => {
   t.timeout(testTimeoutMs);
   const directory = temporaryDirectory('early');
