@@ -19,6 +19,7 @@ import { type RouterEffect, routerEffects } from '../../messaging/rules/rollout/
 import { countOf, withoutFinalAll } from '../../messaging/rules/rollout/stage-sizes.js';
 import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
 import { exposedTo, type RepeatedChange } from '../../messaging/rules/rollout-policy/failed-changes.js';
+import { byText } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { configIdsOf, typeOfConfig } from '../../messaging/wire/kinds/config.js';
 import { findKind } from '../../messaging/wire/kinds/index.js';
@@ -87,7 +88,7 @@ export function planStages(given: StageInput): StagePlan | null {
   const placed = placeSteps(input);
   const withoutStages = input.policy ? '`--stages none --i-understand CLUSTER`' : '`--stages none`';
   const views = new Map(input.routers.map((view) => [view.id, view]));
-  const all = [...new Set(placed.flatMap(({ concerned }) => [...concerned]))].sort(byNumbers);
+  const all = [...new Set(placed.flatMap(({ concerned }) => [...concerned]))].sort(byText);
   const staged = Map.groupBy(
     placed.flatMap((each) => stagedRouters(each.placement).map((router) => ({ router, ...each }))),
     ({ router }) => router,
@@ -202,8 +203,6 @@ function firstStageSize({ sizes: [size], before }: StageInput, routers: readonly
     routers.length,
   );
 }
-
-const byNumbers = new Intl.Collator('en', { numeric: true }).compare;
 
 function stagedRouters(placement: Placement): readonly string[] {
   return placement.type === 'shared' ? placement.routers : placement.type === 'own' ? [placement.router] : [];

@@ -13,6 +13,19 @@ const threads = readdirSync(controller, { recursive: true })
   .filter((file) => file.endsWith('-thread.js'))
   .map((file) => ({ in: path.join(controller, file), out: path.basename(file, '.js') }));
 
+/**
+ * Only the parser of yargs is used. Declaring that its platform module has no side effects lets esbuild leave that out,
+ * together with Unicode tables that every process would build at start-up.
+ */
+const unusedPartsOfYargs = {
+  name: 'unused-parts-of-yargs',
+  setup: (bundler) =>
+    bundler.onResolve({ filter: /\/platform-shims\/esm\.mjs$/ }, (found) => ({
+      path: path.join(found.resolveDir, found.path),
+      sideEffects: false,
+    })),
+};
+
 rmSync(outdir, { recursive: true, force: true });
 const { metafile } = await build({
   entryPoints: [{ in: path.join(root, 'dist', 'console', 'main.js'), out: 'quorate' }, ...threads],
@@ -30,6 +43,7 @@ const { metafile } = await build({
   banner: {
     js: "import { createRequire as requireOf } from 'node:module'; const require = requireOf(import.meta.url);",
   },
+  plugins: [unusedPartsOfYargs],
   legalComments: 'eof',
   logLevel: 'silent',
   metafile: true,
