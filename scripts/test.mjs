@@ -51,7 +51,8 @@ let isInterrupted = false;
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
   process.on(signal, () => {
     isInterrupted = true;
-    ava?.kill(signal);
+    // On any other signal, AVA would leave the processes of its test files running.
+    ava?.kill('SIGINT');
   });
 
 async function runAva(args) {
