@@ -28,10 +28,11 @@ import {
 import { answerAsNatsService } from './api/nats-service.js';
 import type { ControllerConfig } from './config.js';
 import type { Connections, ControllerOptions } from './context/index.js';
+import { type ConnectionName, connectionNames } from './context/nats-outage.js';
 import { Controller } from './controller/index.js';
 import { Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
-import { type ConnectionName, connectionNames, Observer } from './observe/index.js';
+import { Observer } from './observe/index.js';
 import { returnHome } from './start/preferred-nats-server.js';
 import { openWhenAccepted } from './start/refused-key.js';
 import { decideStartMode, type StartMode } from './start/start-mode.js';

@@ -2,10 +2,11 @@
  * Tracks this controller's own loss of NATS. While it is disconnected, the silence of other members says nothing about
  * them, so a brief restart of NATS should not cause an election.
  */
-import type { Lane } from '../../../messaging/wire/subjects.js';
 import type { Clock } from '../../member/clock.js';
 
-type ConnectionName = Lane | 'service';
+/** Connections of a controller to NATS. */
+export const connectionNames = ['control', 'bulk', 'service'] as const;
+export type ConnectionName = (typeof connectionNames)[number];
 
 /** A leader that has been without NATS for longer than this steps down. */
 const outageGraceMs = 5_000;

@@ -15,9 +15,10 @@ import type { InitialState } from '../../storage/index.js';
 import { dropDamagedTail } from '../../storage/log/data-loss.js';
 import { answerPeer } from '../api/peers.js';
 import { type Context, type ControllerOptions, createContext } from '../context/index.js';
+import type { ConnectionName } from '../context/nats-outage.js';
 import type { ControllerState } from '../context/state.js';
 import { SenderLimits } from '../limits/senders.js';
-import type { ConnectionName, ControllerFacts } from '../observe/index.js';
+import type { ControllerFacts } from '../observe/index.js';
 import type { StatusPublisher } from '../publish/status.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 import type { ClusterPlan } from '../start/cluster-plan.js';
@@ -262,7 +263,7 @@ export class Controller {
   }
 
   get routersOnline(): number {
-    return this.#services.routers?.presence().online ?? 0;
+    return this.#services.routers?.reports.presence.online ?? 0;
   }
 
   // ------------------------------------------------------------------------------------------------ starting a cluster

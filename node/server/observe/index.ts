@@ -5,6 +5,7 @@
 import { supportedVersions } from '../../../messaging/wire/protocol.js';
 import type { HttpWanted } from '../config.js';
 import type { ControllerOptions } from '../context/index.js';
+import { type ConnectionName, connectionNames } from '../context/nats-outage.js';
 import { exposition, expositionType } from './exposition.js';
 import type { ControllerFacts, Facts } from './facts.js';
 import { aliveness, type Condition, healthText, type Probe, readiness } from './health.js';
@@ -14,10 +15,6 @@ import { freeBytesOf, RuntimeWatch } from './runtime.js';
 export type { ControllerFacts } from './facts.js';
 
 export type ObserverOptions = Pick<ControllerOptions, 'config' | 'version' | 'clock' | 'log'>;
-
-/** Connections of a controller to NATS. */
-export const connectionNames = ['control', 'bulk', 'service'] as const;
-export type ConnectionName = (typeof connectionNames)[number];
 
 /** Metrics are collected at most this often, because collecting takes about a millisecond. */
 const metricsEveryMs = 100;

@@ -6,10 +6,10 @@ import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { systemClock } from '../../../../node/member/clock.js';
 import type { ControllerConfig } from '../../../../node/server/config.js';
 import type { ControllerOptions } from '../../../../node/server/context/index.js';
+import { connectionNames } from '../../../../node/server/context/nats-outage.js';
 import { Controller } from '../../../../node/server/controller/index.js';
 import { Log } from '../../../../node/server/log/index.js';
 import { LogLevels } from '../../../../node/server/log/levels.js';
-import { connectionNames } from '../../../../node/server/observe/index.js';
 import { decideStartMode } from '../../../../node/server/start/start-mode.js';
 import { writeMarkNames } from '../../../../node/storage/directory/write-mark.js';
 import {
