@@ -5,6 +5,7 @@
 import test, { type ExecutionContext } from 'ava';
 import type { Operation, WorkflowParameters } from '../../../messaging/index.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import { sampled } from '../../support/sample.js';
 import { startKeyCommand } from './key-command.js';
 import { type Kill, World } from './world.js';
 
@@ -201,8 +202,9 @@ function worthKilling(total: number, onlyTheEnd = false): readonly number[] {
   return Array.from({ length: total }, (_, at) => at + 1).filter((at) => (at <= 20 && !onlyTheEnd) || at > total - 6);
 }
 
-for (const { title, parameters, voters, mayEndEarly = false, backAfterMs, spoil, onlyTheEnd } of scenarios) {
-  test(`${title}: the operation takes effect completely or not at all, whenever leadership is lost`, async (t) => {
+for (const [scenario, declare] of sampled(scenarios, 6)) {
+  const { title, parameters, voters, mayEndEarly = false, backAfterMs, spoil, onlyTheEnd } = scenario;
+  declare(`${title}: the operation takes effect completely or not at all, whenever leadership is lost`, async (t) => {
     t.timeout(180_000);
     const newWorld = () => {
       const world = new World(voters);

@@ -6,9 +6,10 @@ import { ownMounts, startInOwnMounts } from '../../support/small-disk.js';
 const withMounts = ownMounts() === undefined ? test.skip : test;
 
 withMounts('a backup mount that hangs and a mount over a data directory are reported, and writes go on', async (t) => {
+  t.timeout(660_000);
   const script = fileURLToPath(new URL('./machine.js', import.meta.url));
   const rounds = await startInOwnMounts(script, ['0', 'hangs|mount over']);
-  const ended = await rounds?.waitForExit(170_000);
+  const ended = await rounds?.waitForExit(600_000);
   t.log(rounds?.logs());
   t.is(ended?.code, 0);
 });

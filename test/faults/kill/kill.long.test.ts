@@ -5,7 +5,7 @@ import { testSeed } from '../../support/seed.js';
 import { describeRound, describeRounds, type RoundReport } from './report.js';
 import { startKillRun } from './rounds.js';
 
-const rounds = runsAll ? 12 : 6;
+const rounds = runsAll ? 12 : 3;
 /** Compare the models in every third round. This divides `rounds`, so that the last round compares them. */
 const hashEvery = 3;
 

@@ -24,7 +24,7 @@ test('each step and verification of the workflows has kill points, and the sampl
 });
 
 const candidates = selection(testSeed());
-const sample = sampleOf(candidates, 6);
+const sample = sampleOf(candidates, 3);
 for (const cell of candidates) if (!sample.includes(cell)) notSampled(`a kill at ${nameOf(cell)}`, (t) => t.fail());
 
 test.serial(

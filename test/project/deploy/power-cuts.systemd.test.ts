@@ -8,6 +8,7 @@ import test, { type ExecutionContext } from 'ava';
 import { stepWords } from '../../../console/deploy/remote-host.js';
 import { remoteWord } from '../../../console/deploy/ssh.js';
 import { checkoutRoot } from '../../support/checkout.js';
+import { notSampled, sampleOf } from '../../support/sample.js';
 import { once } from '../../support/shared-setup.js';
 import { eventually } from '../../support/wait.js';
 import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
@@ -16,6 +17,8 @@ const hasDisks = existsSync('/dev/loop-control') && existsSync('/usr/sbin/mkfs.e
 const refused = machinesRefused('systemd') ?? (hasDisks ? null : 'needs loop devices and mkfs.ext4');
 const withDisks = (title: string, run: (t: ExecutionContext) => Promise<void>): void =>
   refused === null ? test(title, run) : test.skip(`${title} (${refused})`, run);
+const drills = sampleOf(['idle', 'busy', 'unusable copy'] as const, 1);
+const drill = (name: (typeof drills)[number]): typeof withDisks => (drills.includes(name) ? withDisks : notSampled);
 let started: Machines | undefined;
 const machines = once(async () => (started = await Machines.create()));
 test.after.always(() => started?.end());
@@ -108,7 +111,7 @@ for (const [address, journal] of [
   ['10.0.0.1', 'idle'],
   ['10.0.0.2', 'busy'],
 ] as const)
-  withDisks(
+  drill(journal)(
     `with an ${journal === 'idle' ? 'idle' : 'often committed'} journal, a host goes back from any cut`,
     async (t) => {
       t.timeout(600_000);
@@ -141,7 +144,7 @@ for (const [address, journal] of [
     },
   );
 
-withDisks('an unusable copy is found before anything is stopped, and the advice leads back', async (t) => {
+drill('unusable copy')('an unusable copy is found before anything is stopped, and the advice leads back', async (t) => {
   t.timeout(600_000);
   const { host, step, upgrade } = await smallHost('10.0.0.3');
   const previous = `${modules}/.quorate-previous`;

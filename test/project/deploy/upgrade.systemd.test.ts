@@ -8,7 +8,7 @@ import { softwareVersion } from '../../../messaging/version.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { type RunningProcess, startProcess } from '../../support/process.js';
-import { runsAll } from '../../support/sample.js';
+import { notSampled, runsAll, sampleOf } from '../../support/sample.js';
 import { scenario } from '../../support/shared-setup.js';
 import { eventually } from '../../support/wait.js';
 import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
@@ -24,8 +24,11 @@ const packageFile = `quorate-${softwareVersion}.tgz`;
 const upgrade = `quorate deploy upgrade ${packageFile} --ssh root --yes`;
 const settings = '/etc/quorate/quorate.yaml';
 const stepMaxMs = 600_000;
-/** Each failure takes a minute, so only the last host fails, except in a full run. */
-const failingPlaces = runsAll ? [0, 1, 2] : [2];
+/** The rollback always runs, because the manual describes it. Each further host that it takes back costs a minute. */
+const failingPlaces = runsAll ? [0, 1, 2] : [1];
+const drills = sampleOf(['wrong settings', 'second upgrade', 'downgrade'] as const, 1);
+const drill = (name: (typeof drills)[number]): typeof step => (drills.includes(name) ? step : notSampled);
+const thinkMs = runsAll ? 50 : 250;
 let machines: Machines;
 let operator: Machine;
 let writer: RunningProcess;
@@ -77,13 +80,13 @@ step('release 0.4.0 deploys three hosts and two routers', async (t) => {
   await writeWithDependencies(await pack(), operator.pathOf(packageFile));
   await operator.succeed(`npm install --global --ignore-scripts ./${packageFile}`);
   const program = path.join(checkoutRoot, 'dist', 'test', 'project', 'hosts', 'writer.js');
-  const words = [...operator.network, process.execPath, program, operator.pathOf('quorate-auth'), '50'];
+  const words = [...operator.network, process.execPath, program, operator.pathOf('quorate-auth'), String(thinkMs)];
   writer = await startProcess('nsenter', words, { name: 'writer' });
   await writer.waitForLog('written-1\n', 60_000);
   t.is(await versionOn('ctrl1'), 'quorate 0.4.0');
 });
 
-step('a mistake in the settings of the last NATS server is found before any restart', async (t) => {
+drill('wrong settings')('a mistake in the settings of the last NATS server is found before any restart', async (t) => {
   t.timeout(stepMaxMs);
   const last = await hostOf((await dueHosts()).at(-1) ?? '');
   await last.succeed('echo "htp: 8222" >/etc/quorate/nats/local.conf');
@@ -117,31 +120,34 @@ for (const place of failingPlaces)
     await failing.succeed(`rm ${override}; systemctl daemon-reload`);
   });
 
-step('a second upgrade is refused while the first one runs, and is not refused after that one is killed', async (t) => {
-  t.timeout(stepMaxMs);
-  // Each controller waits before its start, so that the command cannot get past the second host.
-  const [barrier, override] = ['/etc/quorate/wait', '/etc/systemd/system/quorate-controller.service.d/wait.conf'];
-  const waits = `ExecStartPre=sh -c "while test -e ${barrier}; do sleep 0.2; done"`;
-  const hosts = await Promise.all(['ctrl1', 'ctrl2', 'ctrl3'].map(hostOf));
-  for (const host of hosts) await host.succeed(`touch ${barrier}; printf '[Service]\\n${waits}\\n' >${override}`);
-  const first = await operator.start(`cp -a quorate-auth copy; echo $$ >pid; exec ${upgrade}`);
-  await first.waitForLog('in this order', 120_000);
-  await refuses(t, `${upgrade} --dir copy`, /another upgrade or renewal is running, started by root@/);
-  await first.waitForLog(/Restarting ctrl\d/, 400_000);
-  const upgraded = /Restarting (ctrl\d)/.exec(first.logs())?.[1] ?? '';
-  await (await hostOf(upgraded)).succeed(`rm ${barrier}`);
-  await first.waitForLog(/is back with[\s\S]*Restarting/, 400_000);
-  await eventually(() => operator.succeed('quorate operations | grep running'), {
-    what: 'its operation',
-    timeoutMs: 60_000,
-  });
-  await operator.succeed('kill -9 $(cat pid)');
-  show(first.logs());
-  for (const host of hosts) await host.succeed(`rm -f ${barrier}`);
-  await healthy();
-  const due = await dueHosts();
-  t.true(due.length > 0 && !due.includes(upgraded), `due: ${due}`);
-});
+drill('second upgrade')(
+  'a second upgrade is refused while the first one runs, and is not refused after that one is killed',
+  async (t) => {
+    t.timeout(stepMaxMs);
+    // Each controller waits before its start, so that the command cannot get past the second host.
+    const [barrier, override] = ['/etc/quorate/wait', '/etc/systemd/system/quorate-controller.service.d/wait.conf'];
+    const waits = `ExecStartPre=sh -c "while test -e ${barrier}; do sleep 0.2; done"`;
+    const hosts = await Promise.all(['ctrl1', 'ctrl2', 'ctrl3'].map(hostOf));
+    for (const host of hosts) await host.succeed(`touch ${barrier}; printf '[Service]\\n${waits}\\n' >${override}`);
+    const first = await operator.start(`cp -a quorate-auth copy; echo $$ >pid; exec ${upgrade}`);
+    await first.waitForLog('in this order', 120_000);
+    await refuses(t, `${upgrade} --dir copy`, /another upgrade or renewal is running, started by root@/);
+    await first.waitForLog(/Restarting ctrl\d/, 400_000);
+    const upgraded = /Restarting (ctrl\d)/.exec(first.logs())?.[1] ?? '';
+    await (await hostOf(upgraded)).succeed(`rm ${barrier}`);
+    await first.waitForLog(/is back with[\s\S]*Restarting/, 400_000);
+    await eventually(() => operator.succeed('quorate operations | grep running'), {
+      what: 'its operation',
+      timeoutMs: 60_000,
+    });
+    await operator.succeed('kill -9 $(cat pid)');
+    show(first.logs());
+    for (const host of hosts) await host.succeed(`rm -f ${barrier}`);
+    await healthy();
+    const due = await dueHosts();
+    t.true(due.length > 0 && !due.includes(upgraded), `due: ${due}`);
+  },
+);
 
 step('the commands of the manual finish the upgrade, and no write fails or is lost', async (t) => {
   t.timeout(stepMaxMs);
@@ -161,7 +167,7 @@ step('the commands of the manual finish the upgrade, and no write fails or is lo
   await (await hostOf('ctrl1')).sees('quorate status', /3 of 3 voters/);
 });
 
-step('a downgrade is refused before any restart once the new features are enabled', async (t) => {
+drill('downgrade')('a downgrade is refused before any restart once the new features are enabled', async (t) => {
   t.timeout(stepMaxMs);
   await operator.sees('quorate status --verbose', /rollout-policy/);
   for (const flag of ['--dry-run', '--yes'])

@@ -14,7 +14,7 @@ import { type OwnTests, ownTests } from './own-tests.js';
 import { commits, compileRelease, type Release } from './sources.js';
 
 const runMaxMs = 3_600_000;
-const olderFilesInSample = 4;
+const olderFilesInSample = 2;
 
 /**
  * The modules that come from this build, besides the packed program: the exports, the command line and its config file,

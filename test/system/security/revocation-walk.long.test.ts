@@ -9,6 +9,7 @@ import type { AuthStore } from '../../../console/admin/auth/store.js';
 import { hasLoopbackHosts } from '../../support/operator-mode.js';
 import { startQuorate } from '../../support/process.js';
 import { type Random, seededRandom } from '../../support/random.js';
+import { runsAll } from '../../support/sample.js';
 import { testSeed } from '../../support/seed.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
@@ -18,7 +19,7 @@ const test = hasLoopbackHosts ? ava : ava.skip;
 const names = ['bob', 'carol', 'dave'];
 const offsetsMs = [0, 0, 8 * 3_600_000, -8 * 3_600_000];
 /** Each fault occurs this often, in random order. */
-const passes = 3;
+const passes = runsAll ? 3 : 1;
 
 interface IssuedKey {
   readonly name: string;

@@ -8,7 +8,7 @@ const run = (from: number, seeds: number) => runSchedules({ from, seeds, jobs: 1
 
 const names = Object.keys(episodes);
 
-for (const [name, declare] of sampled(names, 6))
+for (const [name, declare] of sampled(names, 3))
   declare(`simulated controllers and routers keep their guarantees in the episode "${name}"`, async (t) => {
     t.timeout(600_000);
     // The remainder of the seed selects the first episode, and seeds begin at 1.

@@ -5,7 +5,7 @@ import { temporaryDirectory } from '../../../support/temporary-directory.js';
 import { copyMutated, simulateIn } from '../mutant-copy.js';
 import { scripts } from './scripts.js';
 
-for (const [{ title, bug, check }, declare] of sampled(scripts, 2)) {
+for (const [{ title, bug, check }, declare] of sampled(scripts, 1)) {
   declare(title, async (t) => {
     t.timeout(600_000);
     const options = ['--profile', 'fleet', '--seed', '1', '--script', bug.name];

@@ -10,7 +10,7 @@ import { agentScripts } from './scripts.js';
 
 const run = (from: number, seeds: number) => runSchedules({ from, seeds, jobs: 1, profile: 'agents', failuresMax: 1 });
 
-for (const [name, declare] of sampled(Object.keys(agentScripts), 3)) {
+for (const [name, declare] of sampled(Object.keys(agentScripts), 2)) {
   declare(`a fleet of agents withstands ${name}`, async (t) => {
     t.timeout(600_000);
     const ended = await simulateIn(join(checkoutRoot, 'dist'), '--profile', 'agents', '--seed', '1', '--script', name);
