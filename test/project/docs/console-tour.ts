@@ -27,51 +27,58 @@ export const parts = Array.from(
 /** The points in a row at which a reader would look at the screen. */
 export type Moment = 'command' | 'dialog' | 'verified' | 'result';
 
-/** On a busy machine a check can fail briefly, so it is run again, as the dialog advises. */
-async function waitForPrompt(terminal: Terminal, words: string): Promise<void> {
-  let screen = '';
-  await eventually(
-    async () => {
-      screen = await terminal.capture();
-      if (screen.includes('A check failed')) await terminal.sendKeys('C-r');
-      return screen.includes(`Type "${words}"`);
-    },
-    { what: `the prompt for ${words}`, timeoutMs: waitMs, intervalMs: 1_000, show: () => screen },
-  );
-}
+/** The footer while no dialog is open. */
+const noDialog = ': command';
+/** The states of a dialog in which it advises to try again. */
+const setback = /A check failed|could not be (run|prepared)|was refused|may or may not have started/;
 
+/**
+ * Types a row as a reader would. The demo has the default timing, so a brief stall of the machine can cause an election
+ * between any two keys. The screen therefore decides each step: a command that was refused is typed again, and a prompt
+ * is answered whenever it appears.
+ */
 export async function typeRow(
   terminal: Terminal,
-  [first = '', ...rest]: readonly string[],
+  [command = '', ...rest]: readonly string[],
   shown: string,
   onMoment: (moment: Moment) => Promise<void> = async () => undefined,
 ): Promise<void> {
-  const see = async (expected: string | RegExp, moment: Moment): Promise<void> => {
-    await terminal.waitForText(expected, waitMs);
-    await onMoment(moment);
+  if (!command.startsWith(':')) return terminal.type(command);
+  const confirmations = rest.filter((key) => key !== 'Esc');
+  const [words] = confirmations;
+  const staysOpen = rest.includes('Esc');
+  let screen = '';
+
+  const runCommand = async (): Promise<void> => {
+    await terminal.type(command);
+    // Wait until the palette has selected a command that can run.
+    await terminal.waitForText(new RegExp(`▸ .*  ${command.slice(1)}`), waitMs);
+    await onMoment('command');
+    await terminal.sendKeys('Enter');
   };
-  const closeDialogAt = async (expected: string | RegExp, moment: Moment): Promise<void> => {
-    await see(expected, moment);
-    await terminal.sendKeys('Escape');
-    await terminal.waitForText(': command', waitMs);
-  };
-  await terminal.type(first);
-  if (!first.startsWith(':')) return;
-  // Wait until the palette has selected a command that can run.
-  await see(new RegExp(`▸ .*  ${first.slice(1)}`), 'command');
-  await terminal.sendKeys('Enter');
-  if (rest[0] === 'Esc') return closeDialogAt(shown, 'dialog');
-  for (const [at, key] of rest.entries()) {
-    if (key === 'Esc') await closeDialogAt(verified, 'verified');
-    else {
-      await waitForPrompt(terminal, key);
+  const advanceDialog = async (): Promise<boolean> => {
+    screen = await terminal.capture();
+    if (words === undefined ? screen.includes(shown) : verified.test(screen)) return true;
+    if (screen.includes(noDialog)) await runCommand();
+    else if (words !== undefined && screen.includes(`Type "${words}"`)) {
       await onMoment('dialog');
-      // A reader is slower than the demo's writes, and types only what the table says.
-      if (key.startsWith('restore')) await terminal.waitForText(/checked (?:[3-9]|\d\d+) s ago/, waitMs);
-      if (key.startsWith('restore')) await terminal.type(key).then(() => terminal.sendKeys('Enter'));
-      else await answer(terminal, key);
-      if (rest[at + 1] === key) await terminal.waitForText('has changed since it was shown', waitMs);
-    }
+      // A reader is slower than the demo's writes, which usually makes the dialog ask again.
+      if (confirmations.length > 1) await terminal.waitForText(/checked (?:[3-9]|\d\d+) s ago/, waitMs);
+      screen = await answer(terminal, words);
+      return !staysOpen && !screen.includes('Nothing was changed');
+    } else if (setback.test(screen)) await terminal.sendKeys('C-r');
+    return false;
+  };
+
+  await runCommand();
+  if (rest.length > 0)
+    await eventually(advanceDialog, { what: `the dialog of ${command}`, timeoutMs: waitMs, show: () => screen });
+  if (staysOpen) {
+    await onMoment(words === undefined ? 'dialog' : 'verified');
+    await terminal.sendKeys('Escape');
+    await terminal.waitForText(noDialog, waitMs);
+    if (words === undefined) return;
   }
-  await see(shown, 'result');
+  await terminal.waitForText(shown, waitMs);
+  await onMoment('result');
 }

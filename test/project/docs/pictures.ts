@@ -12,7 +12,7 @@ import { startCluster } from '../../support/cluster.js';
 import { quorateMain } from '../../support/process.js';
 import { startTerminal, type Terminal } from '../../support/tmux.js';
 import { eventually } from '../../support/wait.js';
-import { answer } from '../../ui/console/operator.js';
+import { confirm } from '../../ui/console/operator.js';
 import { renderSvg } from './svg.js';
 
 const columns = 120;
@@ -106,7 +106,7 @@ async function passedChecks(terminal: Terminal): Promise<void> {
 async function startJoin(terminal: Terminal): Promise<void> {
   for (;;) {
     await passedChecks(terminal);
-    await answer(terminal, 'join n4');
+    await confirm(terminal, 'join n4');
     const screen = await terminal.waitForText(/was refused|Steps/u, patienceMs);
     if (screen.includes('Steps')) return;
     await terminal.sendKeys('r');

@@ -28,24 +28,26 @@ export async function command(terminal: Terminal, words: string): Promise<void> 
   await terminal.sendKeys('Enter');
 }
 
-/** Types the words that the dialog asks for. */
+/**
+ * Types the words that the dialog asks for. On a busy machine a check of latency can become a warning at any time, and
+ * the dialog then asks again.
+ */
 export async function confirm(terminal: Terminal, words: string): Promise<void> {
   await terminal.waitForText(`Type "${words}" to confirm`, waitMs);
-  await answer(terminal, words);
+  if ((await answer(terminal, words)).includes(outdatedHeading)) await confirm(terminal, words);
 }
 
-/** On a busy machine a check of latency can become a warning at any time, and the dialog then asks again. */
-export async function answer(terminal: Terminal, words: string): Promise<void> {
+/** Answers the prompt once, and returns the screen that follows. */
+export async function answer(terminal: Terminal, words: string): Promise<string> {
   const typed = new RegExp(`: ${words}[▏_]`, 'u');
   let screen = '';
   const isAnswered = async () => {
     screen = await terminal.capture();
     return !typed.test(screen) && !screen.includes('requesting it');
   };
-  do {
-    await terminal.type(words);
-    await terminal.waitForText(typed, waitMs);
-    await terminal.sendKeys('Enter');
-    await eventually(isAnswered, { what: `the answer to ${words}`, timeoutMs: waitMs, show: () => screen });
-  } while (screen.includes(outdatedHeading));
+  await terminal.type(words);
+  await terminal.waitForText(typed, waitMs);
+  await terminal.sendKeys('Enter');
+  await eventually(isAnswered, { what: `the answer to ${words}`, timeoutMs: waitMs, show: () => screen });
+  return screen;
 }
