@@ -140,9 +140,8 @@ export async function fill(plan: DemoPlan, parts: RunningDemo): Promise<void> {
     await retryWhile(() => createData(plan, parts), isRetryable, { ...dataAttempts, signal }).catch(withoutSnapshot);
   } finally {
     for (const router of fleet.routers) await startRouter(plan, parts, router);
+    if (!signal.aborted) trickle(client, signal);
   }
-  if (signal.aborted) return;
-  trickle(client, signal);
   await routersOnline(processes, routers.size, signal);
   if (routers.size > 0 && !signal.aborted)
     say(`${plural(routers.size, 'router')} ${routers.size === 1 ? 'holds' : 'hold'} the model`);

@@ -1,5 +1,5 @@
 /** Runs the demo as a new user would, and checks that it leaves nothing behind. */
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import type { NodeStatus } from '../../../messaging/index.js';
@@ -58,7 +58,7 @@ async function nothingIsLeft(t: ExecutionContext, pids: readonly number[]): Prom
   t.pass();
 }
 
-// The tour of the README (test/project/docs/tour.long.test.ts) runs the demo in its default size.
+// The tour of the README (test/project/docs/tour.alone.test.ts) runs the demo in its default size.
 test.serial(
   'a headless demo prints its processes, status and events, and leaves nothing behind after SIGINT',
   async (t) => {
@@ -253,4 +253,19 @@ withTerminal('on a terminal: the console opens on the cluster as it comes up, an
   t.is(await terminal.waitForExit(), 0);
   await nothingIsLeft(t, pids);
   await terminal.kill();
+});
+
+withTerminal('a demo that cannot store its snapshot says so, starts its routers, and keeps writing', async (t) => {
+  t.timeout(testTimeoutMs);
+  const directory = temporaryDirectory('no-snapshot');
+  // A folder has the name of the spare's copy.
+  mkdirSync(path.join(directory, 'spare', 'backups', 'demo.snapshot'), { recursive: true });
+  const terminal = await startTerminal(
+    [process.execPath, quorateMain, 'demo', '--controllers', '1', '--routers', '1', '--data-dir', directory],
+    { env: environment() },
+  );
+  t.teardown(() => terminal.kill());
+  await terminal.waitForText('could not create its snapshot', startMaxMs);
+  await terminal.waitForText('1 of 1 online', startMaxMs);
+  await t.notThrowsAsync(terminal.waitForText(/updated .*service/));
 });
