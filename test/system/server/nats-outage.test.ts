@@ -20,6 +20,7 @@ const rows: readonly (readonly [what: string, row: Row, graceMs: number])[] = [
   ['all connections are down', { lost: all }, 5_000],
   ['clients still reach the controller', { lost: ['control', 'bulk'] }, 1_000],
   ['the connections return one by one', { lost: all, restored: ['service'], laterMs: 200 }, 5_000],
+  ['only entries pass again', { lost: ['control', 'bulk'], restored: ['bulk'], laterMs: 200 }, 1_000],
   ['only the clients have returned', { lost: all, restored: ['service'], laterMs: 1_000 }, 1_000],
   ['the other members are reconnecting', { lost: all, restored: all, laterMs: 900 }, 5_000],
   ['the other members have had their time', { lost: all, restored: all, laterMs: 1_000 }, 0],
