@@ -31,3 +31,13 @@ export function sampled<Case>(cases: readonly Case[], count: number): readonly (
   const chosen = sampleOf(cases, count);
   return cases.map((each) => [each, chosen.includes(each) ? test.serial : notSampled]);
 }
+
+/** For tests that are written out one by one: looks up the function that declares the test with a given name. */
+export function sampledByName<const Name, Chosen>(
+  names: readonly Name[],
+  count: number,
+  declare: Chosen,
+): (name: Name) => Chosen | Declare {
+  const chosen = sampleOf(names, count);
+  return (name) => (chosen.includes(name) ? declare : notSampled);
+}

@@ -8,7 +8,7 @@ import test, { type ExecutionContext } from 'ava';
 import { stepWords } from '../../../console/deploy/remote-host.js';
 import { remoteWord } from '../../../console/deploy/ssh.js';
 import { checkoutRoot } from '../../support/checkout.js';
-import { notSampled, sampleOf } from '../../support/sample.js';
+import { sampledByName } from '../../support/sample.js';
 import { once } from '../../support/shared-setup.js';
 import { eventually } from '../../support/wait.js';
 import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
@@ -17,8 +17,7 @@ const hasDisks = existsSync('/dev/loop-control') && existsSync('/usr/sbin/mkfs.e
 const refused = machinesRefused('systemd') ?? (hasDisks ? null : 'needs loop devices and mkfs.ext4');
 const withDisks = (title: string, run: (t: ExecutionContext) => Promise<void>): void =>
   refused === null ? test(title, run) : test.skip(`${title} (${refused})`, run);
-const drills = sampleOf(['idle', 'busy', 'unusable copy'] as const, 1);
-const drill = (name: (typeof drills)[number]): typeof withDisks => (drills.includes(name) ? withDisks : notSampled);
+const drill = sampledByName(['idle', 'busy', 'unusable copy'], 1, withDisks);
 let started: Machines | undefined;
 const machines = once(async () => (started = await Machines.create()));
 test.after.always(() => started?.end());

@@ -8,7 +8,7 @@ import { softwareVersion } from '../../../messaging/version.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { type RunningProcess, startProcess } from '../../support/process.js';
-import { notSampled, runsAll, sampleOf } from '../../support/sample.js';
+import { runsAll, sampledByName } from '../../support/sample.js';
 import { scenario } from '../../support/shared-setup.js';
 import { eventually } from '../../support/wait.js';
 import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
@@ -26,8 +26,7 @@ const settings = '/etc/quorate/quorate.yaml';
 const stepMaxMs = 600_000;
 /** The rollback always runs, because the manual describes it. Each further host that it takes back costs a minute. */
 const failingPlaces = runsAll ? [0, 1, 2] : [1];
-const drills = sampleOf(['wrong settings', 'second upgrade', 'downgrade'] as const, 1);
-const drill = (name: (typeof drills)[number]): typeof step => (drills.includes(name) ? step : notSampled);
+const drill = sampledByName(['wrong settings', 'second upgrade', 'downgrade'], 1, step);
 const thinkMs = runsAll ? 50 : 250;
 let machines: Machines;
 let operator: Machine;
