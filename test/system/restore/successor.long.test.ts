@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import test from 'ava';
 import { connectRouter } from '../../../messaging/index.js';
+import { newRequestId } from '../../../messaging/wire/identifiers.js';
 import { callQuorate, callWorkflow } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
 import { runQuorate, startQuorate } from '../../support/process.js';
@@ -26,7 +27,12 @@ async function startSite() {
   ];
   const quorate = (...args: string[]) => callQuorate([...args, ...target]);
   const until = (what: string, holds: () => unknown) => eventually(holds, { what, timeoutMs });
-  const succeeds = (...args: string[]) => until(args.join(' '), async () => (await quorate(...args)).code === 0);
+  const succeeds = (...args: string[]) =>
+    until(args.join(' '), async () => {
+      const { code, stderr } = await quorate(...args);
+      if (code !== 0) throw new Error(stderr);
+      return true;
+    });
   return {
     path,
     node,
@@ -34,7 +40,9 @@ async function startSite() {
     until,
     succeeds,
     start: (id: string, folder: string, ...flags: string[]) => startQuorate([...node(id, folder), ...flags]),
-    create: (name: string) => succeeds('model', 'create', 'service', '--id', name, '--name', name),
+    // An attempt that timed out may have been carried out, so all attempts share a request id.
+    create: (name: string) =>
+      succeeds('model', 'create', 'service', '--id', name, '--name', name, '--request-id', newRequestId()),
     shows: (text: RegExp) =>
       until(`the status ${text}`, async () => text.test((await quorate('status', '--json')).stdout)),
     confirmed: (word: string, ...args: string[]) =>

@@ -8,6 +8,7 @@ import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import { newRequestId } from '../../../messaging/wire/identifiers.js';
 import type { EntityChangeEvent } from '../../../messaging/wire/schemas/events.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { json, payloadKinds } from '../../faults/fuzz/payloads.js';
@@ -238,9 +239,10 @@ test.serial('a controller whose key is rotated reconnects without a restart', as
   const dropped = await run('auth', 'rotate', 'controller', 'ctrl1', '--drop-old', ...auth, '--json');
   t.is(dropped.code, 0, dropped.stderr);
   await controller.waitForLog('connected to NATS again');
+  const requestId = newRequestId();
   t.truthy(
     await eventually(
-      () => client.request('model.create', { kind: 'service', name: 'rotated' }).catch(() => undefined),
+      () => client.request('model.create', { kind: 'service', name: 'rotated' }, { requestId }).catch(() => undefined),
       {
         what: 'a write after the exchange',
         show: () => controller.logs(),
