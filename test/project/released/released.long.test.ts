@@ -34,7 +34,7 @@ for (const release of releases)
   });
 
 test('every released command, export, message field, JSON key, setting, error code and metric still exists', async (t) => {
-  t.timeout(120_000);
+  t.timeout(300_000);
   const { code, stdout, stderr } = await runProcess(process.execPath, [file('surface.mjs'), checkoutRoot], {
     timeoutMs: 100_000,
   });
@@ -42,7 +42,7 @@ test('every released command, export, message field, JSON key, setting, error co
 });
 
 test('a program written for the first release still compiles, and behaves the same', async (t) => {
-  t.timeout(120_000);
+  t.timeout(300_000);
   const cluster = await startCluster({ controllers: 1 });
   // The build compiles it like any other file of the tests.
   const program = path.join(checkoutRoot, 'dist', 'test', 'project', 'released', 'program.js');

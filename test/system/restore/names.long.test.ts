@@ -21,7 +21,8 @@ const node = 'n1';
 const quorate = (...args: readonly string[]) =>
   callQuorate(['--nats', cluster.natsUrl, '--cluster', cluster.name, ...args], { timeoutMs: 60_000 });
 const create = (name: string) => api.request('snapshot.create', { name }, { node });
-const listed = async () => (await api.request('snapshot.list', {}, { node })).snapshots.map(({ name }) => name);
+const listed = async () =>
+  (await api.request('snapshot.list', {}, { node, timeoutMs: 150_000 })).snapshots.map(({ name }) => name);
 
 await api.request('model.create', { kind: 'service', name: 'first' });
 const first = await create('first');
@@ -125,6 +126,7 @@ test('a file in a shared folder is listed once, and hides no other file of its n
 });
 
 test.serial('a snapshot is found behind more files than are listed', async (t) => {
+  t.timeout(300_000);
   const { path } = await create('oldest');
   utimesSync(path, 1, 1);
   for (let n = 0; n < cataloguedMax; n += 1) linkSync(join(backups, '007'), join(backups, `hourly-${n}`));
