@@ -20,8 +20,8 @@ import {
   toStorageError,
 } from '../database.js';
 import { blankHardState, mayDrop } from '../log/log-rules.js';
-import { damagedEntriesOf } from '../log/raft-store.js';
 import { type StateKey, StateRows, type StateValue } from '../log/state-rows.js';
+import { damagedEntriesOf, isFalseMark } from '../log/verify-log.js';
 import { stagingFolderName } from '../model-swap/install.js';
 import { modelSchema, raftSchema } from '../schema.js';
 import { countByKindOf, metaOf } from '../snapshots/inspect.js';
@@ -81,10 +81,11 @@ export function inspectDirectory(directory: string, options: InspectOptions = {}
 function withDamagedEntries(directory: string, raft: RaftFacts, { meta }: ModelFacts): RaftFacts {
   const { compactionPoint: point, lastIndex, hardState, identity, schema } = raft;
   if (schema === 'none' || schema === 'newer' || lastIndex === point.index) return raft;
+  const bounds = { compactionPoint: point, lastIndex, currentTerm: hardState.term };
   let damaged: readonly Index[];
   try {
     damaged = reading(join(directory, raftFileName), (database) =>
-      tableNames(database).has('entries') ? damagedEntriesOf(database, point.index, lastIndex) : [],
+      tableNames(database).has('entries') ? damagedEntriesOf(database, bounds) : [],
     );
   } catch (error) {
     throwIfOfTheMachine(error, join(directory, raftFileName));
@@ -140,7 +141,8 @@ function readRaftFacts(database: Connection, base: DatabaseFacts): RaftFacts {
   if (identity === null && range?.first != null)
     damage.push('The log has entries, but the id of its controller is missing.');
   const damagedMark = row('damaged');
-  if (damagedMark !== undefined)
+  const bounds = { compactionPoint: point, lastIndex, currentTerm: hardState.term };
+  if (damagedMark !== undefined && (damage.length > 0 || !isFalseMark(database, bounds, damagedMark.sentence)))
     damage.push(`The controller was taken out of service because of this damage: ${damagedMark.sentence}`);
   const incarnation = row('incarnation') ?? 0;
   const removed = row('removed') ?? null;

@@ -40,6 +40,8 @@ function dataOf(entry: Entry): Uint8Array {
   }
 }
 
+export const isEmptyRow = ([, , type, data]: EntryRow): boolean => type === typeCodes.empty && data.length === 0;
+
 /** Decodes a row. Throws `damaged`, with the index in its details, if the checksum does not match. */
 export function fromRow(row: EntryRow): Entry {
   const [index, term, type, bytes, crc] = row;

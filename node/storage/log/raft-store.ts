@@ -29,6 +29,7 @@ import {
   requiredLogEndAfter,
 } from './log-rules.js';
 import { type Notes, StateRows, type StateValue } from './state-rows.js';
+import { damagedEntriesOf, type LogBounds, repairEmptyEntries } from './verify-log.js';
 
 export interface RaftStoreOptions {
   /** Whether to preallocate the write-ahead log. See `layOutLog` in database.ts. */
@@ -37,7 +38,6 @@ export interface RaftStoreOptions {
   readonly now?: () => number;
 }
 
-const damagedListMax = 100;
 /** A small cache is enough: the log is mostly appended to, and old entries are read only for a lagging follower. */
 const cacheKibibytes = 2_048;
 /**
@@ -114,6 +114,7 @@ export class SqliteRaftStore implements RaftStore {
     this.#notes = this.#state.get('notes') ?? {};
     this.#now = options.now ?? (() => 0);
     this.#lastIndex = this.#readLastIndex();
+    this.#write(() => repairEmptyEntries(this.#database, this.#state, this.#bounds()));
     this.#incarnationBefore = this.#state.get('incarnation') ?? 0;
     this.#incarnation = incarnationAfter(this.#incarnationBefore, this.#now());
     this.#pasts = pastsAtStart({
@@ -231,7 +232,7 @@ export class SqliteRaftStore implements RaftStore {
   }
 
   damagedEntries(): readonly Index[] {
-    return damagedEntriesOf(this.#database, this.#point.index, this.#lastIndex);
+    return damagedEntriesOf(this.#database, this.#bounds());
   }
 
   /** Whether the directory was copied or restored from a backup since it was last opened. */
@@ -517,6 +518,10 @@ export class SqliteRaftStore implements RaftStore {
     this.#mark = { file: mark.file, stored, at };
   }
 
+  #bounds(): LogBounds {
+    return { compactionPoint: this.#point, lastIndex: this.#lastIndex, currentTerm: this.#hardState.term };
+  }
+
   #readLastIndex(): Index {
     const { first, last } = this.#statements.range.get() ?? { first: null, last: null };
     if (first === null || last === null) return this.#point.index;
@@ -546,28 +551,4 @@ function prepare(database: Connection) {
       'SELECT (SELECT idx FROM entries ORDER BY idx LIMIT 1) AS first, (SELECT idx FROM entries ORDER BY idx DESC LIMIT 1) AS last',
     ),
   };
-}
-
-/** The first hundred indexes in (`compacted`, `lastIndex`] whose entry is missing or does not match its checksum. */
-export function damagedEntriesOf(database: Connection, compacted: Index, lastIndex: Index): readonly Index[] {
-  const damaged: Index[] = [];
-  let expected = compacted + 1;
-  const missing = (end: Index) => {
-    for (; expected < end && damaged.length < damagedListMax; expected++) damaged.push(expected);
-  };
-  for (const row of database
-    .prepare<[], EntryRow>('SELECT idx, term, type, data, crc FROM entries ORDER BY idx')
-    .raw()
-    .iterate()) {
-    missing(row[0]);
-    if (damaged.length >= damagedListMax) return damaged;
-    try {
-      fromRow(row);
-    } catch {
-      damaged.push(row[0]);
-    }
-    expected = row[0] + 1;
-  }
-  missing(lastIndex + 1);
-  return damaged;
 }
