@@ -9,6 +9,7 @@ import { appendFileSync } from 'node:fs';
 import path from 'node:path';
 import { testSeed } from '../dist/test/support/seed.js';
 import { resultOf } from './lib/ava-output.mjs';
+import { nodeForTests } from './lib/other-node.mjs';
 import { root } from './lib/say.mjs';
 import { builtFrom, testFiles } from './lib/test-files.mjs';
 
@@ -16,8 +17,11 @@ const natsVariables = ['URL', 'CONTEXT', 'CREDS', 'NKEY', 'USER', 'PASSWORD', 'T
 const optionWithValue = /^(-[mcT]|--match|--concurrency|--timeout)$/;
 
 const seed = testSeed();
+const node = nodeForTests();
 const env = {
   ...process.env,
+  // Scripts that tests start find the same Node.
+  PATH: [path.dirname(node.file), process.env.PATH].join(path.delimiter),
   QUORATE_TEST_SEED: String(seed),
   // Unset, because the tour in the README exports this variable in the developer's shell.
   QUORATE_CONFIG: undefined,
@@ -57,7 +61,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
 
 async function runAva(args) {
   const program = path.join(root, 'node_modules/ava/entrypoints/cli.mjs');
-  ava = spawn(process.execPath, [program, ...args], { cwd: root, stdio: ['ignore', 'pipe', 'inherit'], env });
+  ava = spawn(node.file, [program, ...args], { cwd: root, stdio: ['ignore', 'pipe', 'inherit'], env });
   let output = '';
   ava.stdout.setEncoding('utf8').on('data', (text) => {
     process.stdout.write(text);
@@ -70,6 +74,7 @@ async function runAva(args) {
 }
 
 const seedLine = `Random choices follow QUORATE_TEST_SEED=${seed}`;
+console.log(`Tests run on Node ${node.version}`);
 console.log(seedLine);
 const results = [];
 for (const args of runsFor(process.argv.slice(2))) if (!isInterrupted) results.push(await runAva(args));

@@ -1,4 +1,4 @@
-// Provides programs that npm does not offer: found on the machine, or unpacked from Debian or conda-forge packages into .tools/.
+// Provides the programs of the tests: found on the machine, or unpacked from packages of Debian, conda-forge or npm into .tools/.
 //
 // .tools/bin/NAME always links to the program, so that no other script has to search for it.
 import {
@@ -18,11 +18,25 @@ import {
 import path from 'node:path';
 import { hasMicromamba, installCondaPackages } from './conda.mjs';
 import { extractDebianPackage, hasApt } from './debian.mjs';
+import { installOtherNode } from './other-node.mjs';
 import { fail, root, run, say, step } from './say.mjs';
 import { remedyForNatsServer, thisSystem } from './system.mjs';
+import { supportedVersions } from './versions.mjs';
 
 const folder = path.join(root, '.tools');
 const retryFailedFetchAfterMs = 60 * 60 * 1000;
+const natsServers = supportedVersions['nats-server'];
+
+/** Accepts only this exact version, so that a source that moves on does not change what is tested. */
+function pinnedTo(version) {
+  const [major, minor, patch] = version.split('.').map(Number);
+  return {
+    versionArguments: ['--version'],
+    versionPattern: new RegExp(`v(${major})\\.(${minor})\\.${patch}$`, 'm'),
+    versionMin: [major, minor, patch],
+    isPinned: true,
+  };
+}
 
 /**
  * The definitions of the tools. `file` is the path of the program within the package. A tool with `copy` consists of
@@ -36,23 +50,35 @@ export const tools = [
     versionPattern: /nats-server: v(\d+)\.(\d+)/,
     versionMin: [2, 9],
     versionPreferred: [2, 10],
-    package: { name: 'nats-server', suite: 'trixie' },
+    package: { name: 'nats-server', suite: natsServers.default.suite },
     file: 'usr/sbin/nats-server',
     required: true,
     remedies: [remedyForNatsServer(thisSystem())],
   },
-  {
-    name: 'nats-server-2.9',
-    variable: 'NATS_SERVER_2_9',
-    versionArguments: ['--version'],
-    versionPattern: /nats-server: v(2)\.(9)\./,
-    versionMin: [2, 9],
-    package: { name: 'nats-server', suite: 'bookworm' },
+  ...[
+    { name: 'nats-server-2.9', variable: 'NATS_SERVER_2_9', ...natsServers.oldest },
+    { name: 'nats-server-newest', variable: 'NATS_SERVER_NEWEST', ...natsServers.newest },
+  ].map(({ name, variable, version, suite }) => ({
+    name,
+    variable,
+    ...pinnedTo(version),
+    package: { name: 'nats-server', suite },
     file: 'usr/sbin/nats-server',
     onRequest: true,
-    without: 'the test of the oldest supported nats-server is skipped',
-    remedies: ['name a nats-server 2.9 in NATS_SERVER_2_9'],
-  },
+    without: `the tests on nats-server ${version} are skipped`,
+    remedies: [`name a nats-server ${version} in ${variable}`],
+  })),
+  ...Object.entries(supportedVersions.node)
+    .filter(([name]) => name !== 'default')
+    .map(([name, version]) => ({
+      name: `node-${name}`,
+      ...pinnedTo(version),
+      nodeVersion: version,
+      file: 'node_modules/node/bin/node',
+      onRequest: true,
+      without: `the tests on Node ${version} are skipped`,
+      remedies: [`put Node ${version} on the PATH as node-${name}`],
+    })),
   ...[
     { name: 'kube-apiserver', variable: 'KUBE_APISERVER', versionArguments: ['--version'] },
     { name: 'kubectl', variable: 'KUBECTL', versionArguments: ['version', '--client'] },
@@ -233,7 +259,7 @@ function locate(tool) {
     const named = process.env[tool.variable];
     if (!isExecutable(named) || !isNewEnough(tool, named)) {
       fail(
-        `${tool.variable}=${named} is not a ${tool.name} of version ${tool.versionMin.join('.')} or later; correct or unset it.`,
+        `${tool.variable}=${named} is not a ${tool.name} of version ${tool.versionMin.join('.')}${tool.isPinned ? '' : ' or later'}; correct or unset it.`,
         2,
       );
     }
@@ -299,11 +325,17 @@ function giveUp(tool, reason) {
   const text = [`${tool.name} is not here and could not be fetched (${reason}).`, ...tool.remedies].join('\n       ');
   if (tool.required) fail(text);
   say(`${text}\n       Without it ${tool.without}.`);
+  // The link may lead to a version that was pinned before.
+  rmSync(entry(tool), { force: true });
   writeFileSync(failureNote(tool), reason);
 }
 
 /** Fetches and unpacks the tool's package. Returns the reason for a failure, or undefined. */
 function fetchPackage(tool) {
+  if (tool.nodeVersion !== undefined)
+    return step(`fetching Node ${tool.nodeVersion} (npm, into .tools/)`, () =>
+      installOtherNode(tool.nodeVersion, unpacked(tool)),
+    );
   if (tool.conda !== undefined) {
     if (!hasMicromamba()) return 'this system has no micromamba';
     return step(`fetching ${tool.name} (conda-forge, into .tools/)`, () =>

@@ -5,6 +5,10 @@ import path from 'node:path';
 export type ToolName =
   | 'nats-server'
   | 'nats-server-2.9'
+  | 'nats-server-newest'
+  | 'node-oldest'
+  | 'node-24.0'
+  | 'node-newest'
   | 'tmux'
   | 'etcd'
   | 'promtool'
