@@ -16,7 +16,7 @@ import { expiriesOf } from '../../../messaging/nats/expiry.js';
 import { denialOf } from '../../../messaging/nats/failure.js';
 import { isLoopback } from '../../../messaging/nats/security.js';
 import { type Certificate, probeServer, type TlsGiven } from '../../../messaging/nats/server-probe.js';
-import { hasServerFault } from '../../../messaging/rules/operations/server-versions.js';
+import { hasLeafPortFault } from '../../../messaging/rules/operations/server-versions.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { overRouterLink } from '../auth/key-request.js';
@@ -76,7 +76,7 @@ async function logIn(
   );
   const isLeafPortOpen =
     probe.ok &&
-    hasServerFault(probe.value.info.version, 'trusts-leaf-messages') &&
+    hasLeafPortFault(probe.value.info.version) &&
     (await hasLeafPort(url, options.connection.credsFile, options.timeoutMs));
   const facts: ServerFacts = { url, isLoopback: isLoopback(url), probe, isLeafPortOpen, connection: null };
   if (!probe.ok) return { facts, isAccepted: false };

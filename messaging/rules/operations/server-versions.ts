@@ -17,6 +17,7 @@ interface ServerFault {
   readonly needsLeafPort: boolean;
 }
 
+/** In the order of their fixes, so that the fix of one fault includes those above it. */
 const serverFaults = {
   'reload-drops-subscriptions': {
     ranges: [['0', '2.10.0']],
@@ -31,6 +32,16 @@ const serverFaults = {
     fixedIn: '2.10.19',
     needsLeafPort: false,
   },
+  // Fixed by commit 245294c7b of nats-server. Message tracing exists since 2.11.
+  'trusts-client-traces': {
+    ranges: [
+      ['2.11.0-0', '2.11.15'],
+      ['2.12.0-0', '2.12.6'],
+    ],
+    effect: 'any client can have trace messages sent to subjects that it may not use (CVE-2026-33249)',
+    fixedIn: '2.11.15, or 2.12.6',
+    needsLeafPort: false,
+  },
   // Fixed by commit 9ab9d21a4 of nats-server.
   'trusts-leaf-messages': {
     ranges: [
@@ -39,6 +50,24 @@ const serverFaults = {
     ],
     effect: "anyone with a leaf node's link can act as any operator, controller or router",
     fixedIn: '2.11.16, or 2.12.7',
+    needsLeafPort: true,
+  },
+  // Fixed by commit 8ed9e19f2 of nats-server.
+  'crashes-before-leaf-login': {
+    ranges: [
+      ['0', '2.11.17'],
+      ['2.12.0-0', '2.12.8'],
+      ['2.14.0-0', '2.14.0'],
+    ],
+    effect: 'anyone who reaches that port can crash the server (CVE-2026-58250)',
+    fixedIn: '2.11.17, or 2.12.8',
+    needsLeafPort: true,
+  },
+  // Fixed by commit cbe845932 of nats-server. The advisories also name releases of 2.12, but 2.12.15 lacks that change.
+  'trusts-leaf-traces': {
+    ranges: [['2.11.0-0', '2.14.3']],
+    effect: 'a leaf node can have trace messages sent to subjects that it may not use (CVE-2026-58254)',
+    fixedIn: '2.14.3',
     needsLeafPort: true,
   },
 } as const satisfies Record<string, ServerFault>;
@@ -56,6 +85,17 @@ export function hasServerFault(version: string, name: ServerFaultName): boolean 
   return serverFaults[name].ranges.some(([from, before]) => rankOf(from) <= rank && rank < rankOf(before));
 }
 
+function faultsOf(version: string): readonly ServerFault[] {
+  return (Object.keys(serverFaults) as ServerFaultName[])
+    .filter((name) => hasServerFault(version, name))
+    .map((name) => serverFaults[name]);
+}
+
+/** Whether the judgement of this version depends on the port for leaf nodes. */
+export function hasLeafPortFault(version: string): boolean {
+  return faultsOf(version).some(({ needsLeafPort }) => needsLeafPort);
+}
+
 /**
  * Judges the version of one server, and returns no finding if it has no known fault. A fault that needs a port for leaf
  * nodes is only mentioned, unless such a port is known to be open.
@@ -65,17 +105,20 @@ export function serverVersionFindings(where: string, version: string, isLeafPort
   const said = `${where} runs nats-server ${version}`;
   if (rankOf(version) < rankOf(natsServerVersionMin))
     return [fail(check, said, `Quorate needs ${natsServerVersionMin} or later.`)];
-  const all = (Object.keys(serverFaults) as ServerFaultName[])
-    .filter((name) => hasServerFault(version, name))
-    .map((name) => serverFaults[name]);
+  const all = faultsOf(version);
+  const [first] = all;
+  if (first === undefined) return [];
   const active = all.filter(({ needsLeafPort }) => isLeafPortOpen || !needsLeafPort);
   const last = active.at(-1);
   if (last === undefined)
-    return all.map(({ effect }) => ok(check, `${said}: with a port for leaf nodes, ${effect}, so keep that closed`));
+    return [ok(check, `${said}: with a port for leaf nodes, ${first.effect}, so keep that closed`)];
   const port = last.needsLeafPort ? ' with a port for leaf nodes' : '';
   const effects = active.map(({ effect }) => effect).join(', and ');
-  const meanwhile = last.needsLeafPort ? " Until then, protect a leaf node's host like an administrator's key." : '';
-  return [
-    warn(check, `${said}${port}, on which ${effects}`, `Upgrade to nats-server ${last.fixedIn} or later.${meanwhile}`),
-  ];
+  // For leaf nodes, each earlier fix leads to a version with another fault.
+  const { fixedIn } = isLeafPortOpen ? serverFaults['trusts-leaf-traces'] : last;
+  const upgrade = `Upgrade to nats-server ${fixedIn} or later, preferably to the newest release.`;
+  const meanwhile = active.includes(serverFaults['trusts-leaf-messages'])
+    ? " Until then, protect a leaf node's host like an administrator's key."
+    : '';
+  return [warn(check, `${said}${port}, on which ${effects}`, upgrade + meanwhile)];
 }
