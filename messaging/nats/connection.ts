@@ -83,7 +83,11 @@ export async function openConnection(options: ConnectionOptions): Promise<NatsCo
       options.slowLink,
       performance.now() - beganAtMs,
     );
-    void leaveLameDucks(connection, async (server) => (await failureAt(server)) === null);
+    void leaveLameDucks(connection, async ({ listen, tlsName }) => {
+      // The library checks the certificate at an announced IP address against the name that it has dialled.
+      const tlsNamesOf = tlsName === '' ? options.tlsNamesOf : () => [tlsName];
+      return (await tryServer(listen, { ...options, tlsNamesOf })) === null;
+    });
     return connection;
   } catch (error) {
     const found = isHangUp(error) ? await Promise.all(servers.map(failureAt)) : [];
@@ -211,7 +215,8 @@ export function toNatsOptions(options: ConnectionOptions): NatsOptions {
   const servers = options.inOrder === true ? ownFirst(usable) : usable;
   return {
     servers: [...servers],
-    ...(options.inOrder === true ? { noRandomize: true, reconnectToServer: inOrder(servers, options.pauseMs) } : {}),
+    noRandomize: options.inOrder === true,
+    reconnectToServer: options.inOrder === true ? inOrder(servers, options.pauseMs) : inOrder([]),
     name: options.name,
     user: options.passwordFile === undefined ? options.user : undefined,
     pass: options.passwordFile === undefined ? options.password : undefined,

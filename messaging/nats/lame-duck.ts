@@ -4,7 +4,7 @@
  * while, but would not accept a new one.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NatsConnection } from 'nats';
+import type { NatsConnection, Server } from 'nats';
 
 /** Clients wait a random part of this time before each trial, so that they do not all arrive at the other servers at once. */
 const spreadMs = 1_000;
@@ -12,7 +12,7 @@ const spreadMs = 1_000;
 /** Runs until the connection is closed. `accepts` makes a trial connection to one server. */
 export async function leaveLameDucks(
   connection: NatsConnection,
-  accepts: (server: string) => Promise<boolean>,
+  accepts: (server: Server) => Promise<boolean>,
 ): Promise<void> {
   /** Aborted when the connection to the server that made the announcement has ended. */
   let leaving: AbortController | undefined;
@@ -30,13 +30,14 @@ export async function leaveLameDucks(
 
 async function leave(
   connection: NatsConnection,
-  accepts: (server: string) => Promise<boolean>,
+  accepts: (server: Server) => Promise<boolean>,
   signal: AbortSignal,
 ): Promise<void> {
   for (;;) {
     await sleep(Math.random() * spreadMs, undefined, { signal, ref: false });
-    for (const { listen } of connection.getServers()) {
-      if (listen === connection.getServer() || !(await accepts(listen))) continue;
+    const configuredFirst = connection.getServers().toSorted((a, b) => Number(a.gossiped) - Number(b.gossiped));
+    for (const server of configuredFirst) {
+      if (server.listen === connection.getServer() || !(await accepts(server))) continue;
       // Flush first, because reconnecting drops any data that has not been sent yet.
       await connection.flush();
       if (!signal.aborted) await connection.reconnect();
