@@ -62,6 +62,8 @@ function natsFilesOf(store: AuthStore, plan: KubernetesPlan, now: number): reado
     host: service,
     name: '$POD_NAME',
     advertise: '$ROUTE_ADDRESS',
+    // A leaf node dials every announced address in turn, and by default those are the addresses of the pods.
+    hostForLeaves: plan.externalHosts[0],
     folder: at.natsFolder,
     stateFolder: at.natsStateFolder,
     pidFile: null,

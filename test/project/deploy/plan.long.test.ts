@@ -216,6 +216,20 @@ test.serial('a plan for Kubernetes keeps its options, and names the members to r
   t.regex((await run('deploy add 10.0.0.4 --no-wait')).stderr, /a plan for Kubernetes/);
 });
 
+test.serial('on Kubernetes, a leaf node dials the external hosts, and learns no address of a pod', async (t) => {
+  const { run, folder } = operator();
+  const read = (file: string): string => readFileSync(path.join(folder, file), 'utf8');
+  const dialled = () => [...new Set(read('leaves/site/nats-server.conf').match(/(?<=tls:..)[^"]+/g))];
+  const leaf = `auth leaf site --host 127.0.0.1 --routers r1 --nats ${nowhere}`;
+  await run('deploy plan --cluster c --kubernetes --image i');
+  t.regex((await run(leaf)).stderr, /only inside Kubernetes/);
+  t.is(dialled()[0], 'quorate-nats-0.quorate-nats.quorate.svc:7422');
+  await run('deploy plan --external-hosts lb.example,2001:db8::1');
+  t.notRegex((await run(leaf)).stderr, /only inside Kubernetes/);
+  t.deepEqual(dialled(), ['lb.example:7422', '[2001:db8::1]:7422']);
+  t.regex(read('kubernetes.yaml'), /advertise: "lb.example:7422"/);
+});
+
 test.serial('an added host gets an id that was never used, and the same id when the command is repeated', async (t) => {
   const { run, bundle } = operator();
   t.regex((await run('deploy add 10.0.0.4 --no-wait')).stderr, /holds no plan/);

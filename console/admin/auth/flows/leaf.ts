@@ -61,6 +61,11 @@ export async function configureLeaf({ out }: CommandContext, given: LeafOptions)
         ]),
   ]);
   for (const warning of await versionWarnings(access)) out.warn(warning);
+  const plan = readPlan(access.store);
+  if (plan?.platform === 'kubernetes' && plan.externalHosts.length === 0)
+    out.warn(
+      `the leaf node dials names that exist only inside Kubernetes. If it runs outside, run \`quorate deploy plan --external-hosts HOST${folderFlags(access.store).dir}\`, apply the manifests, and repeat this command`,
+    );
   if (trust.leafPortOnDemand === true) {
     addLeafPort(access.store);
     out.warn(

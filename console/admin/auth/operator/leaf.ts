@@ -11,6 +11,7 @@ import { hostAndPort } from '../host.js';
 import { withEntries } from '../key-entries.js';
 import { withInstalledCertificate, withPresentCertificates } from '../leaf-certificates.js';
 import { fileNames, limitLines, tlsLines } from '../nats-config.js';
+import { readPlan } from '../plan-file.js';
 import { deliverHosts } from './host-register.js';
 import { recordKey } from './identities.js';
 import { deliver, deliverNewKey } from './register.js';
@@ -61,6 +62,10 @@ export async function createLeaf(access: Access, given: NewLeaf, now: number): P
     );
   const deployment = inOperatorMode(store.read(), 'a leaf node');
   const { cluster, trust } = deployment;
+  const plan = readPlan(store);
+  // On Kubernetes, the hosts of the deployment are the names of pods, which a site cannot resolve.
+  const hosts =
+    plan?.platform === 'kubernetes' && plan.externalHosts.length > 0 ? plan.externalHosts : deployment.hosts;
   const link = await linkCreds(name, trust.account, signingSeed(store, 'leaf'), linkPermissionsOf(cluster, routers));
   const hearing = { publish: [`${pushInbox(cluster)}.>`], subscribe: [updateSubject] };
   const system = await linkCreds(name, trust.systemAccount, signingSeed(store, 'system'), hearing);
@@ -68,7 +73,7 @@ export async function createLeaf(access: Access, given: NewLeaf, now: number): P
   await deliverNewKey(access, await recordKey(store, { role: 'leaf', name }, link.publicKey, now), now);
   await store.change(now, (held) => withPresentCertificates(store, held));
   writeFiles(store, store.leafFolder(name), [
-    { name: fileNames.server, text: leafConfiguration(forNewServer(store, deployment), given), secret: false },
+    { name: fileNames.server, text: leafConfiguration(forNewServer(store, deployment), hosts, given), secret: false },
     { name: linkFile, text: link.text, secret: true },
     { name: fileNames.systemLink, text: system.text, secret: true },
     ...certificateFiles(store, cluster, { names: [host], server: 'leaf', now }),
@@ -99,7 +104,7 @@ async function linkCreds(name: string, account: string, signer: string, { publis
   return { publicKey, text: formatCreds({ jwt, seed }) };
 }
 
-function leafConfiguration({ cluster, hosts, trust }: OperatorDeployment, leaf: NewLeaf): string {
+function leafConfiguration({ cluster, trust }: OperatorDeployment, hosts: readonly string[], leaf: NewLeaf): string {
   const at = (name: string): string => JSON.stringify(`${leaf.folder}/${name}`);
   const urls = hosts.map((host) => `"tls://${hostAndPort(host, trust.leafPort)}"`).join(', ');
   const remote = (account: string, file: string): readonly string[] => [

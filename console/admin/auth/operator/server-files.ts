@@ -45,6 +45,8 @@ export interface NatsHost {
    * it is false, nothing is advertised, and the other servers use the address that they observe.
    */
   readonly advertise?: string | false;
+  /** The host that is announced to leaf nodes. Default: `host`, unless `advertise` is given. */
+  readonly hostForLeaves?: string;
   /** Further lines of the configuration. */
   readonly extra?: readonly string[];
 }
@@ -167,14 +169,15 @@ export function opensLeafPort(deployment: OperatorDeployment): boolean {
 
 export function leafPortLines(
   { leafPort }: Trust,
-  { host, folder, advertise }: Pick<NatsHost, 'host' | 'folder' | 'advertise'>,
+  { host, folder, advertise, hostForLeaves }: Pick<NatsHost, 'host' | 'folder' | 'advertise' | 'hostForLeaves'>,
 ): readonly string[] {
+  const announced = hostForLeaves ?? (advertise === undefined ? host : undefined);
   return [
     '',
     '# Only the links that `quorate auth leaf` creates are accepted here.',
     'leafnodes {',
     `  ${listenLine(host, leafPort)}`,
-    ...(advertise === undefined ? [`  advertise: ${JSON.stringify(hostAndPort(host, leafPort))}`] : []),
+    ...(announced === undefined ? [] : [`  advertise: ${JSON.stringify(hostAndPort(announced, leafPort))}`]),
     ...indented(tlsLines(folder)),
     '}',
   ];
