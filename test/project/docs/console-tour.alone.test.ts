@@ -3,17 +3,19 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { checkoutRoot, findTool } from '../../support/checkout.js';
+import { once } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { startTerminal, type Terminal } from '../../support/tmux.js';
 import { command } from '../../ui/console/operator.js';
+import { installPackage } from '../package/installed.js';
 import { codeIn, parts, readme, typeRow, waitMs } from './console-tour.js';
 
 const inTerminal = findTool('tmux') === undefined ? test.serial.skip : test.serial;
 
-async function startDemo(t: ExecutionContext, line: string): Promise<Terminal> {
+async function startDemo(t: ExecutionContext, words: readonly string[]): Promise<Terminal> {
   t.timeout(400_000);
   const env = { HOME: temporaryDirectory('home'), XDG_STATE_HOME: '', TMPDIR: temporaryDirectory('tmp') };
-  const terminal = await startTerminal(line.split(' '), { cwd: checkoutRoot, env });
+  const terminal = await startTerminal(words, { cwd: checkoutRoot, env });
   t.teardown(() => terminal.kill());
   await terminal.waitForText(/(\d) of \1 online, [1-9] in sync/, waitMs);
   return terminal;
@@ -27,17 +29,27 @@ test('the tour has all the main workflows, and the tests that the README names e
   for (const file of named) t.true(existsSync(path.join(checkoutRoot, 'test/system', file)), file);
 });
 
-for (const [at, { line, rows }] of parts.entries())
-  inTerminal(`the keys of part ${at + 1} of the tour work in ${line}`, async (t) => {
-    const terminal = await startDemo(t, line);
+const oldestNode = findTool('node-oldest');
+const onOldestNode = oldestNode === undefined ? test.serial.skip : inTerminal;
+const installed = once(() => installPackage('checkout', oldestNode));
+
+for (const [at, { line, rows }] of parts.entries()) {
+  const follow = async (t: ExecutionContext, words: readonly string[]): Promise<void> => {
+    const terminal = await startDemo(t, words);
     await terminal.waitForText('5 in sync', waitMs);
     for (const { keys, shown } of rows) await typeRow(terminal, keys, shown);
     t.is(await terminal.waitForExit(waitMs), 0);
+  };
+  inTerminal(`the keys of part ${at + 1} of the tour work in ${line}`, (t) => follow(t, line.split(' ')));
+  onOldestNode(`the keys of part ${at + 1} of the tour work in the installed command on the oldest Node`, async (t) => {
+    const args = line.split(' ').filter((word) => !['npm', 'run', '--'].includes(word));
+    await follow(t, (await installed()).command(args));
   });
+}
 
 inTerminal('the remedies of the demo start killed processes, and reset a removed controller', async (t) => {
   const directory = temporaryDirectory('demo');
-  const line = `npm run demo -- --routers 1 --data-dir ${directory}`;
+  const line = `npm run demo -- --routers 1 --data-dir ${directory}`.split(' ');
   const terminal = await startDemo(t, line);
   await typeRow(terminal, [':kill router1', 'kill router1'], '(:start router1)');
   await command(terminal, 'start router1');

@@ -13,6 +13,7 @@ import { conditionMeanings } from '../../../node/server/observe/health.js';
 import { metrics } from '../../../node/server/observe/metrics.js';
 import { workflows } from '../../../node/workflows/all.js';
 import type { Workflow } from '../../../node/workflows/definition.js';
+import { supportedVersions } from '../../support/versions.js';
 import { alertRules } from '../../system/observe/alert-rules.js';
 import { errorOutputSchema, type JsonOutput, jsonOutputs } from './json-output.js';
 import { tableOf } from './protocol-parts.js';
@@ -29,6 +30,19 @@ function list(items: readonly (readonly [name: string, text: string])[]): string
 }
 
 export const referenceParts = {
+  'tested versions': () =>
+    table(
+      ['program', 'tested versions'],
+      [
+        ['Node', Object.values(supportedVersions.node).join(', ')],
+        [
+          'nats-server',
+          Object.values(supportedVersions['nats-server'])
+            .map(({ version }) => version)
+            .join(', '),
+        ],
+      ],
+    ),
   settings: () => table(['key', 'default', 'flag'], settingRows()),
   'common options': () =>
     table(

@@ -47,6 +47,7 @@ export async function installPackage(source: Source, node = process.execPath): P
     `HOME=${home}`,
     `PATH=${searched}`,
     'TERM=screen',
+    'LANG=C.UTF-8',
   ];
   const archive = await pack();
   if (source === 'registry') {
