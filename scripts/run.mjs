@@ -1,8 +1,7 @@
 // `npm run bench NAME` and `npm run faults NAME`: runs one of the long measurements or fault runs.
-import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { root } from './lib/say.mjs';
+import { root, setUpWith } from './lib/say.mjs';
 
 /** The programs by group and name. If an entry has a `tool`, that tool is fetched before the program runs. */
 const programs = {
@@ -50,10 +49,7 @@ if (!Object.hasOwn(programs[group], name)) {
 }
 
 const { file, tool } = programs[group][name];
-if (tool !== undefined) {
-  const { status } = spawnSync('sh', [path.join(root, 'scripts', 'setup'), '--with', tool], { stdio: 'inherit' });
-  if (status !== 0) process.exit(status ?? 1);
-}
+if (tool !== undefined) setUpWith([tool]);
 const program = path.join(root, file);
 process.argv = [process.execPath, program, ...args];
 await import(pathToFileURL(program).href);

@@ -1,22 +1,30 @@
 // Runs AVA on the built tests, passes its output on, repeats the names of the failed tests, and ends with one line:
 // `N passed, N failed`.
 //
-// It runs the quick tier, or the long tier with `--long`. Other arguments go to AVA. Files of either tier may be named
-// instead, by their sources (`npm test -- test/support/nats.long.test.ts`).
+// It runs the quick tier, unless the first argument is `--gate`, `--suite NAME` or `--long` (all suites). Other arguments
+// go to AVA. Files of either tier may be named instead, by their sources (`npm test -- test/support/nats.long.test.ts`).
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync } from 'node:fs';
 import path from 'node:path';
-import { testSeed } from '../dist/test/support/seed.js';
+import { chooseSeed } from '../dist/test/support/seed.js';
 import { resultOf } from './lib/ava-output.mjs';
 import { nodeForTests } from './lib/other-node.mjs';
-import { root } from './lib/say.mjs';
-import { builtFrom, testFiles } from './lib/test-files.mjs';
+import { repeatCommand } from './lib/repeat-command.mjs';
+import { root, setUpWith } from './lib/say.mjs';
+import { select } from './lib/selection.mjs';
+import { suites } from './lib/suites.mjs';
 
 const natsVariables = ['URL', 'CONTEXT', 'CREDS', 'NKEY', 'USER', 'PASSWORD', 'TOKEN', 'CA', 'CERT', 'KEY'];
-const optionWithValue = /^(-[mcT]|--match|--concurrency|--timeout)$/;
 
-const seed = testSeed();
+const selection = select(process.argv.slice(2));
+if (selection === undefined) {
+  console.error(`usage: npm run suite NAME\nNAME is one of: ${Object.keys(suites).join(', ')}`);
+  process.exit(2);
+}
+setUpWith(selection.tools);
+
+const seed = chooseSeed(process.env.QUORATE_TEST_SEED, selection);
 const node = nodeForTests();
 const env = {
   ...process.env,
@@ -34,21 +42,6 @@ const env = {
   NODE_COMPILE_CACHE: path.join(root, '.tools', 'compiled'),
   ...(process.stdout.isTTY && process.env.NO_COLOR === undefined ? { FORCE_COLOR: '1' } : {}),
 };
-
-/** The arguments of each run of AVA. */
-function runsFor(args) {
-  const given = args
-    .filter((each) => each !== '--long')
-    .map((each) => (/^(\.\/)?test(\/|$)/.test(each) ? builtFrom(each) : each));
-  const namesFiles = given.some((each, at) => !each.startsWith('-') && !optionWithValue.test(given[at - 1] ?? ''));
-  if (namesFiles) return [given];
-  const { systemd, together, alone } = testFiles(args.includes('--long') ? 'long' : 'quick');
-  // AVA fails a run in which no title matches, so options apply to a single run of all files.
-  if (given.length > 0) return [[...given, ...systemd, ...together, ...alone]];
-  // The services of booted machines use processor time for as long as they run, and starve the tests beside them.
-  const first = systemd.length === 0 ? [] : [['--concurrency=2', ...systemd]];
-  return [...first, together, ...alone.map((file) => [file])];
-}
 
 let ava;
 let isInterrupted = false;
@@ -70,20 +63,21 @@ async function runAva(args) {
   const [code, signal] = await once(ava, 'close');
   const result = resultOf(output, code);
   if (signal !== null) result.problems.push(`✘ AVA was ended by ${signal}`);
-  return result;
+  return { ...result, args };
 }
 
-const seedLine = `Random choices follow QUORATE_TEST_SEED=${seed}`;
 console.log(`Tests run on Node ${node.version}`);
-console.log(seedLine);
+console.log(`Random choices follow QUORATE_TEST_SEED=${seed}`);
 const results = [];
-for (const args of runsFor(process.argv.slice(2))) if (!isInterrupted) results.push(await runAva(args));
+for (const args of selection.runs) if (!isInterrupted) results.push(await runAva(args));
 
 const total = (field) => results.reduce((sum, result) => sum + result[field], 0);
 const problems = results.flatMap((result) => result.problems);
 if (total('passed') + total('failed') === 0) problems.push('✘ No test ran');
 const failed = Math.max(total('failed'), problems.length > 0 || isInterrupted ? 1 : 0);
-const closing = [...problems, ...(failed > 0 ? [seedLine] : []), `${total('passed')} passed, ${failed} failed`];
+const failedRuns = results.filter((result) => result.failed > 0);
+const repeat = failedRuns.length > 0 ? [`To repeat: ${repeatCommand(failedRuns, env, selection.script)}`] : [];
+const closing = [...problems, ...repeat, `${total('passed')} passed, ${failed} failed`];
 console.log(closing.join('\n'));
 if (process.env.QUORATE_TEST_SUMMARY) appendFileSync(process.env.QUORATE_TEST_SUMMARY, `${closing.join('\n')}\n`);
 process.exitCode = failed === 0 ? 0 : 1;

@@ -4,18 +4,39 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 2 * * *'
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
+# The tests with systemd and with power cuts need root, and are skipped without it.
 jobs:
-  test:
+  gate:
+    if: github.event_name != 'schedule'
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: sudo env PATH="$PATH" .ci/run
+
+  suite:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: [cluster, routers, nats, console, faults, hosts, package, releases]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -25,7 +46,27 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 20
-      # The tests with systemd and with power cuts need root, and are skipped without it.
-      - run: |
-          sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          sudo env PATH="$PATH" .ci/run
+      - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: sudo env PATH="$PATH" npm run suite ${{ matrix.suite }}
+
+  # The gate runs the quick tier with one Node and one seed, so the others are tried at night.
+  quick:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [node-oldest, node-24.0, node-newest]
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: npm run setup -- --with ${{ matrix.node }}
+      - run: npm test
+        env:
+          QUORATE_TEST_NODE: .tools/bin/${{ matrix.node }}
+          QUORATE_TEST_SEED: ${{ github.run_number }}

@@ -35,3 +35,10 @@ export function step(text, work) {
   say(`${text}: ${((performance.now() - started) / 1000).toFixed(1)} s`);
   return result;
 }
+
+/** Runs set-up with these optional tools, and exits if it fails. */
+export function setUpWith(tools) {
+  const args = [path.join(root, 'scripts', 'setup'), ...tools.flatMap((tool) => ['--with', tool])];
+  const { status } = spawnSync('sh', args, { stdio: 'inherit' });
+  if (status !== 0) process.exit(status ?? 1);
+}

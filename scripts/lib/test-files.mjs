@@ -41,12 +41,14 @@ export function sourcesOf(tier) {
 }
 
 /** The files to pass to AVA: those that boot systemd, those that may run together, and those that run alone. */
-export function testFiles(tier) {
-  const all = sourcesOf(tier);
-  if (tier === 'long') {
-    const named = (kind) => all.filter((file) => kindOf(file) === kind).map(built);
-    return { together: named('long'), systemd: named('systemd'), alone: named('alone') };
-  }
+export function longFiles(sources) {
+  const named = (kind) => sources.filter((file) => kindOf(file) === kind).map(built);
+  return { together: named('long'), systemd: named('systemd'), alone: named('alone') };
+}
+
+/** The same for the quick tier. */
+export function quickFiles() {
+  const all = sourcesOf('quick');
   const byFolder = Map.groupBy(all.filter(isSynchronous), (file) => path.basename(path.dirname(file)));
   const shared = [...byFolder].map(([folder, files]) => importAll(folder, files));
   // In reverse order, the slow files of `ui` and `system` start before the short ones of `core`.

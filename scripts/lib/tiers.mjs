@@ -1,4 +1,4 @@
-// The name of a test file says when it runs. `npm test` runs the quick tier, and `npm run test:long` the long tier.
+// The name of a test file says when it runs. `npm test` runs the quick tier, and the suites run the long tier.
 //
 //   NAME.test.ts           quick tier
 //   NAME.long.test.ts      long tier

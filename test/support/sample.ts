@@ -28,8 +28,8 @@ export const notSampled: Declare = (title, run) => test.serial.skip(`${title} (n
 
 /** Pairs each case with the function that declares its test: serial for `count` cases, and skipped for the others. */
 export function sampled<Case>(cases: readonly Case[], count: number): readonly (readonly [Case, Declare])[] {
-  const chosen = sampleOf(cases, count);
-  return cases.map((each) => [each, chosen.includes(each) ? test.serial : notSampled]);
+  const declarerOf = sampledByName(cases, count, test.serial);
+  return cases.map((each) => [each, declarerOf(each)]);
 }
 
 /** For tests that are written out one by one: looks up the function that declares the test with a given name. */

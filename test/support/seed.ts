@@ -1,26 +1,21 @@
 /**
- * The seed of every randomized test. It is derived from the commit, so that two runs of one commit make the same random
- * choices, and each new commit tries others. `QUORATE_TEST_SEED` overrides it. `npm run faults` uses fresh seeds.
+ * The seed of every randomized test. It is fixed, so that the same code gets the same result. A suite draws a fresh
+ * one, and passes it to its files in `QUORATE_TEST_SEED`.
  */
-import { spawnSync } from 'node:child_process';
-import { checkoutRoot } from './checkout.js';
+import { randomInt } from 'node:crypto';
 
-const seedOutsideGit = 1;
-/** Seven hexadecimal digits fit into the signed 32-bit seed of fast-check. */
-const commitDigits = 7;
+const fixedSeed = 1;
+/** Seeds fit into the signed 32-bit seed of fast-check. */
+const freshSeedMax = 2 ** 28;
 
 /** @throws if `given` is set, and is not a whole number. */
-export function chooseSeed(given: string | undefined, directory: string): number {
-  if (given !== undefined && given !== '') {
-    if (!/^\d{1,12}$/.test(given))
-      throw new RangeError(`QUORATE_TEST_SEED takes a whole number of at most 12 digits, not ${given}`);
-    return Number(given);
-  }
-  const { status, stdout } = spawnSync('git', ['rev-parse', 'HEAD'], { cwd: directory, encoding: 'utf8' });
-  return status === 0 ? Number.parseInt(stdout.slice(0, commitDigits), 16) : seedOutsideGit;
+export function chooseSeed(given: string | undefined, { drawsSeed = false } = {}): number {
+  if (given === undefined || given === '') return drawsSeed ? randomInt(fixedSeed + 1, freshSeedMax) : fixedSeed;
+  if (!/^\d{1,12}$/.test(given))
+    throw new RangeError(`QUORATE_TEST_SEED takes a whole number of at most 12 digits, not ${given}`);
+  return Number(given);
 }
 
-/** `scripts/test.mjs` prints the seed, and passes it to every test file in the variable. */
 export function testSeed(): number {
-  return chooseSeed(process.env['QUORATE_TEST_SEED'], checkoutRoot);
+  return chooseSeed(process.env['QUORATE_TEST_SEED']);
 }

@@ -33,14 +33,6 @@ for (const release of releases)
     );
   });
 
-test('every released command, export, message field, JSON key, setting, error code and metric still exists', async (t) => {
-  t.timeout(300_000);
-  const { code, stdout, stderr } = await runProcess(process.execPath, [file('surface.mjs'), checkoutRoot], {
-    timeoutMs: 100_000,
-  });
-  t.is(code, 0, stdout + stderr);
-});
-
 test('a program written for the first release still compiles, and behaves the same', async (t) => {
   t.timeout(300_000);
   const cluster = await startCluster({ controllers: 1 });

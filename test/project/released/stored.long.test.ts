@@ -1,17 +1,21 @@
 /** Opens the data that each release left on disk. `open.sh` has the checks. */
-import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { pollUntil } from '../../../messaging/util/poll.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { runProcess } from '../../support/process.js';
+import { commits } from './sources.js';
 
 const folder = path.join(checkoutRoot, 'test', 'project', 'released');
-const releases = readdirSync(folder).filter((name) => /^\d+\.\d+\.\d+$/.test(name));
+const releases = Object.keys(commits);
 const portInUse = 2;
 
+/** The gate leaves the intermediate releases out by this title, so that it does not grow with their number. */
+const nameOf = (release: string): string =>
+  `${releases.slice(1, -1).includes(release) ? 'the intermediate release' : 'release'} ${release}`;
+
 for (const release of releases)
-  test.serial(`the data of release ${release} still opens`, async (t) => {
+  test.serial(`the data of ${nameOf(release)} still opens`, async (t) => {
     t.timeout(2_200_000);
     const args = [path.join(folder, 'open.sh'), checkoutRoot, path.join(folder, release, 'stored.tar.gz')];
     // The stored files name a fixed port, so wait while it is in use, for example by another run of this test.
