@@ -104,6 +104,7 @@ export {
 } from './model-swap/recovered-model.js';
 export { BackupFolder } from './snapshots/backup-folder.js';
 export { type CataloguedSnapshot, findSnapshot, listSnapshots } from './snapshots/catalogue.js';
+export { makeBackupFolder } from './snapshots/make-backup-folder.js';
 export type * from './types.js';
 
 export interface StorageOptions extends ShelfOptions {

@@ -1,6 +1,5 @@
 /** The context of one controller: its settings, clock, connections, storage, state, log, events and alarms. */
 
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
@@ -10,7 +9,7 @@ import { type Subjects, subjectsOf } from '../../../messaging/wire/subjects.js';
 import type { Clock } from '../../member/clock.js';
 import { defaultTiming } from '../../member/timing.js';
 import { NatsTransport } from '../../member/transport/nats-transport.js';
-import { type BackupFolder, backupsFolderName, type DirectoryStorage } from '../../storage/index.js';
+import { type BackupFolder, backupsFolderName, type DirectoryStorage, makeBackupFolder } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';
 import type { Log } from '../log/index.js';
 import type { LogLevels } from '../log/levels.js';
@@ -84,7 +83,7 @@ export function createContext(options: ControllerOptions): Context {
   const { config, connections, clock, storage, log } = options;
   const { cluster, nodeId, dataDirectory } = config;
   const backupDirectory = join(dataDirectory, backupsFolderName);
-  mkdirSync(backupDirectory, { recursive: true, mode: 0o700 });
+  makeBackupFolder(backupDirectory);
   const protocol = config.protocol ?? supportedVersions;
   const subjects = subjectsOf(cluster);
   const connection = connections.service;

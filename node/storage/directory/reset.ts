@@ -123,7 +123,7 @@ export function pendingReset(directory: string): ResetNote | undefined {
 export function resetDirectory(lock: DirectoryLock, options: ResetOptions): string | null {
   const { directory } = lock;
   finishReset(lock);
-  const backup = options.keep ? makeBackupFolder(directory, options.now) : null;
+  const backup = options.keep ? makeResetFolder(directory, options.now) : null;
   options.onStep?.('folder-made');
   writeNote(directory, { backup });
   options.onStep?.('committed');
@@ -166,7 +166,7 @@ function clear(from: string, to: string | null): void {
   else renameSync(from, to);
 }
 
-function makeBackupFolder(directory: string, now: number): string {
+function makeResetFolder(directory: string, now: number): string {
   const backups = join(directory, backupsFolderName);
   mkdirSync(backups, { recursive: true, mode: 0o700 });
   if (statSync(backups).dev !== statSync(directory).dev) {

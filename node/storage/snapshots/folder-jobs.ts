@@ -5,12 +5,12 @@
 import { fsyncSync, openSync, readSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { syncFolder, withDescriptor } from '../../../messaging/files/atomic-file.js';
-import { makeDirectory } from '../../../messaging/files/make-directory.js';
 import { isOfOtherSpelling } from '../../../messaging/files/own-path.js';
 import { QuorateError, toQuorateError, type WireError } from '../../../messaging/wire/errors.js';
 import { sizeOf } from '../directory/files.js';
 import { findSnapshot, listSnapshots, manifestOf, namesIn } from './catalogue.js';
 import { inspectSnapshot } from './inspect.js';
+import { makeBackupFolder } from './make-backup-folder.js';
 
 /**
  * A message from the child process about the current job. In a progress message, `bytes` is the amount of data that the
@@ -31,7 +31,7 @@ export const folderJobs = {
    * false.
    */
   look(folder: string, mayCreate: boolean): { readonly device: number; readonly names: readonly string[] } | null {
-    if (mayCreate) makeDirectory(folder, 0o700);
+    if (mayCreate) makeBackupFolder(folder);
     const found = statSync(folder, { throwIfNoEntry: false });
     return found === undefined ? null : { device: found.dev, names: namesIn(folder) };
   },

@@ -1,6 +1,6 @@
 /** Writes snapshots: runs in the worker thread, on a connection of its own, while the controller goes on writing. */
 
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { renameDurably, syncFile } from '../../../messaging/files/atomic-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -10,6 +10,7 @@ import { hashContents } from '../model/content-hash.js';
 import { Database } from '../sqlite.js';
 import type { SnapshotFile, SnapshotManifest } from '../types.js';
 import { countByKindOf, metaOf, snapshotFormatVersion, writeManifest } from './inspect.js';
+import { makeBackupFolder } from './make-backup-folder.js';
 
 export type SnapshotAuthor = Pick<
   SnapshotManifest,
@@ -23,7 +24,7 @@ export type SnapshotAuthor = Pick<
 export function writeSnapshot(copyTo: (path: string) => void, path: string, author: SnapshotAuthor): SnapshotFile {
   if (existsSync(path))
     throw new QuorateError('invalid-request', `${path} exists already.`, 'Choose another file name.');
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  makeBackupFolder(dirname(path));
   const unfinished = join(dirname(path), `.${basename(path)}.unfinished`);
   removeDatabase(unfinished);
   try {

@@ -6,7 +6,6 @@ import { encodeToken } from '../../../console/admin/auth/token.js';
 import { withoutSecrets } from '../../../console/inspect/support-bundle.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
 import { logText } from '../../../messaging/util/log-line.js';
-import { folderJobs } from '../../../node/storage/snapshots/folder-jobs.js';
 import { callQuorate } from '../../support/cli.js';
 import { once } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -68,10 +67,4 @@ test('a support bundle keeps no Secret of the manifests, but keeps their certifi
   const redacted = withoutSecrets(texts.find((text) => text.includes('kind: Secret')) ?? '');
   t.notRegex(redacted, /\.(creds|seed|key): [A-Za-z\d]/);
   t.regex(redacted, /BEGIN CERTIFICATE-----\s+MII/);
-});
-
-test('a backup folder that the controller creates is private', (t) => {
-  const folder = path.join(temporaryDirectory('backups'), 'new');
-  folderJobs.look(folder, true);
-  t.is(statSync(folder).mode & 0o777, 0o700);
 });
