@@ -17,13 +17,19 @@ function asShipped({ dependencies, devDependencies, ...rest }) {
   };
 }
 
+/** The npm that runs this script need not be on the PATH. */
+const caller = process.env.npm_execpath;
+const [program, ...leading] = caller?.endsWith('npm-cli.js') ? [process.execPath, caller] : ['npm'];
+/** The calling npm passes on its flags as variables. Override those that would leave the copied lock file unchanged. */
+const flags = ['--package-lock-only', '--package-lock', '--save', '--no-dry-run', '--no-global'];
+
 function makeSbom(folder) {
   const npm = (...args) =>
-    execFileSync('npm', [...args, '--package-lock-only'], {
+    execFileSync(program, [...leading, ...args, ...flags], {
       cwd: folder,
       encoding: 'utf8',
       maxBuffer: bytesMax,
-      stdio: ['ignore', 'pipe', 'ignore'],
+      stdio: ['ignore', 'pipe', 'pipe'],
     });
   writeFileSync(path.join(folder, 'package.json'), JSON.stringify(asShipped(read('package.json'))));
   writeFileSync(path.join(folder, 'package-lock.json'), JSON.stringify(read('package-lock.json')));

@@ -20,9 +20,13 @@ function filesBelow(folder) {
 /** Hash over the names, sizes and times of all files that the compiler reads. */
 function fingerprint() {
   const hash = createHash('sha256');
-  const configuration = ['tsconfig.json', 'package.json', 'package-lock.json', 'scripts/lib/pack.mjs'].map((file) =>
-    path.join(root, file),
-  );
+  const configuration = [
+    'tsconfig.json',
+    'package.json',
+    'package-lock.json',
+    'scripts/lib/pack.mjs',
+    'scripts/lib/notices.mjs',
+  ].map((file) => path.join(root, file));
   const sources = sourceFolders
     .flatMap((folder) => filesBelow(path.join(root, folder)))
     .filter((file) => /\.(tsx?|js)$/.test(file));

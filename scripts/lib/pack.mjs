@@ -3,6 +3,7 @@
 import { chmodSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { build } from 'esbuild';
+import { noticesOf } from './notices.mjs';
 import { fail, root } from './say.mjs';
 
 const outdir = path.join(root, 'dist', 'packed');
@@ -49,6 +50,7 @@ const { metafile } = await build({
   metafile: true,
 }).catch((error) => fail(error instanceof Error ? error.message : String(error)));
 chmodSync(path.join(outdir, 'quorate.js'), 0o755);
+writeFileSync(path.join(outdir, 'THIRD-PARTY-NOTICES.txt'), noticesOf(Object.keys(metafile.inputs)));
 
 // List the bundled packages for scripts/sbom.mjs.
 const names = Object.keys(metafile.inputs).flatMap(
