@@ -1,10 +1,13 @@
 # Three controllers and a NATS server on one machine, to try containers out; for three hosts, see docs/guides/deployment.md.
+# First build the image `quorate` from deploy/container/Containerfile. Then:
 #   quorate auth init --cluster production --nats-host nats --nats-folder /etc/quorate/nats
 #   chown -R 10001 quorate-auth
-#   docker compose -f deploy/compose/compose.yaml --project-directory . up
+#   docker compose -f deploy/compose/compose.yaml --project-directory . up --detach
+#   docker compose -f deploy/compose/compose.yaml --project-directory . run --rm console
 # All controllers have the same command: those that are there first begin the cluster, in any order.
 x-controller: &controller
   image: quorate
+  pull_policy: never
   command: [node, --bootstrap-expect, "3"]
   restart: unless-stopped
   stop_grace_period: 30s
@@ -18,7 +21,7 @@ x-environment: &environment
 
 services:
   nats:
-    image: docker.io/library/nats:2
+    image: docker.io/library/nats:2.15.1
     user: "10001"
     command: [--config, /etc/quorate/nats/nats-server.conf]
     restart: unless-stopped
@@ -44,6 +47,24 @@ services:
       - ctrl3:/var/lib/quorate
       - ./quorate-auth/nats/ca.pem:/etc/quorate/nats/ca.pem:ro
       - ./quorate-auth/seeds/controller-ctrl3.seed:/etc/quorate/controller.seed:ro
+  # The profile keeps `up` from starting this service. It runs other commands too: `run --rm console status`.
+  console:
+    image: quorate
+    pull_policy: never
+    profiles: [console]
+    command: [console]
+    depends_on: [nats]
+    # The health check of the image asks a controller.
+    healthcheck: { disable: true }
+    environment:
+      <<: *environment
+      QUORATE_AS: admin
+      QUORATE_NKEY_SEED_FILE: /etc/quorate/operator.seed
+      LANG: C.UTF-8
+      TERM: xterm-256color
+    volumes:
+      - ./quorate-auth/nats/ca.pem:/etc/quorate/nats/ca.pem:ro
+      - ./quorate-auth/seeds/operator-admin.seed:/etc/quorate/operator.seed:ro
 
 volumes:
   ctrl1:

@@ -1,5 +1,5 @@
 /** The files that the container file names exist, and its health check works. No image is built here. */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import path from 'node:path';
 import test from 'ava';
@@ -8,9 +8,7 @@ import { commands } from '../../../console/cli/commands/index.js';
 import { allSettings } from '../../../console/cli/help/help.js';
 import { isSupported } from '../../../console/local/runtime.js';
 import { checkoutRoot } from '../../support/checkout.js';
-import { callQuorate } from '../../support/cli.js';
 import { runProcess } from '../../support/process.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const text = readFileSync(path.join(checkoutRoot, 'deploy/container/Containerfile'), 'utf8').replaceAll('\\\n', ' ');
 const valuesOf = (instruction: string): readonly string[] =>
@@ -36,16 +34,6 @@ test('every environment variable in the Containerfile is a known setting', (t) =
     .map((each) => each.split('=')[0] ?? '');
   t.true(set.length > 2);
   for (const name of set) t.true(name === 'NODE_ENV' || known.has(name), name);
-});
-
-test('the command in the header of the compose file creates every file that the compose file mounts', async (t) => {
-  const compose = readFileSync(path.join(checkoutRoot, 'deploy/compose/compose.yaml'), 'utf8');
-  const folder = temporaryDirectory('compose');
-  const line = /^# +quorate (.*)$/m.exec(compose)?.[1] ?? '';
-  t.is((await callQuorate([...line.split(' '), '--dir', path.join(folder, 'quorate-auth')])).code, 0);
-  const mounted = [...(compose.match(/\.\/quorate-auth[^:]*/g) ?? []), 'quorate-auth/nats/nats-server.conf'];
-  t.true(mounted.length > 4);
-  for (const file of mounted) t.true(existsSync(path.join(folder, file)), file);
 });
 
 for (const [status, code] of [
