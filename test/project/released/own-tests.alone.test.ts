@@ -2,7 +2,7 @@
  * Runs the tests of earlier releases against this build. They notice a change of behaviour that a comparison of names
  * cannot see, even if today's tests were adapted to it.
  */
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import test from 'ava';
@@ -35,7 +35,7 @@ const replaced = [
   'test/system/router/support/fake-cluster.js',
 ];
 
-/** Today's path of each of those modules that has moved. */
+/** Today's path of each of those modules that has moved. Releases since 0.7.0 have it there too. */
 const moved: Readonly<Record<string, string>> = {
   'messaging/api-client.js': 'messaging/clients/api/client.js',
   'messaging/errors.js': 'messaging/wire/errors.js',
@@ -51,8 +51,10 @@ async function prepare(release: Release): Promise<string> {
   if (release === '0.3.0') writeFileSync(parts, readFileSync(parts, 'utf8').replace(/^ *t\..*\bresyncs\b.*;$/gm, ''));
   symlinkSync(path.join(checkoutRoot, 'dist/packed'), path.join(cwd, 'dist/packed'));
   for (const name of replaced) {
-    const url = pathToFileURL(path.join(checkoutRoot, 'dist', moved[name] ?? name));
-    writeFileSync(path.join(cwd, 'dist', name), `export * from ${JSON.stringify(url)};\n`);
+    const today = moved[name] ?? name;
+    const released = existsSync(path.join(cwd, 'dist', today)) ? today : name;
+    const url = pathToFileURL(path.join(checkoutRoot, 'dist', today));
+    writeFileSync(path.join(cwd, 'dist', released), `export * from ${JSON.stringify(url)};\n`);
   }
   return cwd;
 }

@@ -31,6 +31,23 @@ const since5 = [
   'ui/cli/config-keys',
 ];
 
+const longWithin = (folder: string, names: string): string[] => within(folder, names).map((name) => `${name}.long`);
+
+/** Release 0.7.0 has moved or renamed most of these files. */
+const since7 = [
+  ...longWithin('system/rollouts', 'leader-rollouts metered-rollouts policy-overrides policy nginx stages'),
+  ...longWithin('system/agent', 'haproxy dry-run command encrypted-values'),
+  ...longWithin('system/router-config', 'drift on-config'),
+  ...longWithin('ui/cli', 'cluster check-nats nats-ecosystem operator-files process streams terminal timeout'),
+  ...within('ui/cli', 'config config-keys'),
+  ...longWithin('ui/import-export', 'any-key apply config-gate prune round-trip whole-file stored-values'),
+  ...longWithin('ui/operator', 'advice doctor recover reset snapshot-save snapshots verify'),
+  ...longWithin('system/server', 'events history'),
+  ...within('system/migration', 'migration standalone.long'),
+  ...within('system/restore', 'new-cluster.long running-cluster standalone.long'),
+  ...longWithin('system', 'router-service/deleted recovery/adoption membership/membership messaging/api-client'),
+];
+
 const commentRefused = 'A comment in the settings kept a service from starting.';
 const olderProtocol = 'The newest protocol version was that of the release.';
 const noSecondAttempt = 'A router that went back never tried the data again, so a brief outage rejected it for good.';
@@ -42,6 +59,7 @@ const unaimed = {
 
 /** The newest release comes first. */
 export const ownTests: readonly OwnTests[] = [
+  { release: '0.7.0', files: since7, excluded: {} },
   {
     release: '0.6.0',
     files: since5,

@@ -13,6 +13,7 @@ export const commits = {
   '0.4.0': '0180e59e',
   '0.5.0': '8cfd55f5',
   '0.6.0': '72305b33',
+  '0.7.0': 'ee7f4f4d',
 } as const;
 export type Release = keyof typeof commits;
 

@@ -103,7 +103,7 @@ export const deployPlanCommand = defineFolderCommand({
   settings,
   examples: {
     'Three hosts': 'quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3',
-    'In Kubernetes': 'quorate deploy plan --cluster production --kubernetes --image registry.example.com/quorate:0.7.0',
+    'In Kubernetes': 'quorate deploy plan --cluster production --kubernetes --image registry.example.com/quorate:0.8.0',
     'New bundles, before the certificates expire': 'quorate deploy plan',
   },
   run: (context, given) => planDeployment(context, { ...given, planOf: (stored) => planOf(stored, given) }),
