@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fail, ok } from '../../messaging/rules/operations/finding.js';
+import { shellWord } from '../../messaging/util/shell-word.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { decideStart, type StartOutcome } from '../../node/member/start/decide-start.js';
 import { examineDirectory, examineSpace } from '../../node/storage/directory/doctor.js';
@@ -37,7 +38,10 @@ export async function examineStopped(
     wrong.length === 0
       ? `${out.style('good', '✔')} ${directory}: nothing is wrong`
       : `${out.style('bad', '✖')} ${subject}: ${plural(wrong.length, 'thing is', 'things are')} wrong`;
-  out.result({ directory, contents, findings: all, start }, () => [...findingLines(out, all), '', verdict]);
+  const { meta, damage } = factsAtStart.model;
+  const save = `quorate snapshot save FILE --data-dir ${shellWord(directory)}`;
+  const saving = meta !== null && damage.length === 0 ? ['', `To save its model without a cluster: \`${save}\``] : [];
+  out.result({ directory, contents, findings: all, start }, () => [...findingLines(out, all), ...saving, '', verdict]);
   return wrong.length === 0 ? 0 : 1;
 }
 

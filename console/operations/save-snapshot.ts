@@ -6,6 +6,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { renameDurably } from '../../messaging/files/atomic-file.js';
+import { saveFromDisk } from '../../messaging/rules/health/copies.js';
 import { shellOption } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { newRequestId } from '../../messaging/wire/identifiers.js';
@@ -16,6 +17,7 @@ import { isReadOnly } from '../admin/read-only.js';
 import { formatBytes } from '../presentation/format.js';
 import { type ClientSettings, withSession } from '../session/session.js';
 import { type CommandContext, inTarget, usageError } from '../terminal/context.js';
+import type { Output } from '../terminal/output.js';
 import { ProgressLine } from '../terminal/progress.js';
 import { wholeFileMaxMs } from './snapshots.js';
 
@@ -44,10 +46,8 @@ export async function saveSnapshot(context: CommandContext, given: SaveOptions):
     await file.sync();
     await verify(context, unfinished);
     renameDurably(unfinished, path);
-    if (out.json) return out.printJson({ node, path, sizeBytes, sha256, position });
-    const about = `from ${node}${inTarget(context)}, ${formatBytes(sizeBytes)}, position ${formatPosition(position)}`;
-    out.print(`${out.style('good', '✔')} ${path} is saved and verified  ${out.style('dim', about)}`);
-    out.print(`  ${out.style('dim', `sha256 ${sha256}`)}`);
+    const saved = { node, path, sizeBytes, sha256, position };
+    out.result(saved, () => savedLines(out, saved, `${node}${inTarget(context)}`));
   } finally {
     await file.close();
     process.off('exit', discard);
@@ -55,7 +55,24 @@ export async function saveSnapshot(context: CommandContext, given: SaveOptions):
   }
 }
 
-function refuseTarget(given: string, path: string, force: boolean): void {
+export function savedLines(
+  out: Output,
+  {
+    path,
+    sizeBytes,
+    sha256,
+    position,
+  }: Pick<Download, 'sizeBytes' | 'sha256' | 'position'> & { readonly path: string },
+  source: string,
+): string[] {
+  const about = `from ${source}, ${formatBytes(sizeBytes)}, position ${formatPosition(position)}`;
+  return [
+    `${out.style('good', '✔')} ${path} is saved and verified  ${out.style('dim', about)}`,
+    `  ${out.style('dim', `sha256 ${sha256}`)}`,
+  ];
+}
+
+export function refuseTarget(given: string, path: string, force: boolean): void {
   if (given === '-') throw usageError('a snapshot cannot be written to stdout', 'It is verified on disk: give a file.');
   if (statSync(path, { throwIfNoEntry: false })?.isFile() === false || given.endsWith('/'))
     throw new QuorateError('invalid-path', `${path} is not a file`, {
@@ -122,7 +139,9 @@ async function chooseController(
   if (row === undefined)
     throw wanted === undefined
       ? new QuorateError('no-leader', 'the cluster has no leader', { remedy })
-      : new QuorateError('no-responders', `${wanted} does not answer`, { remedy });
+      : new QuorateError('no-responders', `${wanted} does not answer`, {
+          remedy: `${remedy} Or stop ${wanted}, and read its disk: ${saveFromDisk}.`,
+        });
   if ((row.record?.status.protocol.max ?? 0) < since)
     throw new QuorateError(
       'unsupported-version',

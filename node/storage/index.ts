@@ -63,7 +63,7 @@ import {
 import type { RestoredModel } from './model-swap/restored-model.js';
 import { namesIn } from './snapshots/catalogue.js';
 import { type ShelfOptions, SnapshotShelf } from './snapshots/snapshot-shelf.js';
-import { incomingName, openStaging, stagedIn } from './snapshots/staging.js';
+import { folderOfRestore, incomingName, openStaging, stagedRestoreIn } from './snapshots/staging.js';
 import { type JobRunner, StorageWorker } from './snapshots/worker.js';
 import type {
   ChunkSource,
@@ -394,26 +394,19 @@ export class DirectoryStorage implements ControllerStorage {
   // ----------------------------------------------------------------------------------------------------------- restore
 
   beginRestore(meta: StagingMeta, kept: readonly string[] = []): Staging {
-    const folder = this.#restoreFolderOf(meta.sha256);
-    const wanted = new Set([folder, ...kept.map((sha256) => this.#restoreFolderOf(sha256))]);
+    const folder = folderOfRestore(this.#restoreFolder, meta.sha256);
+    const wanted = new Set([folder, ...kept.map((sha256) => folderOfRestore(this.#restoreFolder, sha256))]);
     for (const path of namesIn(this.#restoreFolder).map((name) => join(this.#restoreFolder, name)))
       if (!wanted.has(path) && !wanted.has(this.#restoreFolder)) rmSync(path, { force: true, recursive: true });
     return openStaging(folder, meta, (path, name) => this.inspectSnapshot(path, name));
   }
 
   stagedRestore(sha256: string): ChunkSource | null {
-    const staged = stagedIn(this.#restoreFolderOf(sha256));
-    return staged?.sha256 === sha256 ? staged : null;
+    return stagedRestoreIn(this.#restoreFolder, sha256);
   }
 
   discardRestore(sha256?: string): void {
-    emptyFolder(sha256 === undefined ? this.#restoreFolder : this.#restoreFolderOf(sha256));
-  }
-
-  /** Releases before 0.7.0 staged their only file in the restore folder itself. */
-  #restoreFolderOf(sha256: string): string {
-    const isEarlier = stagedIn(this.#restoreFolder)?.sha256 === sha256;
-    return isEarlier ? this.#restoreFolder : join(this.#restoreFolder, `file-${encodeURIComponent(sha256)}`);
+    emptyFolder(sha256 === undefined ? this.#restoreFolder : folderOfRestore(this.#restoreFolder, sha256));
   }
 
   compareRestore(sha256: string): Promise<RestoreComparison> {

@@ -8,7 +8,7 @@
  * 4. The copy and an empty log replace the model and the log in a single commit (see `install.ts`).
  */
 import { promises as fs } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { syncFile, syncFolder } from '../../../messaging/files/atomic-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -18,7 +18,7 @@ import { isNoRoom, removeDatabase, sideFiles, sizeOf } from '../directory/files.
 import { SqliteModelStore } from '../model/model-store.js';
 import type { RaftStore } from '../types.js';
 import { replaceModel } from './install.js';
-import { recoverCopy } from './recovered-model.js';
+import { type RecoverRequest, type RecoveryCopy, recoverCopy } from './recovered-model.js';
 import { makeRestoredModel } from './restored-model.js';
 
 export const recoveredName = 'recovered.db';
@@ -44,27 +44,7 @@ export async function writeRecoveredModel(
       {
         model: () => model,
         raft,
-        restore(entry, command, before) {
-          const staged = request.stagedRestore?.(command.sha256);
-          if (!staged) return false;
-          const target = join(folder, `restored-${recoveredName}`);
-          const after = metaAfterRestore(before, entry, command);
-          try {
-            makeRestoredModel({
-              source: staged.path,
-              sha256: staged.sha256,
-              target,
-              meta: after,
-              records: model.recordRows(),
-            });
-          } catch (error) {
-            // A damaged file counts as missing, so that the rest can be recovered.
-            if (error instanceof QuorateError && error.code === 'snapshot-invalid') return false;
-            throw error;
-          }
-          model.exchange(() => replaceModel(target, path));
-          return true;
-        },
+        restore: restorerOf(model, path, request.stagedRestore),
         pause: () => nextTurn(),
       },
       request,
@@ -81,6 +61,35 @@ export async function writeRecoveredModel(
   syncFolder(folder);
   request.onStep?.('begin');
   return meta;
+}
+
+/** Returns the function that carries out a restore from the log on the copy of the model at `path`. */
+export function restorerOf(
+  model: SqliteModelStore,
+  path: string,
+  stagedRestore: RecoverRequest['stagedRestore'],
+): RecoveryCopy['restore'] {
+  return (entry, command, before) => {
+    const staged = stagedRestore?.(command.sha256);
+    if (!staged) return false;
+    const target = join(dirname(path), `restored-${recoveredName}`);
+    const after = metaAfterRestore(before, entry, command);
+    try {
+      makeRestoredModel({
+        source: staged.path,
+        sha256: staged.sha256,
+        target,
+        meta: after,
+        records: model.recordRows(),
+      });
+    } catch (error) {
+      // A damaged file counts as missing, so that the rest can be recovered.
+      if (error instanceof QuorateError && error.code === 'snapshot-invalid') return false;
+      throw error;
+    }
+    model.exchange(() => replaceModel(target, path));
+    return true;
+  };
 }
 
 async function copyFile(source: string, target: string): Promise<void> {

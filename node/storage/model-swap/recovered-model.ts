@@ -66,6 +66,10 @@ export interface RecoveryCopy {
   pause(): Promise<void>;
 }
 
+type ModelWithLog = Pick<RecoveryCopy, 'model' | 'restore'> & {
+  readonly raft: Pick<RaftStore, 'entries' | 'lastIndex'>;
+};
+
 /** Maximum number of entries that are applied in one transaction. */
 const batchMax = 500;
 const batchBytesMax = 4 << 20;
@@ -145,7 +149,7 @@ export function logAfterRecovery({ position, term }: ModelMeta): {
 }
 
 /** Applies all entries after the model's position, committed or not, and yields each batch once it is applied. */
-export function* applyRest(copy: Omit<RecoveryCopy, 'pause'>): Generator<readonly Entry[]> {
+export function* applyRest(copy: ModelWithLog): Generator<readonly Entry[]> {
   const { raft } = copy;
   const position = () => copy.model().meta()?.position.index ?? raft.lastIndex();
   for (let applied = position(); applied < raft.lastIndex(); applied = position()) {
@@ -163,7 +167,7 @@ export function* applyRest(copy: Omit<RecoveryCopy, 'pause'>): Generator<readonl
  * missing, the later entries belong to a model that this directory never had. The function then returns no entries, and the
  * model stays as it was before the restore.
  */
-function applySome(copy: Omit<RecoveryCopy, 'pause'>, entries: readonly Entry[]): readonly Entry[] {
+function applySome(copy: ModelWithLog, entries: readonly Entry[]): readonly Entry[] {
   const at = entries.findIndex((entry) => restoreIn(entry) !== undefined);
   const [first] = entries;
   if (at !== 0 || first === undefined) {

@@ -148,6 +148,14 @@ export function withSnapshot<Result>(path: string, read: (database: Connection) 
   }
 }
 
+/** Reads the entities of a verified snapshot. `read` validates each. */
+export function entitiesOfSnapshot<Entity>(path: string, read: (body: unknown, at: number) => Entity): Entity[] {
+  return withSnapshot(path, (database) => {
+    const bodies = database.prepare<[], string>('SELECT body FROM entities').pluck().iterate();
+    return Array.from(bodies, (body, at) => read(JSON.parse(body), at));
+  });
+}
+
 function isDatabase(path: string): boolean {
   const header = Buffer.alloc(15);
   if (!existsSync(path) || !statSync(path).isFile()) return false;

@@ -62,6 +62,17 @@ export function stagedIn(folder: string): ChunkSource | null {
   return meta === undefined || sizeOf(path) !== meta.sizeBytes ? null : { ...meta, path };
 }
 
+/** The folder for one file to restore. Releases before 0.7.0 staged their only file in the restore folder itself. */
+export function folderOfRestore(restoreFolder: string, sha256: string): string {
+  const isEarlier = stagedIn(restoreFolder)?.sha256 === sha256;
+  return isEarlier ? restoreFolder : join(restoreFolder, `file-${encodeURIComponent(sha256)}`);
+}
+
+export function stagedRestoreIn(restoreFolder: string, sha256: string): ChunkSource | null {
+  const staged = stagedIn(folderOfRestore(restoreFolder, sha256));
+  return staged?.sha256 === sha256 ? staged : null;
+}
+
 function readMeta(folder: string): StagingMeta | undefined {
   // The file is missing, or a crash left it incomplete, so the transfer starts again.
   return tryOr(() => metaSchema.parse(JSON.parse(readFileSync(join(folder, metaName), 'utf8'))), undefined);

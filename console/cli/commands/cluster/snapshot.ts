@@ -26,7 +26,7 @@ import {
   watchSetting,
   yesSetting,
 } from '../../config/common.js';
-import { anyText } from '../../config/setting.js';
+import { anyText, path } from '../../config/setting.js';
 import { always, defineCommand, defineGroup, defineSessionCommand, requiredArgument } from '../../framework/command.js';
 
 const snapshotGroup = defineGroup({
@@ -238,13 +238,21 @@ const snapshotSaveCommand = defineCommand({
   path: ['snapshot', 'save'],
   summary: 'Save a snapshot of the model to a file on this machine',
   description:
-    'The file ends up on the machine where you run this command; `quorate snapshot create` leaves one on a controller instead. A controller writes a new snapshot while it keeps serving, and sends it through NATS. The file gets its name only after it was checked against its checksums on this machine. A snapshot from the leader holds every write that was acknowledged before the command began. With --node, it holds what that controller has applied, and needs no quorum. Read-only access is enough.',
+    'The file ends up on the machine where you run this command; `quorate snapshot create` leaves one on a controller instead. A controller writes a new snapshot while it keeps serving, and sends it through NATS. The file gets its name only after it was checked against its checksums on this machine. A snapshot from the leader holds every write that was acknowledged before the command began. With --node, it holds what that controller has applied, and needs no quorum. Read-only access is enough. With --data-dir, it reads a stopped controller without changing its directory, and needs no cluster. That snapshot includes all entries that the controller has stored, even those that it did not know to be committed.',
   args: {
     file: requiredArgument('FILE', 'The file to write, on this machine', anyText, 'file'),
   },
   settings: {
     node: nodeSetting('The controller that writes it', 'the leader'),
     name: textFlag('name', 'NAME', 'Save this snapshot of `quorate snapshot list` instead of a new one'),
+    // No variable or config key selects this, because hosts and images set those, and their backup jobs run online.
+    dataDirectory: setting({
+      flag: 'data-dir',
+      placeholder: 'DIR',
+      completes: 'directory',
+      describe: 'Read the data directory of a stopped controller instead of asking the cluster',
+      schema: path.optional(),
+    }),
     force: switchSetting({ flag: 'force', describe: 'Replace FILE if it exists' }),
     yes: yesSetting,
     ...clientSettings,
@@ -252,8 +260,13 @@ const snapshotSaveCommand = defineCommand({
   examples: {
     'A backup on this machine': 'quorate snapshot save backup.snapshot',
     'From a survivor, when the quorum is lost': 'quorate snapshot save rescue.snapshot --node ctrl2',
+    'From a disk, without a cluster': 'quorate snapshot save rescue.snapshot --data-dir /var/lib/quorate',
   },
-  run: saveSnapshot,
+  async run(context, given) {
+    if (given.dataDirectory === undefined) return saveSnapshot(context, given);
+    const { saveFromDirectory } = await import('../../../data-directory/save.js');
+    saveFromDirectory(context, given, given.dataDirectory);
+  },
 });
 
 export const snapshotCommands = [
