@@ -2,7 +2,7 @@
 import { constants, createReadStream, openSync, statSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { isatty, ReadStream } from 'node:tty';
-import { readTextFile, readTextStream, type TextFileOptions } from '../../messaging/files/text-file.js';
+import { collectStream, decodeText, readTextFile, type TextFileOptions } from '../../messaging/files/text-file.js';
 
 export function nameOfGiven(file: string): string {
   return file === '-' ? 'standard input' : file;
@@ -10,8 +10,14 @@ export function nameOfGiven(file: string): string {
 
 /** @throws QuorateError if the file cannot be read, or its encoding is not supported. */
 export async function readGiven(file: string, options: TextFileOptions = {}): Promise<string> {
+  const piped = await readIfStream(file, options);
+  return piped === undefined ? readTextFile(file, options) : decodeText(piped, nameOfGiven(file), options);
+}
+
+/** The bytes of standard input, a pipe or a device. Undefined for any other file. */
+export async function readIfStream(file: string, options: TextFileOptions): Promise<Buffer | undefined> {
   const stream = file === '-' ? process.stdin : streamOf(file);
-  return stream === undefined ? readTextFile(file, options) : readTextStream(stream, nameOfGiven(file), options);
+  return stream && collectStream(stream, nameOfGiven(file), options);
 }
 
 /**

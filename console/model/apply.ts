@@ -7,11 +7,13 @@ import { isRetryable, QuorateError, toQuorateError } from '../../messaging/wire/
 import { usesConfigs, withoutNext } from '../../messaging/wire/kinds/config.js';
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { refuseReadOnly } from '../admin/read-only.js';
 import { commandOfApply, prefixOf } from '../model-files/apply/apply-command.js';
 import { phasesOf, planApply, type Step } from '../model-files/apply/apply-plan.js';
 import { type Manifest, manifestOf } from '../model-files/apply/manifests.js';
 import { atPlace, closedGate, entityRules } from '../model-files/cluster/entity-rules.js';
+import { onlyInModelNote, onlyInModelOf } from '../model-files/cluster/only-in-model.js';
 import type { WholeModel } from '../model-files/cluster/read-model.js';
 import { type WriteCommand, Writes } from '../model-files/cluster/run-writes.js';
 import { formatCount, plural } from '../presentation/format.js';
@@ -34,7 +36,7 @@ import { replacementNotice, replacing } from '../rollout/replace.js';
 import { unfinishedRollout } from '../rollout/start.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { type ConfirmFlags, confirm } from '../terminal/confirm.js';
-import { type CommandContext, type ExitCode, inTarget, usageError } from '../terminal/context.js';
+import { type CommandContext, type ExitCode, followUp, inTarget, usageError } from '../terminal/context.js';
 import { ProgressLine } from '../terminal/progress.js';
 import { type GivenFiles, readFiles } from './input.js';
 import { readWhole } from './read.js';
@@ -46,7 +48,9 @@ export interface Input extends ClientSettings {
   readonly prune: boolean;
   readonly allowEmpty: boolean;
 }
-type Manifests = Pick<GivenFiles, 'notes' | 'empty' | 'brokenLinks'> & { readonly entities: readonly Manifest[] };
+type Manifests = Pick<GivenFiles, 'notes' | 'empty' | 'brokenLinks' | 'wholeModel'> & {
+  readonly entities: readonly Manifest[];
+};
 
 const done = { created: 'created', updated: 'updated', deleted: 'deleted' } as const;
 const planned = { created: 'to create', updated: 'to update', deleted: 'to delete' } as const;
@@ -142,18 +146,39 @@ export async function diffFiles(context: CommandContext, given: Input): Promise<
       const model = await readWhole(context, client);
       return { held: model, unfinished: await unfinishedRollout(client, model.status) };
     });
-    const view = await plan(context, held, manifests, options);
+    const isSnapshot = manifests.wholeModel === 'snapshot';
+    const absent = manifests.wholeModel === undefined ? [] : undescribed(held.entities, manifests);
+    const view = await plan(context, isSnapshot ? withoutNamesakes(held, absent, manifests) : held, manifests, options);
+    const pruned = new Set(view.plan.steps.map(({ entity }) => entityKey(entity)));
+    const onlyInModel = absent.filter((entity) => !pruned.has(entityKey(entity))).map(onlyInModelOf);
     const pending = pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
     const refusal = contradiction(context, unfinished, pending);
     const lost = lostServices(held.entities, view.plan.after);
-    showOnly(context, view, '', { lostServices: lost, warnings: [] });
+    showOnly(context, view, '', { lostServices: lost, warnings: [] }, onlyInModel.length > 0 ? { onlyInModel } : {});
+    if (onlyInModel.length > 0)
+      context.out.warn(clean(onlyInModelNote(onlyInModel, followUp(context, 'model delete KIND NAME'))));
     if (lost !== undefined) context.out.warn(clean(lossText(lost)));
     if (refusal !== null) context.out.warn(clean(`${refusal.message}. ${refusal.remedy}`));
-    return view.plan.steps.length + pending.length === 0 ? 0 : 1;
+    // Scripts rely on the exit code for an export, which has never counted the entities that the file lacks.
+    return view.plan.steps.length + pending.length + (isSnapshot ? onlyInModel.length : 0) === 0 ? 0 : 1;
   } catch (error) {
     if (!context.signal.aborted) context.out.error(error);
     return 2;
   }
+}
+
+/** The entities of the model that no manifest describes, by its id or, if it gives none, by its name. */
+function undescribed(held: readonly Entity[], { entities }: Manifests): readonly Entity[] {
+  const ids = new Set(entities.flatMap(({ kind, id }) => (id === undefined ? [] : entityKey({ kind, id }))));
+  const names = new Set(entities.filter(({ id }) => id === undefined).map(nameKey));
+  return held.filter((entity) => !ids.has(entityKey(entity)) && !names.has(nameKey(entity)));
+}
+
+/** A lost entity may have been created again with another id. Its name must not keep a copy from being compared. */
+function withoutNamesakes(held: WholeModel, absent: readonly Entity[], { entities }: Manifests): WholeModel {
+  const names = new Set(entities.map(nameKey));
+  const namesakes = new Set(absent.filter((entity) => names.has(nameKey(entity))));
+  return { ...held, entities: held.entities.filter((entity) => !namesakes.has(entity)) };
 }
 
 /** Includes the entities that already match their files, because a rollout may be about to change them. */
@@ -212,9 +237,10 @@ function showOnly(
   view: PlanView,
   ending: string,
   writePlan: WritePlan = { warnings: [] },
+  moreJson: object = {},
 ): void {
   const { out } = context;
-  if (out.json) out.printJson({ ...view.json(), ...planJson(writePlan) });
+  if (out.json) out.printJson({ ...view.json(), ...planJson(writePlan), ...moreJson });
   else if (view.plan.steps.length > 0 || writePlan.staged)
     out.print([...view.lines(out), ...stageLines(writePlan)].join('\n'));
   out.note(`${view.counts(planned)}${inTarget(context)}.${ending}`);

@@ -1,16 +1,19 @@
-/** Imports an export of Quorate or OpenZiti, a table, or the saved models of routers. */
+/** Imports an export of Quorate or OpenZiti, a snapshot, a table, or the saved models of routers. */
 
 import { statSync } from 'node:fs';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { shellWord } from '../../messaging/util/shell-word.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { refuseReadOnly } from '../admin/read-only.js';
-import { nameOfGiven, readGiven } from '../local/given-file.js';
+import { nameOfGiven } from '../local/given-file.js';
 import { closedGate, entityRules } from '../model-files/cluster/entity-rules.js';
+import { onlyInModelNote } from '../model-files/cluster/only-in-model.js';
 import { later, pagesOf, readModel } from '../model-files/cluster/read-model.js';
 import { linesOfFile, linesOfText } from '../model-files/formats/export-stream.js';
+import { isSnapshotFile, readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
 import {
   type Remark,
   type AnySource as Source,
@@ -26,7 +29,7 @@ import {
   type ReadKind,
 } from '../model-files/import/import-plan.js';
 import { mergeSaved, readSaved } from '../model-files/import/merge-saved.js';
-import { readSource, streamSource } from '../model-files/import/read-source.js';
+import { readSource, sourceOfSnapshot, streamSource } from '../model-files/import/read-source.js';
 import { type ImportOutcome, runImport } from '../model-files/import/run-import.js';
 import type { SavedModel } from '../model-files/import/saved-order.js';
 import { countsInWords, formatCount, formatDuration, plural } from '../presentation/format.js';
@@ -38,7 +41,7 @@ import { pendingEntities } from '../rollout/pending-entities.js';
 import { unfinishedRollout } from '../rollout/start.js';
 import { type ClientSettings, withSession } from '../session/session.js';
 import { type ConfirmFlags, confirm, namedInScript, refuseUnnamed, refuseWrongName } from '../terminal/confirm.js';
-import { type CommandContext, type ExitCode, inTarget, usageError } from '../terminal/context.js';
+import { type CommandContext, type ExitCode, followUp, inTarget, usageError } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
 import { ProgressLine } from '../terminal/progress.js';
 
@@ -59,7 +62,11 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
     const rules = await entityRules(leader, entitiesByKind(source).keys());
     const { result: plan } = await reading(context, client, leader, (read) => planImport(source, read, rules, where));
     const widensAccess = source.mayWidenAccess === true;
-    const lines = [...planLines(out, source, plan), ...remarkLines(out, 'Will be refused', plan.refused)];
+    const lines = [
+      ...planLines(out, source, plan),
+      ...remarkLines(out, 'Will be refused', plan.refused),
+      ...keptLines(context, given, source, plan),
+    ];
     const missing =
       (source.entitiesSha256 === null || plan.kinds.length === 0 ? null : closedGate('model-import', leader)) ??
       (plan.usesConfigs ? closedGate('typed-config', leader) : null);
@@ -113,18 +120,25 @@ const unreadable = { code: 'import-invalid', remedy: 'Correct the path; - reads 
 async function readFile(file: string, kind: string | undefined): Promise<Source> {
   const where = nameOfGiven(file);
   const isFile = file !== '-' && tryOr(() => statSync(file).isFile(), false);
-  const streamed = isFile && kind === undefined ? streamSource(linesOfFile(file), where) : null;
+  const streamed =
+    isFile && kind === undefined && !isSnapshotFile(file) ? streamSource(linesOfFile(file), where) : null;
   if (streamed !== null) return streamed;
-  const text = await readGiven(file, unreadable);
+  const content = await readTextOrSnapshot(file, unreadable);
+  if (typeof content !== 'string') return sourceOfSnapshot(content, kind);
   return (
-    (isFile || kind !== undefined ? null : streamSource(linesOfText(text), where)) ?? readSource(text, where, kind)
+    (isFile || kind !== undefined ? null : streamSource(linesOfText(content), where)) ??
+    readSource(content, where, kind)
   );
 }
 
 async function readFiles(files: readonly string[], kind: string | undefined): Promise<Source> {
   if (kind !== undefined) throw usageError('--kind is for a single table (CSV)', 'Import tables one at a time.');
   const saved: SavedModel[] = [];
-  for (const file of new Set(files)) saved.push(readSaved(await readGiven(file, unreadable), nameOfGiven(file)));
+  for (const file of new Set(files)) {
+    const where = nameOfGiven(file);
+    const content = await readTextOrSnapshot(file, unreadable);
+    saved.push(typeof content === 'string' ? readSaved(content, where) : { ...content, where });
+  }
   return mergeSaved(saved);
 }
 
@@ -258,6 +272,7 @@ function planJson(source: Source, plan: ImportPlan): Record<string, unknown> {
     leftOut: plan.leftOut,
     changed: source.changed,
     notes: source.notes,
+    ...(plan.onlyInModel.length > 0 && { onlyInModel: plan.onlyInModel }),
   };
 }
 
@@ -273,6 +288,21 @@ function planLines(out: Output, source: Source, plan: ImportPlan): readonly stri
     ...remarkLines(out, 'Imported with changes', source.changed),
     ...(source.notes.length === 0 ? [] : ['Notes', ...source.notes.map((note) => `  ${clean(note)}`)]),
   ];
+}
+
+/** Names what an import leaves as it is, with the commands that change it. */
+function keptLines(context: CommandContext, { files }: ImportOptions, source: Source, plan: ImportPlan): string[] {
+  const file = files.length === 1 ? shellWord(files.join()) : 'FILE';
+  const notes: string[] = [];
+  // `apply` reads Quorate's own files, but not those of OpenZiti.
+  if (plan.differing > 0 && source.mayLoseConfigs !== true)
+    notes.push(
+      `an import overwrites nothing. To see what differs: \`${followUp(context, `diff -f ${file}`)}\``,
+      `to take the values of the file, which also reverts later changes: \`${followUp(context, `apply -f ${file} --overwrite`)}\``,
+    );
+  if (plan.onlyInModel.length > 0)
+    notes.push(onlyInModelNote(plan.onlyInModel, followUp(context, 'model delete KIND NAME')));
+  return notes.length === 0 ? [] : ['Stays as it is', ...notes.map((note) => `  ${clean(note)}`)];
 }
 
 /** Maximum number of names shown for each reason; the rest are only counted. `--json` lists all names. */

@@ -5,8 +5,9 @@ import * as z from 'zod';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { documentFields } from '../../messaging/wire/schemas/model.js';
-import { nameOfGiven, readGiven } from '../local/given-file.js';
-import { type EntityFile, filesAt, readEntityFile } from '../model-files/apply/entity-files.js';
+import { nameOfGiven } from '../local/given-file.js';
+import { type EntityFile, filesAt, fromSnapshot, readEntityFile } from '../model-files/apply/entity-files.js';
+import { readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
 import { specValue, typeOfField } from '../model-files/formats/spec-values.js';
 import { lookalikesIn, type UnquotedText } from '../model-files/formats/unquoted.js';
 import { parseYaml, singleYaml } from '../model-files/yaml/typed-yaml.js';
@@ -48,16 +49,26 @@ export async function readFiles(
   });
   const [read, empty]: [EntityFile[], string[]] = [[], []];
   for (const file of new Set(files)) {
-    const text = await readGiven(file, { remedy: 'Correct the path given with --file, or its permissions.' });
-    const each = readEntityFile(text, nameOfGiven(file), kind);
-    const sentence = `${nameOfGiven(file)} contains no entities`;
-    if (text.trim() === '') refuseEmpty(sentence);
+    const where = nameOfGiven(file);
+    const content = await readTextOrSnapshot(file, {
+      remedy: 'Correct the path given with --file, or its permissions.',
+    });
+    const each = typeof content === 'string' ? readEntityFile(content, where, kind) : fromSnapshot(content, where);
+    const sentence = `${where} contains no entities`;
+    if (typeof content === 'string' && content.trim() === '') refuseEmpty(sentence);
     if (each.documents.length === 0 && !allowEmpty) empty.push(sentence);
     read.push(each);
   }
   const documents = read.flatMap((each) => each.documents);
   if (documents.length === 0) refuseEmpty(empty.join('; '));
-  return { documents, notes: [...read.flatMap(({ notes }) => notes), ...empty, ...brokenLinks], empty, brokenLinks };
+  const wholeModel = read.find((each) => each.wholeModel !== undefined)?.wholeModel;
+  return {
+    documents,
+    wholeModel,
+    notes: [...read.flatMap(({ notes }) => notes), ...empty, ...brokenLinks],
+    empty,
+    brokenLinks,
+  };
 }
 
 /** `--tag site=berlin` sets a tag, `--tag site=` sets it to an empty text, `--tag site-` removes it. */

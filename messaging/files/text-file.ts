@@ -53,11 +53,11 @@ const saveAgain =
   'Save it again as UTF-8: editors offer that as "Encoding" under "Save as", spreadsheets as "CSV UTF-8".';
 
 /** Collects a stream, such as standard input, and refuses it as soon as it is too large. */
-export async function readTextStream(
+export async function collectStream(
   stream: AsyncIterable<Buffer>,
   where: string,
   options: TextFileOptions = {},
-): Promise<string> {
+): Promise<Buffer> {
   const { code = 'invalid-config', bytesMax = bytesMaxDefault } = options;
   const chunks: Buffer[] = [];
   let size = 0;
@@ -66,7 +66,7 @@ export async function readTextStream(
     refuseLarge(size, where, { code, bytesMax });
     chunks.push(chunk);
   }
-  return decodeText(Buffer.concat(chunks, size), where, options);
+  return Buffer.concat(chunks, size);
 }
 
 function refuseLarge(

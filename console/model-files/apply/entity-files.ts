@@ -1,6 +1,6 @@
 /**
- * Reads the files of `quorate apply`, `diff`, `model create -f` and `model update -f`: YAML, JSON, tables and exports.
- * The checksum of an export is not verified here.
+ * Reads the files of `quorate apply`, `diff`, `model create -f` and `model update -f`: YAML, JSON, tables, exports and
+ * snapshots. The checksum of an export is not verified here.
  */
 import { lstatSync, readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { reasonOf } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { type EntityDocument, readDocument } from '../formats/entity-document.js';
-import { exportFormat, exportKeys } from '../formats/export-file.js';
+import { type ExportFile, exportFormat, exportKeys } from '../formats/export-file.js';
 import { linesOfText, streamExport } from '../formats/export-stream.js';
 import { readTable } from '../formats/table.js';
 import { looksLikeTable } from '../import/read-source.js';
@@ -23,6 +23,8 @@ export interface EntityFile {
   readonly documents: readonly PlacedDocument[];
   /** Warnings about the parts of the file that were not read, or that look like mistakes. */
   readonly notes: readonly string[];
+  /** Set if the file holds a whole model, so that the absence of an entity has a meaning. */
+  readonly wholeModel?: 'export' | 'snapshot';
 }
 
 const readEndings = /\.(?:ya?ml|json|[ct]sv)$/i;
@@ -91,6 +93,11 @@ export function readEntityFile(text: string, where: string, kind: string | undef
     : fromDocuments(text, where);
 }
 
+export function fromSnapshot({ entities }: ExportFile, where: string): EntityFile {
+  const documents = entities.map((value, at) => placed({ value, lineOf: () => at + 1 }, where));
+  return { documents, notes: [], wholeModel: 'snapshot' };
+}
+
 function fromTable(text: string, where: string, given: string | undefined): EntityFile {
   const { wanted, warnings } = readTable(text, where, given);
   return {
@@ -103,8 +110,12 @@ function fromTable(text: string, where: string, given: string | undefined): Enti
 
 function fromDocuments(text: string, where: string): EntityFile {
   const notes: string[] = [];
-  const documentsOf = (document: YamlDocument): readonly PlacedDocument[] =>
-    entitiesIn(document, where, notes).map((each) => placed(each, where));
+  let wholeModel: EntityFile['wholeModel'];
+  const documentsOf = (document: YamlDocument): readonly PlacedDocument[] => {
+    const { value } = document;
+    if (isJsonMap(value) && value['format'] === exportFormat && value['scope'] !== 'own') wholeModel = 'export';
+    return entitiesIn(document, where, notes).map((each) => placed(each, where));
+  };
   const streamed: PlacedDocument[] = [];
   // Stream a JSON export, because the YAML parser would need minutes for a large one.
   const isStreamed =
@@ -113,13 +124,13 @@ function fromDocuments(text: string, where: string): EntityFile {
       streamed.push(...documentsOf({ value, lineOf: () => line }));
       return true;
     });
-  if (isStreamed) return { documents: streamed, notes };
+  if (isStreamed) return { documents: streamed, notes, wholeModel };
   try {
     const documents = Array.from(yamlDocuments(text, { hasRoles: true }), (document) => {
       for (const { line, message } of document.warnings ?? []) notes.push(`${where}:${line}: ${message}`);
       return documentsOf(document);
     });
-    return { documents: documents.flat(), notes };
+    return { documents: documents.flat(), notes, wholeModel };
   } catch (error) {
     throw yamlError(error, text, where);
   }

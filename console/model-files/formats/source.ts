@@ -50,6 +50,8 @@ export interface Source<Entities extends Iterable<Wanted> = readonly Wanted[]> {
    * router.
    */
   readonly isPart?: boolean;
+  /** Whether the file holds a whole model, so that the absence of an entity has a meaning. */
+  readonly isWholeModel?: boolean;
   readonly leftOut: readonly Remark[];
   /** Entities that are imported with changes. */
   readonly changed: readonly Remark[];

@@ -8,9 +8,11 @@ import { referencesOf } from '../../../messaging/rules/model/rules.js';
 import { cached } from '../../../messaging/util/caches.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { usesConfigs } from '../../../messaging/wire/kinds/config.js';
+import { kinds as allKinds } from '../../../messaging/wire/kinds/index.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { EntityRules } from '../cluster/entity-rules.js';
+import { type OnlyInModel, onlyInModelOf } from '../cluster/only-in-model.js';
 import { byReferences, TrialModel } from '../cluster/trial-model.js';
 import { invalidImport } from '../formats/invalid-import.js';
 import { withoutKeyTags, withoutSetTag } from '../formats/key-tags.js';
@@ -41,6 +43,10 @@ export interface ImportPlan {
   /** Valid entities that the controllers will refuse, because they refer to one that is left out. */
   readonly refused: readonly Remark[];
   readonly usesConfigs: boolean;
+  /** The number of entities that are left out because the model has other values for their ids. */
+  readonly differing: number;
+  /** Empty unless the file holds a whole model. */
+  readonly onlyInModel: readonly OnlyInModel[];
 }
 
 export function entitiesByKind({ wanted, byKind }: AnySource): ReadonlyMap<string, Iterable<Wanted>> {
@@ -69,6 +75,8 @@ class ImportPlanning {
   readonly #referredLeftOut = new SetsByKind();
   readonly #leftOut: Remark[];
   readonly #refused: Remark[] = [];
+  readonly #onlyInModel: OnlyInModel[] = [];
+  #differing = 0;
   #usesConfigs = false;
 
   constructor(source: AnySource, rules: EntityRules, where: string) {
@@ -83,7 +91,8 @@ class ImportPlanning {
     for (const wanted of this.#source.wanted) this.#survey(wanted);
     const byKind = entitiesByKind(this.#source);
     const kinds: KindPlan[] = [];
-    for (const kind of [...new Set([...byKind.keys(), ...this.#referred.kinds()])].sort(byReferences)) {
+    const otherKinds = this.#source.isWholeModel === true ? allKinds.map(({ kind }) => kind) : [];
+    for (const kind of [...new Set([...byKind.keys(), ...otherKinds, ...this.#referred.kinds()])].sort(byReferences)) {
       const plan = { kind, wanted: byKind.get(kind) ?? [], fates: new Uint8Array(this.#names.of(kind).size) };
       await this.#meet(plan, read);
       this.#decide(plan);
@@ -91,7 +100,16 @@ class ImportPlanning {
       if (plan.fates.length > 0) kinds.push(plan);
     }
     const [create, there] = [countsOf(kinds, fate.create), countsOf(kinds, fate.there)];
-    return { kinds, create, there, leftOut: this.#leftOut, refused: this.#refused, usesConfigs: this.#usesConfigs };
+    return {
+      kinds,
+      create,
+      there,
+      leftOut: this.#leftOut,
+      refused: this.#refused,
+      usesConfigs: this.#usesConfigs,
+      differing: this.#differing,
+      onlyInModel: this.#onlyInModel,
+    };
   }
 
   #survey(wanted: Wanted): void {
@@ -117,6 +135,8 @@ class ImportPlanning {
     return sideBySide(wanted, read(kind), (held, same, place) => {
       const isThere = same !== undefined && isSame(same, held);
       if (isThere) fates[place] = fate.there;
+      else if (same !== undefined) this.#differing += 1;
+      else if (this.#source.isWholeModel === true) this.#onlyInModel.push(onlyInModelOf(held));
       if (referred.has(held.id) || (!isThere && (same !== undefined || names.has(held.name)))) this.#trial.put(held);
     });
   }

@@ -32,7 +32,7 @@ export function readSaved(text: string, where: string): SavedModel {
   if (isExport(documents)) return { ...readExport(documents, where), where };
   throw invalidImport(
     `${where} is neither the saved model of a router nor an export of Quorate`,
-    'Only such files can be merged. Import other files one at a time.',
+    'Only such files and snapshots can be merged. Import other files one at a time.',
   );
 }
 
@@ -67,6 +67,7 @@ export function mergeSaved(given: readonly SavedModel[]): Source {
     leftOut,
     changed: [],
     notes: notesOn(files, newest, [...copies.values()]),
+    isWholeModel: files.some(({ part }) => part === null),
     isPart: files.some(({ part }) => part !== null),
     entitiesSha256: entitiesSha256(entities),
   };

@@ -6,6 +6,7 @@ import { formatPosition } from '../../../messaging/wire/position.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { loadSchemaChecker } from '../cluster/entity-rules.js';
 import {
+  type ExportFile,
   type ExportHead,
   isExport,
   parseFile,
@@ -50,10 +51,7 @@ export async function readSource(text: string, where: string, kind: string | und
     if (isExportedTable(text)) for (const row of table.wanted) Object.assign(row, { wasStored: true });
     return table;
   }
-  if (kind !== undefined)
-    throw new QuorateError('usage', '--kind is for tables (CSV)', {
-      remedy: 'Omit --kind: this file gives the kind of each entity.',
-    });
+  refuseKind(kind);
   const documents = parseFile(text, where);
   if (isExport(documents)) {
     const { head, entities } = readExport(documents, where);
@@ -64,6 +62,18 @@ export async function readSource(text: string, where: string, kind: string | und
     `${where} is not an export of Quorate or OpenZiti, and not a table`,
     'Give a file as `quorate export` or `ziti ops export` writes it, or a CSV with a header; for single entities, use `quorate apply -f FILE`.',
   );
+}
+
+export function sourceOfSnapshot({ head, entities }: ExportFile, kind: string | undefined): AnySource {
+  refuseKind(kind);
+  return sourceOfExport(head, entities.map(wantedOf), 'a snapshot');
+}
+
+function refuseKind(kind: string | undefined): void {
+  if (kind !== undefined)
+    throw new QuorateError('usage', '--kind is for tables (CSV)', {
+      remedy: 'Omit --kind: this file gives the kind of each entity.',
+    });
 }
 
 /**
@@ -112,9 +122,9 @@ export function wantedOf(entity: Entity): Wanted {
 export const beyondParts =
   'the files of scoped routers cannot contain routers whose file is missing, policies that select none of the given routers, services and identities that no other policy selects, or unused configs and config types';
 
-function sourceOfExport(head: ExportHead, wanted: Iterable<Wanted>): AnySource {
+function sourceOfExport(head: ExportHead, wanted: Iterable<Wanted>, form = 'an export'): AnySource {
   const { cluster, position, exportedAt, entitiesSha256, router, scope, ignoredKeys = [] } = head;
-  const what = router === undefined ? 'an export of' : `router ${router}'s saved model of`;
+  const what = router === undefined ? `${form} of` : `router ${router}'s saved model of`;
   const part = `it contains only the part of the model that concerns ${router}. Give the files of all routers in one command: imported alone, an older file brings back policies and other entities that were deleted since`;
   return {
     title: `${what} the cluster ${cluster} at ${formatPosition(position)}, written at ${exportedAt}`,
@@ -125,6 +135,7 @@ function sourceOfExport(head: ExportHead, wanted: Iterable<Wanted>): AnySource {
       ...(scope === 'own' ? [part, beyondParts] : []),
       ...ignoredKeys.map((key) => `the key "${key}" is ignored`),
     ],
+    isWholeModel: scope !== 'own',
     isPart: scope === 'own',
     entitiesSha256,
   };

@@ -51,6 +51,7 @@ const loadsController = {
     'console/cli/commands/controller/node.ts',
     'console/cli/commands/controller/recover.ts',
     'console/cli/commands/operations/restore.ts',
+    'console/model-files/formats/snapshot-file.ts',
     'console/operations/save-snapshot.ts',
   ],
   folders: ['node', 'console/data-directory'],

@@ -74,6 +74,10 @@ export const importSchema = z.object({
   /** Entities that had to be changed for the import, with the reason. */
   changed: z.array(remarkSchema),
   notes: z.array(z.string()),
+  /** If the file holds a whole model: the entities that it lacks. Absent if there are none. */
+  onlyInModel: z
+    .array(z.object({ kind: z.string(), id: z.string(), name: z.string(), createdAt: z.number() }))
+    .optional(),
   /** Number of entities that were created. With `--dry-run`, this field and the following ones are absent. */
   imported: z.int().optional(),
   existed: z.int().optional(),

@@ -225,6 +225,10 @@ const appliedFilesSchema = z.object({
   stopped: z.array(z.string()).optional(),
   /** Present if the change takes services from routers. */
   lostServices: lostServicesSchema.optional(),
+  /** From `diff`, if a file holds a whole model: the entities that it lacks. Absent if there are none. */
+  onlyInModel: z
+    .array(z.object({ kind: z.string(), id: z.string(), name: z.string(), createdAt: z.number() }))
+    .optional(),
   /** Number of entities that already match the files. */
   unchanged: z.int(),
   notes: z.array(z.string()),
@@ -267,6 +271,10 @@ const savedSnapshotSchema = z.object({
   sizeBytes: z.number(),
   sha256: z.string(),
   position: positionSchema,
+  /** With `--data-dir`: the number of included entries that were not known to be committed. */
+  uncommitted: z.int().optional(),
+  /** With `--data-dir`: why the snapshot may lack entries that the controller had stored. */
+  incomplete: z.string().optional(),
 });
 
 const snapshotSchema = z.object({

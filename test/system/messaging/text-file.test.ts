@@ -4,7 +4,7 @@
 import { truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { decodeText, readTextFile, readTextStream } from '../../../messaging/files/text-file.js';
+import { collectStream, decodeText, readTextFile } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -56,7 +56,7 @@ test('a stream over the limit is refused before its end', async (t) => {
   async function* endless(): AsyncGenerator<Buffer> {
     for (; ; given += 1) yield Buffer.from('name: Türöffner\n');
   }
-  await t.throwsAsync(readTextStream(endless(), 'standard input', { bytesMax: 1_000 }), {
+  await t.throwsAsync(collectStream(endless(), 'standard input', { bytesMax: 1_000 }), {
     message: /^standard input is larger than the limit of 1 MiB/,
   });
   t.true(given < 100);

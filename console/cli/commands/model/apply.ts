@@ -76,10 +76,11 @@ export const diffCommand = defineCommand({
   path: ['diff'],
   summary: 'Show where the model differs from files, as `apply` would change it',
   description:
-    'Changes nothing. As with `kubectl diff`, the exit code is 0 if nothing differs, 1 if something differs, and 2 if the comparison failed.',
+    'Changes nothing. As with `kubectl diff`, the exit code is 0 if nothing differs, 1 if something differs, and 2 if the comparison failed. For a whole model (a snapshot, an export, or the saved model of a router), it also names the entities that the file lacks. Those count as a difference only for a snapshot.',
   settings: { ...inputSettings, ...clientSettings },
   examples: {
     'What would change?': 'quorate diff -f fleet/',
+    'How does a backup differ?': 'quorate diff -f night.snapshot',
     'Include the entities that would be deleted': 'quorate diff -f fleet/ --applyset fleet --prune',
   },
   run: diffFiles,
@@ -87,7 +88,8 @@ export const diffCommand = defineCommand({
 
 export const importCommand = defineCommand({
   path: ['import'],
-  summary: 'Import entities from an export of Quorate or OpenZiti, a spreadsheet (CSV), or the saved model of a router',
+  summary:
+    'Import entities from a snapshot, an export of Quorate or OpenZiti, a spreadsheet (CSV), or the saved model of a router',
   description:
     'First shows what will be imported, what exists already, and what is left out and why. Nothing that exists is overwritten. Entities from `quorate export` keep their ids, versions and times, and the result is verified. From `ziti ops export`, it imports identities, edge routers, services, policies, configs and config types. From a table (CSV), it imports the columns that the header names; --dry-run shows how each column was interpreted. The saved models of several routers are merged, and the newest position decides. If an import is interrupted, run it again to continue. Nothing is written unless the whole file is valid. Exit code 1 if the model refused something.',
   changes: always,
@@ -98,7 +100,7 @@ export const importCommand = defineCommand({
       repeatable: true,
       usage: 'FILE',
       completes: 'file',
-      describe: 'JSON, YAML or CSV; - is standard input. Several saved models of routers may be given',
+      describe: 'A snapshot, JSON, YAML or CSV; - is standard input. Several saved models of routers may be given',
       schema: anyText.array(),
     }),
   },
