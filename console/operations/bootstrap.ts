@@ -15,6 +15,7 @@ import type { ClientSettings, Session } from '../session/session.js';
 import { type ConfirmFlags, confirm, namedInScript, refuseUnnamed } from '../terminal/confirm.js';
 import { type CommandContext, followUp, inTarget } from '../terminal/context.js';
 import { findingLines } from '../terminal/operation-lines.js';
+import { chooseFounders, replannedHosts } from './founders.js';
 import { bringFile, takeFrom } from './stage-file.js';
 
 type Given = ClientSettings & ConfirmFlags & { readonly node: string | undefined };
@@ -49,7 +50,7 @@ export async function recoverFrom(
   if (given.dryRun)
     return out.result({ ...report, clusterId: null }, () => `${preview}\nNothing was changed (--dry-run).`);
   out.note(`${preview}\n`);
-  const purpose = `restore ${staged.name}${inTarget(context)}, whose old controllers will never serve again`;
+  const purpose = `restore ${staged.name}${inTarget(context)} in place of the old cluster`;
   await confirm(context, { action: 'restore', word, purpose, yes: given.yes, inScript: namedInScript(word) });
   await out.during(`Restoring on ${node}`, begin(client, parameters, newRequestId()));
   const { clusterId } = await client.request('status.get', {}, { node });
@@ -72,9 +73,11 @@ export async function beginEmpty(
 ): Promise<void> {
   const { out, signal } = context;
   await refuseReadOnly(connection, given);
-  const waiting = waitingAmong(await out.during('Asking the controllers', client.collectStatus(roundTripMaxMs)));
-  const controllers = waiting.map(({ node }) => node);
-  const signs = signsOf(waiting);
+  const replanned = replannedHosts(given.tlsCa);
+  const choose = async () => chooseFounders(blankAmong(await client.collectStatus(roundTripMaxMs)), replanned);
+  const { founders, first } = await out.during('Asking the controllers', choose());
+  const controllers = founders.map(({ node }) => node);
+  const signs = signsOf(founders);
   const preview = [
     ...signs.map((sign) => `${out.style('warn', '▲')} ${sign}`),
     `${listed(controllers)} would begin an empty cluster. It holds none of the earlier one's entities.`,
@@ -85,8 +88,7 @@ export async function beginEmpty(
   refuseUnnamed(given, 'begin an empty cluster', word);
   out.note(`${preview}\n`);
   const purpose = `begin an empty cluster${inTarget(context)}`;
-  const recheck = async () =>
-    signsOf(waitingAmong(await client.collectStatus(roundTripMaxMs))).filter((sign) => !signs.includes(sign));
+  const recheck = async () => signsOf((await choose()).founders).filter((sign) => !signs.includes(sign));
   await confirm(context, {
     action: 'bootstrap',
     word,
@@ -95,25 +97,20 @@ export async function beginEmpty(
     inScript: namedInScript(word),
     recheck,
   });
-  await Promise.all(controllers.map((node) => client.request('cluster.bootstrap', {}, { node, signal })));
-  const clusterId = await out.during('Waiting for a leader', clusterIdOfLeader(client, signal));
-  out.result(
-    { controllers, signs, clusterId },
-    () => `${out.style('good', '✔')} the cluster ${word} has begun (cluster id ${clusterId})`,
+  await Promise.all(
+    controllers.map((node) =>
+      client.request('cluster.bootstrap', node === first ? { founders: controllers } : {}, { node, signal }),
+    ),
   );
-}
-
-/**
- * Returns the blank controllers that are waiting to form a cluster.
- * @throws QuorateError if too few controllers are waiting, or if a member of an existing cluster has answered.
- */
-function waitingAmong(heard: readonly NodeStatus[]): readonly NodeStatus[] {
-  const waiting = blankAmong(heard).filter(({ bootstrapExpect }) => bootstrapExpect !== null);
-  const groups = Map.groupBy(waiting, ({ bootstrapExpect }) => bootstrapExpect ?? 0);
-  if ([...groups].some(([expected, { length }]) => length >= expected)) return waiting;
-  throw new QuorateError('check-failed', 'too few blank controllers with --bootstrap-expect are reachable', {
-    remedy: 'Start N controllers with --bootstrap-expect N; `quorate status` lists the reachable ones.',
-  });
+  const clusterId = await out.during('Waiting for a leader', clusterIdOfLeader(client, signal));
+  out.result({ controllers, signs, clusterId }, () => [
+    `${out.style('good', '✔')} the cluster ${word} has begun (cluster id ${clusterId})`,
+    ...(first === undefined
+      ? []
+      : [`  Give it the records of the key folder: \`quorate auth push${replanned?.dirFlag}\``]),
+    `  If a router holds the earlier model, copy model.json from its data directory: \`${followUp(context, 'import model.json')}\``,
+    `  To see what is left: \`${followUp(context, 'status')}\``,
+  ]);
 }
 
 function signsOf(waiting: readonly NodeStatus[]): readonly string[] {

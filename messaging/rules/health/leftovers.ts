@@ -3,6 +3,7 @@
 import { shellOperands } from '../../util/shell-word.js';
 import { inOrder } from '../../util/words.js';
 import type { NodeStatus } from '../../wire/schemas/status.js';
+import { importFromRouter } from './copies.js';
 import { type ClusterFacts, leaderOf } from './members.js';
 import { statusesOf } from './places.js';
 import type { Reason } from './reason.js';
@@ -42,7 +43,7 @@ export function leftoverReasons(facts: ClusterFacts): readonly Reason[] {
       note(
         'model-empty',
         'The model has never been written.',
-        'If these hosts replace a lost cluster, restore its backup: `quorate restore FILE`',
+        `If these hosts replace a lost cluster, restore its backup: \`quorate restore FILE\`. Without one, use a router's model: ${importFromRouter}`,
       ),
   ].filter((reason) => reason !== false);
 }

@@ -7,6 +7,7 @@ import { plural } from '../../util/words.js';
 import type { NodeStatus } from '../../wire/schemas/status.js';
 import { callBackAdvice } from './call-back.js';
 import type { RemedyCommands } from './commands.js';
+import { survivingCopiesAdvice } from './copies.js';
 import { type ClusterFacts, knowsEarlierCluster, withoutSilent } from './members.js';
 import { howToStart, type Reason } from './reasons.js';
 
@@ -30,7 +31,7 @@ export function noMemberReason(facts: ClusterFacts, commands: RemedyCommands): R
   const host = blank.find((status) => status.host?.platform === 'systemd')?.host?.name;
   const orOnHost = host === undefined ? '' : ` with an admin's key, or on ${host}, ${restoreOnHost}`;
   const restore = blank.length > 0 ? commands.restore + orOnHost : restoreOffline;
-  const restoreIfLost = `If all data is lost, go back to a backup, without the changes made since: ${restore}.`;
+  const restoreIfLost = survivingCopiesAdvice(restore, blank.length > 0);
   const sign = running.find(({ earlierCluster }) => earlierCluster !== undefined)?.earlierCluster;
   if (known.length > 0 || sign !== undefined || running.some(knowsEarlierCluster)) {
     const start = callBackAdvice(holders, running, (ids) => howToStart(facts, ids, commands));

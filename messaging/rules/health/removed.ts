@@ -2,6 +2,7 @@
 
 import { shellOption, shellWord } from '../../util/shell-word.js';
 import type { NodeStatus } from '../../wire/schemas/status.js';
+import { saveFromDisk } from './copies.js';
 import { contentsInWords, contentsOf } from './two-clusters.js';
 
 /** Whether a recovery continued without this controller, and so without the entries that only it has. */
@@ -12,7 +13,7 @@ export function isLeftBehind({ state, position, logTimeline }: NodeStatus): bool
 /** What must precede a reset, for a caller that sees only the data directory. */
 export function beforeReset(node: string, wasLeftBehind: boolean): string {
   return wasLeftBehind
-    ? `${node} may hold changes that a recovery has lost, so save its model while it runs: \`quorate snapshot save FILE ${shellOption('node', node)}\`. \`quorate restore FILE --dry-run\` compares it with the cluster's.`
+    ? `${node} may hold changes that a recovery has lost, so save its model while it runs: \`quorate snapshot save FILE ${shellOption('node', node)}\`. If it does not answer, stop it, and on its host: ${saveFromDisk}. \`quorate diff -f FILE\` compares it with the cluster's, and \`quorate import FILE\` adds what is missing.`
     : `${node} may have the newest data, so keep its directory unless \`quorate status\` shows a leader.`;
 }
 

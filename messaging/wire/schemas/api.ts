@@ -448,7 +448,10 @@ export const apiVerbs = {
     to: 'node',
     changes: true,
     since: 5,
-    params: none,
+    params: z.object({
+      /** Lets a controller without `--bootstrap-expect` found the cluster with these controllers, which include itself. Controllers before 0.8.0 ignore it. */
+      founders: z.array(nodeIdSchema).min(1).max(9).optional(),
+    }),
     result: none,
   },
   'restore.begin': {

@@ -338,8 +338,8 @@ export function createHandlers(
     'key.start': async (parameters, context) => inWords(await operations().start(parameters, context)),
     'key.report': async ({ id, report }, context) => inWords(await operations().reportKey(id, report, context)),
 
-    'cluster.bootstrap': () => {
-      deps.bootstrapper.overruleSigns();
+    'cluster.bootstrap': ({ founders }) => {
+      deps.bootstrapper.overruleSigns(founders);
       return {};
     },
     'restore.begin': (file, { requestId, from, origin }) =>

@@ -19,9 +19,9 @@ type Reload = Pick<ReportedModel, 'id' | 'generation'> & { readonly lost: Histor
 const reloadTakesMs = 15_000;
 
 const remedies = {
-  'history-lost': `Copy the file from the router's data directory, and see what differs: \`quorate diff -f FILE\`. Routers with the scope \`own\` hold only their parts, so copy the file of each: \`quorate routers --json\` lists them. Make the changes that you need again, and then end this alarm: \`quorate routers adopt\`. Or restore a backup that contains them, which discards all later changes: \`quorate restore FILE\`.`,
+  'history-lost': `Copy the file from the router's data directory, and see what differs: \`quorate diff -f FILE\`. Routers with the scope \`own\` hold only their parts, so copy the file of each: \`quorate routers --json\` lists them. Bring back what is missing with \`quorate import FILE\`, and then end this alarm: \`quorate routers adopt\`. Or restore a backup that contains them, which discards all later changes: \`quorate restore FILE\`.`,
   'router-differs':
-    "The router may have changes that this cluster has lost. Copy the named file, or else model.json, from its data directory, and see what differs: `quorate diff -f FILE`. Then make all routers load this cluster's model, which ends this alarm: `quorate routers adopt`.",
+    "The router may have changes that this cluster has lost. Copy the named file, or else model.json, from its data directory, and see what differs: `quorate diff -f FILE`. `quorate import FILE` adds what is missing. Then make all routers load this cluster's model, which ends this alarm: `quorate routers adopt`.",
   'routers-not-following': `If that data still exists, start its controllers, or replace the whole model of this cluster with its newest backup (\`quorate restore FILE\`). Otherwise the routers may hold the only copy, so first keep it: copy model.json from the data directory of a router, and run \`quorate import model.json\`. Only then make the routers discard their model and follow this cluster, which also ends this alarm: \`quorate routers adopt\`.`,
 };
 

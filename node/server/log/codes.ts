@@ -167,13 +167,13 @@ export const logCodes = {
     meaning:
       'Routers had changes that this cluster does not have, because it was started from older copies or from a backup. Each of them keeps its model in a file, and reloads.',
     remedy:
-      'Make the changes that you need again, from the file that the alarm names. Then end the alarm with `quorate routers adopt`.',
+      'Bring back what is missing from the file that the alarm names, with `quorate import FILE`. Then end the alarm with `quorate routers adopt`.',
   },
   'router-differs': {
     meaning:
       'The entities of a router differ from those that the cluster had at the same position. The router was told to keep its model in a file, and to reload.',
     remedy:
-      "Look at the file that the alarm names, and end the alarm with `quorate routers adopt`. If it happens again, check whether the router's program changes the entities that it is given.",
+      "Compare the file that the alarm names with `quorate diff -f FILE`, add what is missing with `quorate import FILE`, and end the alarm with `quorate routers adopt`. If it happens again, check whether the router's program changes the entities that it is given.",
   },
   'late-join-refused': {
     meaning:

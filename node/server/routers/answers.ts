@@ -166,7 +166,8 @@ export class RouterAnswers {
     // name request the model. Reject those routers.
     if (isOtherCluster(clusterId, this.#options.endpoints()))
       throw new QuorateError('timeline-conflict', `the router follows another cluster (cluster id ${clusterId})`, {
-        remedy: 'Start that cluster again, or make its routers follow this one: `quorate routers adopt`.',
+        remedy:
+          'Start that cluster again. Otherwise, keep its model with `quorate import model.json`, and then make its routers follow this cluster: `quorate routers adopt`.',
       });
     const disabled = refusalByModel(router, this.#options.model);
     if (disabled !== null) {

@@ -58,6 +58,8 @@ const listenMs = 500;
 const askTimeoutMs = 2_000;
 /** Lifetime of a promise. A founder that needs longer is assumed to have failed. */
 const promiseMs = 10_000;
+/** How long named founders keep trying. Afterwards the operator's command has ended, and they wait for another. */
+const namedForMs = 60_000;
 
 export class Bootstrapper {
   readonly #context: Context;
@@ -68,6 +70,8 @@ export class Bootstrapper {
   #lastReason = '';
   /** Whether this controller is starting a cluster with itself as the only voter, or trying to. */
   #beginsAlone = false;
+  /** The founders that an operator has named to a controller without --bootstrap-expect. */
+  #named: { readonly ids: readonly string[]; readonly atMs: number } | undefined;
 
   constructor(context: Context, deps: BootstrapperDeps) {
     this.#context = context;
@@ -114,9 +118,10 @@ export class Bootstrapper {
 
   /**
    * Allows a new cluster despite the evidence of an earlier one, at an operator's request.
+   * @param founders lets a controller without --bootstrap-expect found the cluster with these controllers
    * @throws QuorateError `cluster-exists`
    */
-  overruleSigns(): void {
+  overruleSigns(founders?: readonly string[]): void {
     const { report, earlier } = this.#deps;
     const there = [report.status(), ...this.#fresh()].find(({ clusterId }) => clusterId !== null);
     if (there !== undefined)
@@ -124,6 +129,7 @@ export class Bootstrapper {
         remedy: existingClusterRemedy(there),
       });
     earlier.overrule();
+    this.#named = founders && { ids: founders, atMs: this.#context.clock.monotonicMs() };
   }
 
   /** Adopts the plan that the founder `by` sends once it has all promises. @throws QuorateError `cluster-exists` */
@@ -218,18 +224,16 @@ export class Bootstrapper {
   async #gather(own: NodeStatus): Promise<void> {
     const { config, clock, client, nodeId, log } = this.#context;
     const { bootstrapLock, earlier, adopt } = this.#deps;
-    const expected = config.bootstrapExpect;
-    if (expected === undefined) return;
-    earlier.report();
+    if (config.bootstrapExpect !== undefined) earlier.report();
     if (earlier.sign !== undefined || !earlier.hasSearched || this.#hasPromised(clock.monotonicMs())) return;
-    if (!isFirst(foundersAmong([own, ...this.#fresh()], expected), nodeId)) return;
+    if (!isFirst(this.#foundersAmong([own, ...this.#fresh()]), nodeId)) return;
     // Collect fresh statuses, because the known ones may be stale, and those of an existing cluster may not have
     // arrived yet.
     const heard = new Map(
       [...this.#fresh(), ...(await client.collectStatus(listenMs))].map((status) => [status.node, status]),
     );
     heard.set(nodeId, own);
-    const founders = foundersAmong([...heard.values()], expected);
+    const founders = this.#foundersAmong([...heard.values()]);
     if (!isFirst(founders, nodeId)) return;
     const addedAt = clock.now();
     const plan: ClusterPlan = {
@@ -253,6 +257,13 @@ export class Bootstrapper {
     log.info('began a new cluster', { clusterId: plan.clusterId, voters: plan.members.map(({ id }) => id) });
     await Promise.all(others.map(({ node }) => this.#tell(node, plan)));
     this.#deps.replica.member?.campaign();
+  }
+
+  #foundersAmong(heard: readonly NodeStatus[]): readonly NodeStatus[] {
+    const { config, clock } = this.#context;
+    if (config.bootstrapExpect !== undefined) return foundersAmong(heard, config.bootstrapExpect);
+    const named = this.#named;
+    return named !== undefined && clock.monotonicMs() - named.atMs < namedForMs ? namedFounders(heard, named.ids) : [];
   }
 
   /** Resends the plan to founders that missed it. This stops once there is a leader, which calls them back instead. */
@@ -295,10 +306,26 @@ export class Bootstrapper {
  * any controller knows of a cluster.
  */
 export function foundersAmong(heard: readonly NodeStatus[], expected: number): readonly NodeStatus[] {
-  if (heard.some((status) => status.clusterId !== null || knowsEarlierCluster(status))) return [];
+  if (heard.some(knowsCluster)) return [];
   const waiting = heard.filter((status) => waits(status) && status.bootstrapExpect === expected);
   if (waiting.length < expected) return [];
   return waiting.toSorted((a, b) => (a.node < b.node ? -1 : 1)).slice(0, expected);
+}
+
+/**
+ * The same for founders that an operator has named. Exactly one of them runs without --bootstrap-expect. It comes
+ * first, because the others are too few to begin without it.
+ */
+export function namedFounders(heard: readonly NodeStatus[], ids: readonly string[]): readonly NodeStatus[] {
+  if (heard.some(knowsCluster)) return [];
+  const named = heard.filter(({ node, state }) => state === 'blank' && ids.includes(node));
+  const first = named.find(({ bootstrapExpect }) => bootstrapExpect === null);
+  const others = named.filter(({ bootstrapExpect }) => bootstrapExpect === ids.length);
+  return first !== undefined && others.length === ids.length - 1 ? [first, ...others] : [];
+}
+
+function knowsCluster(status: NodeStatus): boolean {
+  return status.clusterId !== null || knowsEarlierCluster(status);
 }
 
 function isFirst([first]: readonly NodeStatus[], nodeId: string): boolean {

@@ -7,6 +7,8 @@
  */
 import * as z from 'zod';
 import { parseJson } from '../../../messaging/clients/api/client.js';
+import { shellCommands } from '../../../messaging/rules/health/commands.js';
+import { survivingCopiesAdvice } from '../../../messaging/rules/health/copies.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { formatPosition, positionSchema } from '../../../messaging/wire/position.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
@@ -128,8 +130,7 @@ export class EarlierCluster {
       code: alarm,
       severity: 'error',
       message: `${nodeId} does not begin a new cluster, because one named ${cluster} has existed: ${this.sign}`,
-      remedy:
-        'Start the members of that cluster on their data directories; check that their volumes are mounted. If its data is lost, restore a backup: `quorate bootstrap --recover-from FILE`. To begin an empty cluster instead: `quorate bootstrap`.',
+      remedy: `Start the members of that cluster on their data directories; check that their volumes are mounted. ${survivingCopiesAdvice(shellCommands.restore, true)}`,
     });
   }
 

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/connection.js';
 import { openPastLeafNodes } from '../../../messaging/nats/past-leaf-nodes.js';
+import { saveFromDisk } from '../../../messaging/rules/health/copies.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 
 const refusedWaitMs = 5_000;
@@ -8,8 +9,7 @@ const refusalsPerWarning = 60;
 
 /** A deployed controller waits while NATS refuses it, because its service manager would give up after a few starts. */
 export async function openWhenAccepted(options: ConnectionOptions): Promise<NatsConnection> {
-  const remedy =
-    'If the NATS servers have lost their state, run `quorate auth push`. If `quorate auth list` shows this key as revoked, replace the controller.';
+  const remedy = `If the NATS servers have lost their state, run \`quorate auth push\`. If \`quorate auth list\` shows this key as revoked, replace the controller. To keep its data, stop it, and run ${saveFromDisk}.`;
   for (let refusals = 0; ; refusals += 1) {
     try {
       return await openPastLeafNodes(options);

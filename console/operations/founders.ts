@@ -1,0 +1,59 @@
+/** Decides which blank controllers begin an empty cluster when an operator asks for one. */
+
+import { dirname } from 'node:path';
+import { tryOr } from '../../messaging/util/try-or.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import { folderFlags } from '../admin/auth/folder-flags.js';
+import { readPlan, stayingHosts } from '../admin/auth/plan-file.js';
+import { AuthStore } from '../admin/auth/store.js';
+import { listed } from '../presentation/format.js';
+import { isNewer } from '../presentation/versions.js';
+
+type Blank = Pick<NodeStatus, 'node' | 'bootstrapExpect' | 'version'>;
+
+/** The hosts that replace those of a lost cluster. `first` runs without --bootstrap-expect, so that they wait. */
+export interface Replanned {
+  readonly founders: readonly string[];
+  readonly first: string;
+  /** The flag that names their key folder in a command. */
+  readonly dirFlag: string;
+}
+
+/** Reads the plan of the key folder that holds this authority. Undefined unless its hosts replace lost ones. */
+export function replannedHosts(authorityFile: string | undefined): Replanned | undefined {
+  if (authorityFile === undefined) return undefined;
+  const store = new AuthStore(dirname(dirname(authorityFile)));
+  const plan = tryOr(() => readPlan(store), null);
+  if (plan?.platform !== 'systemd' || plan.restoreOn === undefined) return undefined;
+  const founders = stayingHosts(plan).flatMap(({ id, founder }) => (founder ? [id] : []));
+  return founders.length === plan.founders
+    ? { founders, first: plan.restoreOn, dirFlag: folderFlags(store).dir }
+    : undefined;
+}
+
+/**
+ * Returns the controllers to ask. If `first` is set, that controller must be told who its fellow founders are.
+ * @throws QuorateError `check-failed` unless a complete set of founders answers
+ */
+export function chooseFounders<Status extends Blank>(
+  blanks: readonly Status[],
+  replanned: Replanned | undefined,
+): { readonly founders: readonly Status[]; readonly first?: string } {
+  const waiting = blanks.filter(({ bootstrapExpect }) => bootstrapExpect !== null);
+  const groups = Map.groupBy(waiting, ({ bootstrapExpect }) => bootstrapExpect ?? 0);
+  if ([...groups].some(([expected, { length }]) => length >= expected)) return { founders: waiting };
+
+  const refusal = (remedy: string) =>
+    new QuorateError('check-failed', 'too few blank controllers with --bootstrap-expect are reachable', { remedy });
+  if (replanned === undefined)
+    throw refusal(
+      'Start N controllers with --bootstrap-expect N; `quorate status` lists the reachable ones. For hosts that replace lost ones, use the context that `quorate deploy plan` added.',
+    );
+  const silent = replanned.founders.filter((id) => !blanks.some(({ node }) => node === id));
+  if (silent.length > 0) throw refusal(`All planned hosts must answer. Install or start ${listed(silent)}.`);
+  const { first } = replanned;
+  if (blanks.some(({ node, version }) => node === first && isNewer('0.8.0', version)))
+    throw refusal(`Install Quorate 0.8.0 or later on the host of ${first}, and restart its controller.`);
+  return { founders: blanks.filter(({ node }) => replanned.founders.includes(node)), first };
+}
