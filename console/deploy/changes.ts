@@ -54,7 +54,7 @@ export function userChanges({ user, home }: Pick<Service, 'user' | 'home'>): rea
  * Returns the stats of a path, or undefined if it does not exist. Symbolic links are rejected, because a service could
  * place one in a folder that it may write to, and so redirect root's writes.
  */
-function statOf(path: string, kind: 'file' | 'folder'): Stats | undefined {
+export function statOf(path: string, kind: 'file' | 'folder'): Stats | undefined {
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (found === undefined || (kind === 'file' ? found.isFile() : found.isDirectory())) return found;
   throw new QuorateError('invalid-path', `${path} is not a regular ${kind}`, {

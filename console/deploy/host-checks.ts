@@ -1,7 +1,7 @@
 /** The checks that run before an installation. They change nothing on the host. */
 
 import { lookup } from 'node:dns/promises';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import * as z from 'zod';
@@ -19,6 +19,7 @@ import type { Bundle } from './bundle.js';
 import * as at from './layout.js';
 import { hostConfigPaths } from './layout.js';
 import { reachFindings } from './programs.js';
+import { dataEntries } from './removal.js';
 import type { HostFile } from './services.js';
 import { outputOf, unitState } from './system.js';
 
@@ -106,7 +107,7 @@ export interface Occupancy {
 }
 
 export function readOccupancy(): Occupancy {
-  const hasData = existsSync(at.dataFolder) && readdirSync(at.dataFolder).some((name) => name !== 'lost+found');
+  const hasData = dataEntries().length > 0;
   const config = hostConfigPaths.controller;
   return {
     installed: readRecord(),
@@ -125,8 +126,26 @@ export function readRecord(): Installed | null {
   });
 }
 
-export const uninstallAdvice =
-  'To reuse this host, delete that controller with `quorate deploy uninstall --delete-data`.';
+const setAside = 'run `quorate deploy uninstall --set-aside` on that host, which keeps its data and its backups';
+
+/** The remedy for a host that has another controller than the wanted one. This function is pure. */
+export function occupiedRemedy(
+  installed: Omit<Installed, 'madeAt'>,
+  wanted: Omit<Installed, 'madeAt'>,
+  isMember: boolean | 'unknown',
+): string {
+  const { id, cluster, account } = installed;
+  if (cluster !== wanted.cluster) return `Choose another host. If ${cluster} no longer needs ${id}, ${setAside}.`;
+  if (account !== wanted.account) {
+    const replan = `plan this host as ${id} (see "Replacing all keys" in docs/guides/security.md), and `;
+    return `To replace all keys of this cluster and keep its data, as after the loss of the key folder, ${id === wanted.id ? '' : replan}give --new-keys to \`deploy install\`. Only to begin with an empty model, ${setAside}.`;
+  }
+  if (isMember === true)
+    return `${id} is a member of the cluster, so choose another host. If its address has changed, see "Move hosts" in docs/guides/deployment.md.`;
+  if (isMember === false) return `${id} is no longer needed as a member. To reuse its host, ${setAside}.`;
+  return `If ${id} is still a member, use its own bundle on this host. Otherwise, ${setAside}.`;
+}
+
 const clearHost = `To reuse this host, run \`systemctl disable --now quorate-controller quorate-nats\`, and move ${[hostConfigPaths.controller, at.recordFile, at.keysFolder, at.dataFolder, at.natsStateFolder].join(' ')} away.`;
 
 /**
@@ -139,13 +158,17 @@ export function occupancyFinding(bundle: Bundle, { installed, leftover, hasKey }
     return fail(check, `${leftover} belongs to a controller that no bundle has installed`, clearHost);
   if (installed !== null && (installed.cluster !== bundle.cluster || installed.id !== bundle.id)) {
     const other = installed.account === bundle.account ? 'the cluster' : 'another deployment, named';
-    return fail(check, `this host has ${installed.id} of ${other} ${installed.cluster}`, uninstallAdvice);
+    return fail(
+      check,
+      `this host has ${installed.id} of ${other} ${installed.cluster}`,
+      occupiedRemedy(installed, bundle, 'unknown'),
+    );
   }
   if (installed !== null && installed.account !== bundle.account && !newKeys)
     return fail(
       check,
       `this host has ${installed.id} of another deployment, named ${installed.cluster}`,
-      `To replace all keys of this cluster and keep its data, give --new-keys. ${uninstallAdvice}`,
+      occupiedRemedy(installed, bundle, 'unknown'),
     );
   if (installed !== null && installed.madeAt > bundle.madeAt)
     return fail(

@@ -19,6 +19,10 @@ export const savedFolder = '/var/lib/quorate-deploy';
 /** Exists until an upgrade is final or rolled back, and keeps the leader from raising feature gates. */
 export const upgradePendingFile = `${configFolder}/upgrade-pending`;
 export const dataFolder = '/var/lib/quorate';
+/** Holds the data of earlier controllers. It is on their disk, so setting data aside needs no free space. */
+export const dataAsideFolder = `${dataFolder}/set-aside`;
+/** Holds their keys and settings, which only root may read. */
+export const configAsideFolder = `${configFolder}/set-aside`;
 export const natsStateFolder = '/var/lib/quorate-nats';
 export const routerFolder = '/var/lib/quorate-router';
 export const unitFolder = '/etc/systemd/system';

@@ -8,7 +8,7 @@ import { versionRangeSchema } from '../../messaging/wire/protocol.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { createOperatorDeployment, type NewOperatorDeployment } from '../admin/auth/operator/index.js';
 import { AuthStore } from '../admin/auth/store.js';
-import { recordSchema, uninstallAdvice } from './host-checks.js';
+import { occupiedRemedy, recordSchema } from './host-checks.js';
 import { recordFile } from './layout.js';
 import { firstPlan } from './plan.js';
 import { gatesFinding } from './rolling/checks.js';
@@ -19,8 +19,19 @@ const versionSchema = z.object({ version: z.string(), protocol: versionRangeSche
 
 type NewHost = Login & Omit<NewOperatorDeployment, 'hosts' | 'now'> & { readonly id: string };
 
+interface Cluster {
+  readonly account: string;
+  readonly raised: readonly string[];
+  /** The members, except one that the new host is to replace. */
+  readonly staying: readonly string[];
+}
+
 /** Checks a new host for the faults that would stop its installation or its join. */
-export async function newHostFinding(host: NewHost, raised: readonly string[], options: SshOptions): Promise<Finding> {
+export async function newHostFinding(
+  host: NewHost,
+  { account, raised, staying }: Cluster,
+  options: SshOptions,
+): Promise<Finding> {
   const check = 'host-ready';
   const { failure, stdout, stderr } = await runSsh(host, [...quorateWords, 'version', '--json'], '', options);
   const remedy = `Make \`${sshLine(host, ['true'])}\` work without a password, and install Node and Quorate there below /usr or /usr/local.`;
@@ -28,7 +39,11 @@ export async function newHostFinding(host: NewHost, raised: readonly string[], o
     return fail(check, `quorate cannot be run on ${host.address}: ${failure}`, `${stderr}\n${remedy}`.trim());
   const record = recordSchema.safeParse(objectIn(await runSsh(host, ['cat', recordFile], '', options))).data;
   if (record !== undefined && record.id !== host.id)
-    return fail(check, `${host.address} is the host of ${record.id} of ${record.cluster} already`, uninstallAdvice);
+    return fail(
+      check,
+      `${host.address} is the host of ${record.id} of ${record.cluster} already`,
+      occupiedRemedy(record, { ...host, account }, staying.includes(record.id)),
+    );
   const program = versionSchema.safeParse(objectIn({ stdout })).data;
   const features = program && gatesFinding(program.version, program.protocol, raised);
   if (features?.outcome === 'fail')

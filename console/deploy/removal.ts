@@ -1,16 +1,17 @@
 /** Lists the changes that remove the controller and the NATS server from a host. A router on the host is not affected. */
-import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, lchownSync, lstatSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type Change, onFiles } from './changes.js';
+import { renameDurably } from '../../messaging/files/atomic-file.js';
+import { makeDirectory } from '../../messaging/files/make-directory.js';
+import { type Change, onFiles, statOf } from './changes.js';
 import * as at from './layout.js';
 import { outputOf, run } from './system.js';
 
 /** The controller stops first, because it needs NATS to transfer its leadership. */
 const units = [at.units.controller, at.units.nats];
 
-/** The record comes last, so that an interrupted removal can be repeated. */
-const dataPaths = [
-  at.dataFolder,
+/** The keys and the settings. */
+const configPaths = [
   at.natsStateFolder,
   ...['', '.new', '.old'].map((suffix) => at.savedFolder + suffix),
   at.upgradePendingFile,
@@ -21,15 +22,76 @@ const dataPaths = [
   at.authorityFile,
   at.hostConfigPaths.controller,
   ...units.map((unit) => join(at.unitFolder, `${unit}.d`)),
-  at.recordFile,
 ];
 
-export function removalChanges(deletesData: boolean): readonly Change[] {
-  const paths = deletesData ? dataPaths.filter((path) => existsSync(path)) : [];
+export const unitRemovals = (): readonly Change[] =>
+  units.filter((unit) => existsSync(join(at.unitFolder, unit))).map(unitRemoval);
+
+/** The record comes last, so that an interrupted removal can be repeated. */
+export function deletions(): readonly Change[] {
+  return [at.dataFolder, ...configPaths, at.configAsideFolder, at.recordFile]
+    .filter((path) => existsSync(path))
+    .map((path) => step(path, `delete ${path}`, () => remove(path)));
+}
+
+/** The names in the data folder that belong to the present controller. */
+export function dataEntries(): readonly string[] {
+  const names = existsSync(at.dataFolder) ? readdirSync(at.dataFolder) : [];
+  const isOurs = (path: string): boolean =>
+    path !== at.dataAsideFolder && !(existsSync(path) && isMountPoint(path) && readdirSync(path).length === 0);
+  return names.filter((name) => name !== 'lost+found' && isOurs(join(at.dataFolder, name)));
+}
+
+export interface Aside {
+  readonly data: string;
+  readonly config: string;
+}
+
+export function asideOf(id: string, now: number): Aside {
+  const name = `${id}-${new Date(now).toISOString().replaceAll(/[-:]|\.\d+/g, '')}`;
+  return { data: join(at.dataAsideFolder, name), config: join(at.configAsideFolder, name) };
+}
+
+/** Frees the host for another controller, and deletes nothing. Here too, the record comes last. */
+export function movesAside({ data, config }: Aside): readonly Change[] {
+  const moveConfig = (): void => {
+    for (const path of [...configPaths, at.recordFile]) if (existsSync(path)) move(path, join(config, path));
+  };
   return [
-    ...units.filter((unit) => existsSync(join(at.unitFolder, unit))).map(unitRemoval),
-    ...paths.map((path) => ({ ...onFiles({ path }, `delete ${path}`, () => remove(path)), isOfPath: false })),
+    ...(existsSync(at.dataFolder)
+      ? [step(data, `move the data and the backups to ${data}`, () => moveData(data))]
+      : []),
+    step(config, `move the keys and the settings to ${config}`, moveConfig),
   ];
+}
+
+/** The files are collected under a fixed name, so that an interruption does not split them between two folders. */
+function moveData(target: string): void {
+  const partial = join(at.dataAsideFolder, 'partial');
+  const { uid, gid } = statSync(at.dataFolder);
+  for (const folder of [at.dataAsideFolder, partial]) {
+    if (statOf(folder, 'folder') === undefined) makeDirectory(folder, 0o700);
+    lchownSync(folder, uid, gid);
+  }
+  for (const name of dataEntries()) move(join(at.dataFolder, name), join(partial, name));
+  renameDurably(partial, target);
+}
+
+/** Unlike a rename, `mv` also works between disks. A folder on which a disk is mounted is only emptied. */
+function move(from: string, to: string): void {
+  makeDirectory(dirname(to), 0o700);
+  if (!lstatSync(from).isSymbolicLink() && isMountPoint(from))
+    for (const name of readdirSync(from)) move(join(from, name), join(to, name));
+  else run('mv', '--no-target-directory', '--backup=numbered', from, to);
+}
+
+function step(path: string, title: string, work: () => void): Change {
+  return { ...onFiles({ path }, title, work), isOfPath: false };
+}
+
+function isMountPoint(path: string): boolean {
+  const found = statSync(path);
+  return found.isDirectory() && found.dev !== statSync(dirname(path)).dev;
 }
 
 function unitRemoval(unit: string): Change {
@@ -44,9 +106,7 @@ function unitRemoval(unit: string): Change {
 
 /** A folder on which a disk is mounted is only emptied. */
 function remove(path: string): void {
-  const found = statSync(path);
-  const isMountPoint = found.isDirectory() && found.dev !== statSync(dirname(path)).dev;
-  const doomed = isMountPoint ? readdirSync(path).map((name) => join(path, name)) : [path];
+  const doomed = isMountPoint(path) ? readdirSync(path).map((name) => join(path, name)) : [path];
   for (const each of doomed) rmSync(each, { recursive: true, force: true });
   if (path === at.recordFile && readdirSync(at.configFolder).length === 0) rmdirSync(at.configFolder);
 }

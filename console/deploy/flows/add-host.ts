@@ -202,7 +202,12 @@ async function clusterFindings(
       const options = { ...context, timeoutMs: given.hostTimeoutMs };
       const { cluster, port, trust } = store.read();
       const ports = { port, clusterPort: trust?.clusterPort, leafPort: trust?.leafPort };
-      return [...ofCluster, await newHostFinding({ ...host, ...ports, cluster, user: given.sshUser }, gates, options)];
+      const staying = members.map(({ id }) => id).filter((id) => id !== host.replaces);
+      const present = { account: trust?.account ?? '', raised: gates, staying };
+      return [
+        ...ofCluster,
+        await newHostFinding({ ...host, ...ports, cluster, user: given.sshUser }, present, options),
+      ];
     });
   } catch (error) {
     const { code, message } = toQuorateError(error);

@@ -3,11 +3,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { worseFindings } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
-import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { nameOfGiven, readGiven } from '../../local/given-file.js';
 import { type CheckFlags, confirm, namedInScript, refuseUnnamed, replanning } from '../../terminal/confirm.js';
+import { usageError } from '../../terminal/context.js';
 import { type Bundle, bundleBytesMax, decodeBundle } from '../bundle.js';
 import { certificateFindings, natsConfigFindings } from '../bundle-checks.js';
 import { changesFor } from '../changes.js';
@@ -24,7 +25,7 @@ import {
 import * as at from '../layout.js';
 import { hostConfigPaths } from '../layout.js';
 import { findNatsProgram } from '../programs.js';
-import { removalChanges } from '../removal.js';
+import { type Aside, asideOf, deletions, movesAside, unitRemovals } from '../removal.js';
 import { controllerConfig, controllerService, natsService } from '../services.js';
 import { awaitController } from '../started.js';
 import { controllerEnvironment } from '../system.js';
@@ -93,10 +94,12 @@ const otherOperationMaxMs = 60_000;
 
 export async function uninstall(
   context: HostContext,
-  given: CheckFlags & { readonly deletesData: boolean; readonly acceptsDowntime: boolean },
+  given: CheckFlags & Readonly<Record<'deletesData' | 'setsAside' | 'acceptsDowntime', boolean>>,
 ): Promise<void> {
   const { out } = context;
   const { deletesData, yes } = given;
+  if (deletesData && given.setsAside)
+    throw usageError('--set-aside and --delete-data contradict each other', 'Give one of them.');
   const id = readRecord()?.id;
   if (id === undefined)
     throw new QuorateError('not-found', 'no bundle is installed on this machine', {
@@ -104,12 +107,13 @@ export async function uninstall(
     });
   const report = new Report(out, id, given);
   report.require(systemFindings());
-  const changes = removalChanges(deletesData);
+  const aside = given.setsAside ? asideOf(id, Date.now()) : null;
+  const changes = [...unitRemovals(), ...(deletesData ? deletions() : []), ...(aside ? movesAside(aside) : [])];
   let quorum = await quorumFindings(context, id, changes, given.acceptsDowntime);
   const loss = warn(
     'what-is-lost',
     `the keys of ${id} will be deleted, and so will its log, model and backups in ${at.dataFolder}`,
-    'If no other controller holds the model, first run `quorate snapshot save FILE` on your machine.',
+    'To free the host and keep them, give --set-aside instead.',
   );
   report.check([...quorum, ...(deletesData ? [loss] : [])]);
   if (!given.dryRun && changes.length > 0) {
@@ -135,7 +139,7 @@ export async function uninstall(
       report.apply(reserved);
     },
   );
-  const kept = `its data stays in ${at.dataFolder}, and its keys in ${at.configFolder}`;
+  const kept = aside ? asideClause(aside) : `its data stays in ${at.dataFolder}, and its keys in ${at.configFolder}`;
   await report.end(async () =>
     ok('uninstalled', `${id} is uninstalled; ${deletesData ? `its keys and ${at.dataFolder} are deleted` : kept}`),
   );
@@ -143,4 +147,12 @@ export async function uninstall(
     out.note(
       `If ${id} is still a member and will not return, run on your machine: quorate deploy remove ${shellOperands(id)}`,
     );
+}
+
+function asideClause({ data, config }: Aside): string {
+  const hasModel = existsSync(`${data}/model.db`);
+  const where = hasModel
+    ? `its data and its backups are in ${data}`
+    : `${at.dataFolder} held no model, a data directory elsewhere stays as it is`;
+  return `${where}, and its keys are in ${config}. To read its model: \`quorate snapshot save FILE --data-dir ${hasModel ? shellWord(data) : 'DIR'}\``;
 }

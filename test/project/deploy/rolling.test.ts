@@ -297,7 +297,8 @@ test('a new host is refused for its version or its controller, and may have an o
   const old = '#!/bin/sh\nexit 2';
   const judged = async (programs: Record<string, string>, raised: string[] = []) => {
     const options = hostWith({ 'local/quorate': '#!/usr/bin/env node\n', ...programs });
-    return (await newHostFinding({ ...planned, cluster: 'c' }, raised, options)).sentence;
+    return (await newHostFinding({ ...planned, cluster: 'c' }, { account: 'A', raised, staying: [] }, options))
+      .sentence;
   };
   t.regex(await judged({ 'local/node': node, 'system/node': old }), /is reachable/);
   t.regex(await judged({ 'local/node': old, 'system/node': node }), /is reachable/);

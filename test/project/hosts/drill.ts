@@ -14,7 +14,16 @@ import { eventually } from '../../support/wait.js';
 import { type Machine, Machines, machinesRefused } from './machines.js';
 import { sshRefused } from './sshd.js';
 
-const drillNames = ['two-lost', 'same-addresses', 'empty-cluster', 'new-addresses', 'standalone'] as const;
+const drillNames = [
+  'two-lost',
+  'same-addresses',
+  'empty-cluster',
+  'new-addresses',
+  'standalone',
+  'moved',
+  'only-routers',
+  'returned-host',
+] as const;
 type DrillName = (typeof drillNames)[number];
 
 export const cluster = 'production';

@@ -83,6 +83,10 @@ export const deployUninstallCommand = defineCommand({
   description:
     'Run it as root. It stops both services and removes their units, unless that would cost the cluster its quorum. The data, the keys and the settings stay, so `quorate deploy install` brings the same controller back. It does not change the members of the cluster: run `quorate deploy remove` first if the host leaves for good. The package, the system users and a router on this host stay.',
   settings: {
+    setsAside: switchSetting({
+      flag: 'set-aside',
+      describe: `Free the host for another controller: move the data and the backups to ${at.dataAsideFolder}, and the keys and the settings to ${at.configAsideFolder}`,
+    }),
     deletesData: switchSetting({
       flag: 'delete-data',
       describe: `Also delete the keys, the settings, and ${at.dataFolder} with its backups; this cannot be undone`,
@@ -95,6 +99,7 @@ export const deployUninstallCommand = defineCommand({
   },
   examples: {
     'Remove the services': 'quorate deploy uninstall',
+    'Reuse the host, and keep the old data': 'quorate deploy uninstall --set-aside',
     'What would be deleted with the data?': 'quorate deploy uninstall --delete-data --dry-run',
   },
   run: async (context, given) => (await loadInstall()).uninstall({ ...context, asHostController }, given),
