@@ -71,7 +71,9 @@ export function inspectDirectory(directory: string, options: InspectOptions = {}
   const model = inspectModel(directory, raft, thorough);
   // If another process has locked the directory in the meantime, the facts may be inconsistent, so discard them.
   if (options.lockedByUs !== true && isDirectoryLocked(directory)) return { ...blank, locked: true };
-  return { directory, exists, locked, raft: thorough ? withDamagedEntries(directory, raft, model) : raft, model };
+  // The mark of an earlier release may blame an intact entry, so a refusal names those that are really damaged.
+  const readsEntries = thorough || raft.damage.length > 0;
+  return { directory, exists, locked, raft: readsEntries ? withDamagedEntries(directory, raft, model) : raft, model };
 }
 
 /**

@@ -63,20 +63,19 @@ export function repairEmptyEntries(database: Connection, state: StateRows, bound
 
 /**
  * The empty entries with the checksum 0 that are otherwise intact. No checksum protects the term of such an entry, so
- * it must fit between the terms of its neighbours.
+ * it must fit the terms of its neighbours.
  */
 function entriesWithoutChecksum(database: Connection, { compactionPoint, currentTerm }: LogBounds): EntryRow[] {
-  const termAt = (index: Index): Term | undefined => rowAt(database, index)?.[1];
+  const hasFittingTerm = ([index, term]: EntryRow): boolean => {
+    if (term < (rowAt(database, index - 1)?.[1] ?? compactionPoint.term)) return false;
+    const next = rowAt(database, index + 1);
+    if (next === undefined) return term <= currentTerm;
+    // A leader begins its term with an empty entry, so any other entry has the term of the one before it.
+    return isEmptyRow(next) ? term <= next[1] : term === next[1];
+  };
   // The length is in the header of a row, so SQLite skips large entries without reading their data.
-  return database
-    .prepare<[], EntryRow>(`${selectRows} WHERE length(data) = 0 AND crc = 0`)
-    .raw()
-    .all()
-    .filter(isEmptyRow)
-    .filter(
-      ([index, term]) =>
-        term >= (termAt(index - 1) ?? compactionPoint.term) && term <= (termAt(index + 1) ?? currentTerm),
-    );
+  const rows = database.prepare<[], EntryRow>(`${selectRows} WHERE length(data) = 0 AND crc = 0`).raw().all();
+  return rows.filter((row) => isEmptyRow(row) && hasFittingTerm(row));
 }
 
 function rowAt(database: Connection, index: Index): EntryRow | undefined {

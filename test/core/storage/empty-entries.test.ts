@@ -70,6 +70,7 @@ const damaged: Record<string, Traces> = {
   'an entry that lost its data and checksum': { sql: "UPDATE entries SET crc = 0, data = x'' WHERE idx = 3" },
   'data in an empty entry': { sql: `${zeroed} UPDATE entries SET data = x'02' WHERE idx = 2` },
   'a term above that of the next entry': { sql: `${zeroed} UPDATE entries SET term = 3 WHERE idx = 2` },
+  'a term below that of its own leader': { sql: `${zeroed} UPDATE entries SET term = 1 WHERE idx = 2` },
   'a term below that of the entry before': { sql: `${zeroed} UPDATE entries SET term = 1 WHERE idx = 4` },
   'a term above the current one': { sql: `${zeroed} UPDATE entries SET term = 5 WHERE idx = 5` },
 };
@@ -81,3 +82,8 @@ for (const [name, traces] of Object.entries(damaged))
     openStorage({ ...about, directory }).close();
     t.true(isMarked(directory));
   });
+
+test.serial('a start names the damaged entry, although the mark blames an intact one', async (t) => {
+  const directory = await directoryWith({ mark: blaming(2), sql: "UPDATE entries SET data = x'02' WHERE idx = 3" });
+  t.regex(inspectDirectory(directory).raft.damage.join(' '), /do not match their checksum: 3\./);
+});
