@@ -4,6 +4,7 @@ import type { Deployment } from '../admin/auth/deployment.js';
 import { FolderError } from '../admin/auth/folder-flags.js';
 import { type HostsPlan, type PlannedHost, stayingHosts } from '../admin/auth/plan-file.js';
 import type { Bundle } from './bundle.js';
+import { type Move, moveCommand, sshFlag } from './move.js';
 
 export function firstPlan(addresses: readonly string[]): HostsPlan {
   const hosts = addresses.map((address, at) => ({ id: `ctrl${at + 1}`, address, founder: true }));
@@ -23,15 +24,17 @@ export function successorPlan(lost: HostsPlan, addresses: readonly string[], nam
 /** Other addresses need both: no NATS server of the deployment answers, and the operator can confirm by name. */
 export function relocationRefusal(
   stored: HostsPlan,
-  asked: Readonly<{ cluster: string; hosts: readonly string[]; answers: boolean; canConfirm: boolean }>,
+  asked: Move & Readonly<{ cluster: string; answers: boolean; canConfirm: boolean }>,
 ): FolderError | null {
   if (asked.canConfirm && !asked.answers) return null;
   const addresses = stayingHosts(stored).map(({ address }) => address);
-  const confirmed = `--hosts ${shellWord(asked.hosts.join(','))} --yes ${shellOption('i-understand', asked.cluster)}`;
+  const confirmed = `--hosts ${shellWord(asked.hosts.join(','))} --yes ${shellOption('i-understand', asked.cluster)}${sshFlag(asked.sshUser)}`;
+  const move = (dir: string): string =>
+    `If hosts have only moved, with their disks: \`${moveCommand(stored, asked)}${dir}\`.`;
   return new FolderError('already-exists', `the cluster is planned for ${addresses.join(', ')}`, ({ dir }) =>
     asked.answers
-      ? `One of its NATS servers answers. Change its hosts with \`quorate deploy add ADDRESS${dir}\` and \`quorate deploy remove ID${dir}\`. If it has no quorum, see \`quorate status\` first.`
-      : `Start these hosts if you can. If all are lost, plan the hosts for a restore, with the same authority: \`quorate deploy plan ${confirmed}${dir}\`. Only if the cluster has never run, move the folder away and plan again.`,
+      ? `One of its NATS servers answers. ${move(dir)} Otherwise, change its hosts with \`quorate deploy add ADDRESS${dir}\` and \`quorate deploy remove ID${dir}\`. If it has no quorum, see \`quorate status\` first.`
+      : `Start these hosts if you can. ${move(dir)} If all are lost, plan the hosts for a restore, with the same authority: \`quorate deploy plan ${confirmed}${dir}\`. Only if the cluster has never run, move the folder away and plan again.`,
   );
 }
 

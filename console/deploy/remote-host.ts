@@ -18,6 +18,7 @@ import { savedFolder } from './layout.js';
 import type { PackageFile } from './package-file.js';
 import { downtimeAdvice } from './quorum-check.js';
 import {
+  changedHostKey,
   type Login,
   remoteWord,
   runSsh,
@@ -135,6 +136,11 @@ export class RemoteHost {
 
   get id(): string {
     return this.planned.id;
+  }
+
+  /** Set if the operator's settings have made ssh accept a changed key. */
+  get changedKey(): ReturnType<typeof changedHostKey> {
+    return changedHostKey(this.#login, this.#session.stderr());
   }
 
   get goBackLine(): string {

@@ -32,6 +32,7 @@ export interface SshSession {
   readonly input: Writable;
   readonly ended: Promise<SshResult>;
   stdout(): string;
+  stderr(): string;
   /** Lets the session run beyond its time limit. */
   keepOpen(): void;
   kill(): void;
@@ -39,6 +40,8 @@ export interface SshSession {
 
 /** With these options, ssh gives up a host that has not answered for 20 s. */
 const sshOptions = ['-T', '-oConnectTimeout=20', '-oServerAliveInterval=5', '-oServerAliveCountMax=3'];
+/** The exit code with which ssh reports an error of its own. */
+const sshErrorCode = 255;
 /** Only the end of a longer output is kept. */
 const outputBytesMax = 64 * 1024;
 /** A proxy or a connection master may keep the output of ssh open after ssh has exited. */
@@ -57,6 +60,19 @@ export function sshLine({ user, address }: Login, words: readonly string[]): str
   return `ssh ${shellWord(`${user}@${address}`)} ${asRoot(user, words)}`;
 }
 
+/** Null unless ssh has reported that the key of the host differs from the known one. */
+export function changedHostKey(login: Login, stderr: string): { cause: string; remedy: string } | null {
+  if (!stderr.includes('REMOTE HOST IDENTIFICATION HAS CHANGED')) return null;
+  const fingerprint = /SHA256:[\w+/]+/.exec(stderr)?.[0] ?? 'the new fingerprint';
+  const file = /^Offending \S+ key in (.+):\d+/m.exec(stderr)?.[1];
+  const name = /ost key for (\S+) has changed/.exec(stderr)?.[1] ?? login.address;
+  const forget = `ssh-keygen${file === undefined ? '' : ` -f ${shellWord(file)}`} -R ${shellWord(name)}`;
+  return {
+    cause: `the ssh host key of ${login.address} has changed`,
+    remedy: `A reinstalled machine has a new key, but so has an impostor. Compare ${fingerprint} with the key on the machine's own console. If they match, run \`${forget}\`, and accept the new key with \`${sshLine(login, ['true'])}\`.`,
+  };
+}
+
 export function startSsh({ user, address }: Login, words: readonly string[], options: SshOptions): SshSession {
   const { env, signal, timeoutMs } = options;
   const ssh = spawn('ssh', [...sshOptions, '-l', user, '--', address, asRoot(user, words)], { env, signal });
@@ -71,7 +87,14 @@ export function startSsh({ user, address }: Login, words: readonly string[], opt
   const end = (code: number | null, failure: string | null): void => {
     clearTimeout(deadline);
     ssh.kill('SIGKILL');
-    resolve({ code, failure, stdout: output.stdout.toString(), stderr: output.stderr.toString().trim() });
+    const stderr = output.stderr.toString().trim();
+    const changed = code === sshErrorCode ? changedHostKey({ user, address }, stderr) : null;
+    resolve({
+      code,
+      failure: changed?.cause ?? failure,
+      stdout: output.stdout.toString(),
+      stderr: changed?.remedy ?? stderr,
+    });
   };
   const exited = (code: number | null, endedBy: string | null): void =>
     end(code, code === 0 ? null : `ssh failed with ${endedBy ?? `exit code ${code}`}`);
@@ -83,6 +106,7 @@ export function startSsh({ user, address }: Login, words: readonly string[], opt
     input: ssh.stdin,
     ended,
     stdout: () => output.stdout.toString(),
+    stderr: () => output.stderr.toString(),
     keepOpen: () => clearTimeout(deadline),
     kill: () => end(null, 'ssh was stopped'),
   };
@@ -123,10 +147,11 @@ export const quorateWords = ['sh', '-c', withPath, 'sh', 'quorate'];
  * @throws QuorateError `operation-failed`
  */
 export async function installThroughSsh(
-  host: Login & { readonly bundle: string },
+  host: Login & { readonly bundle: string; readonly acceptsDowntime?: boolean },
   options: SshOptions,
 ): Promise<string> {
   const words = [...quorateWords, 'deploy', 'install', '-', '--timeout', `${Math.ceil(options.timeoutMs / 1_000)}s`];
+  if (host.acceptsDowntime === true) words.push('--accept-downtime');
   const { failure, stdout, stderr } = await runSsh(host, words, readFileSync(host.bundle), withTimeToDiagnose(options));
   if (failure === null) return `${stderr}\n${stdout}`.trim();
   throw new QuorateError('operation-failed', `the bundle was not installed on ${host.address}: ${failure}`, {

@@ -103,8 +103,10 @@ function withLostHostsAdvice(error: unknown, authorityFile: string | undefined):
   if (!(error instanceof NoServerAnswers) || authorityFile === undefined) return error;
   const directory = dirname(dirname(authorityFile));
   if (!existsSync(join(directory, 'bundles'))) return error;
-  const plan = `quorate deploy plan --hosts HOST,... --i-understand CLUSTER${folderFlags({ directory }).dir}`;
-  const remedy = `${error.remedy} Start the hosts if they are down. Only if all are lost, plan hosts at the same or at new addresses: \`${plan}\``;
+  const { dir } = folderFlags({ directory });
+  const move = `quorate deploy plan --move --hosts HOST,...${dir}`;
+  const plan = `quorate deploy plan --hosts HOST,... --i-understand CLUSTER${dir}`;
+  const remedy = `${error.remedy} Start the hosts if they are down. If they have new addresses, move them with their data: \`${move}\`. Only if all are lost, plan new hosts, to be filled from a disk, a backup or the routers: \`${plan}\`. With --ssh USER, both commands also install the hosts.`;
   return Object.assign(error, { remedy });
 }
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { ownPath } from '../../../messaging/files/own-path.js';
 import { readTextFile, reasonOf } from '../../../messaging/files/text-file.js';
-import { mergeHosts } from '../../../messaging/rules/registers/host-register.js';
+import { lastMoveOf, mergeHosts, movedEntry } from '../../../messaging/rules/registers/host-register.js';
 import { QuorateError, validate } from '../../../messaging/wire/errors.js';
 import { nodeIdSchema } from '../../../messaging/wire/identifiers.js';
 import type { HostEntry } from '../../../messaging/wire/schemas/hosts.js';
@@ -23,6 +23,8 @@ const hostSchema = z.object({
   founder: z.boolean(),
   /** Id of the controller that this host's controller is to replace. */
   replaces: nodeIdSchema.optional(),
+  /** When the host last got another address, in milliseconds since 1970. */
+  movedAt: z.int().min(0).optional(),
 });
 export type PlannedHost = z.infer<typeof hostSchema>;
 
@@ -103,6 +105,7 @@ export function entriesOfPlan({ hosts, retired }: HostsPlan): readonly HostEntry
     ...hosts.map(
       ({ id, address, replaces }): HostEntry => ({ kind: 'host', name: id, revision: 0, address, replaces }),
     ),
+    ...hosts.flatMap(({ id, address, movedAt }) => (movedAt === undefined ? [] : movedEntry(id, address, movedAt))),
     ...retired.map((name): HostEntry => ({ kind: 'host', name, revision: 1 })),
   ];
 }
@@ -119,13 +122,15 @@ export interface KnownHosts {
 
 /**
  * Adds the hosts that other copies of the folder have added, and retires those that they have removed. If two copies
- * have given the same id to different hosts, the cluster's record wins.
+ * have given the same id to different hosts, the cluster's record wins. A host that has moved has the address of its
+ * last move.
  */
 export function withKnownHosts(plan: HostsPlan, { entries, members, isRevoked, isIssuedTwice }: KnownHosts): HostsPlan {
   const ofMembers = [...members].flatMap(([name, address]): HostEntry[] =>
     address === undefined ? [] : [{ kind: 'host', name, revision: 0, address }],
   );
-  const all = mergeHosts(entriesOfPlan(plan), [...entries.filter(({ kind }) => kind === 'host'), ...ofMembers]);
+  const merged = mergeHosts(entriesOfPlan(plan), [...entries, ...ofMembers]);
+  const all = merged.filter(({ kind }) => kind === 'host');
   const hosts = all.flatMap(({ name: id, address, replaces }): PlannedHost[] => {
     const own = plan.hosts.find((each) => each.id === id);
     if (!members.has(id) && (address === undefined || isRevoked(id))) return [];
@@ -140,7 +145,7 @@ export function withKnownHosts(plan: HostsPlan, { entries, members, isRevoked, i
     return at === undefined ? [] : [{ id, address: at, founder: false, replaces }];
   });
   const gone = all.map(({ name }) => name).filter((name) => !hosts.some(({ id }) => id === name));
-  return { ...plan, hosts, retired: gone };
+  return { ...plan, hosts: hosts.map((host) => ({ ...host, ...lastMoveOf(merged, host.id) })), retired: gone };
 }
 
 export const hostOperatorOf = (id: string) =>

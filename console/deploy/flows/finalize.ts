@@ -78,7 +78,7 @@ export async function confirmAndFinalize(
     });
     await finalize(context, given, run);
   }
-  const version = members.statuses.get(members.leader ?? '')?.version ?? null;
+  const version = members.statuses.get(members.leader ?? ids[0] ?? '')?.version ?? null;
   out.result({ version, dryRun: given.dryRun, findings }, () =>
     given.dryRun ? 'Nothing was changed (--dry-run).' : done(out, `Version ${version} is final${inTarget(context)}`),
   );

@@ -8,11 +8,10 @@ import {
 } from '../../../messaging/rules/operations/server-versions.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import type { Access } from '../../admin/auth/access.js';
 import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../../admin/auth/deployment.js';
 import { accessOf, type FolderOptions } from '../../admin/auth/flows/outcome.js';
 import { folderFlags } from '../../admin/auth/folder-flags.js';
-import { answeringServers, mergeIfReachable, operatorMode } from '../../admin/auth/keys.js';
+import { mergeIfReachable, operatorMode } from '../../admin/auth/keys.js';
 import {
   bundleFileOf,
   type HostsPlan,
@@ -24,11 +23,11 @@ import {
   writePlan,
 } from '../../admin/auth/plan-file.js';
 import { AuthStore } from '../../admin/auth/store.js';
-import { listed, plural } from '../../presentation/format.js';
-import { type ConfirmFlags, confirm, namedInScript, refuseWrongName } from '../../terminal/confirm.js';
+import { plural } from '../../presentation/format.js';
+import { type ConfirmFlags, namedInScript } from '../../terminal/confirm.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
-import { isReplacing, relocationRefusal, successorPlan } from '../plan.js';
+import { isReplacing } from '../plan.js';
 import {
   admin,
   installLines,
@@ -38,10 +37,15 @@ import {
   shortPath,
   warnOfAuthority,
 } from './folder.js';
+import type { Installer } from './install-planned.js';
+import type { Procedure } from './relocate.js';
 
 export interface PlanOptions extends FolderOptions, ConfirmFlags {
   readonly cluster?: string;
   readonly hosts?: readonly string[];
+  readonly move: boolean;
+  readonly sshUser?: string;
+  readonly hostTimeoutMs: number;
   /** Returns a new plan, or the stored plan with the changes that the operator has asked for. */
   readonly planOf: (stored: Plan | null) => Plan;
 }
@@ -55,22 +59,49 @@ export async function planDeployment(context: CommandContext, given: PlanOptions
   const cluster = clusterOf(store, given);
   const { stored, isReachable } = await latestPlan(context, store, given);
   const wanted = given.planOf(stored);
-  const moved =
-    stored?.platform === 'systemd' && replacesHosts(stored, given)
-      ? await relocate(context, accessOf(given), stored, { ...given, hosts: checkedHosts(given.hosts), isReachable })
-      : null;
-  const plan = moved ?? wanted;
   if (!store.exists()) refuseForeignContext(context, store, cluster);
+  const installer = await installerOf(context, store, cluster, given);
+  const relocated = await relocate(context, stored, { ...given, isReachable, installer });
+  const plan = relocated?.plan ?? wanted;
+  const due = (relocated?.due ?? (plan.platform === 'systemd' ? stayingHosts(plan) : [])).filter(
+    ({ id }) => !store.exists() || !wasRevoked(store.read(), { role: 'controller', name: id }),
+  );
+  if (relocated === null) await installer?.check(due);
   const made = await (plan.platform === 'systemd'
     ? forHosts(store, cluster, plan, given.dryRun)
     : forKubernetes(store, cluster, plan, given.dryRun));
   const flag = given.dryRun ? '' : keepContext(context, store, made.servers);
-  const lines = moved === null ? made.lines : successorLines(store, moved, made.servers, flag);
-  report(context, { ...made, lines, cluster, store, status: `quorate status${flag}` }, given.dryRun);
+  if (installer !== null && plan.platform === 'systemd' && !given.dryRun) {
+    await installer.install(accessOf(given), plan, due);
+    // Other copies of the folder learn the new addresses from the cluster.
+    if (given.move) await latestPlan(context, store, given);
+  }
+  const steps = [installer === null ? (relocated?.byHand ?? made.lines) : [], relocated?.next(flag) ?? []];
+  const lines = steps.flatMap((step) => (step.length === 0 ? [] : [...step, '']));
+  report(context, { ...made, lines, cluster, store, flag }, given.dryRun);
   for (const warning of [...warningsOf(stored, plan), ...(await imageWarnings(store, plan))]) out.warn(warning);
-  const mayBeLost = stored !== null && given.hosts !== undefined && moved === null && !isReachable;
+  const mayBeLost = stored !== null && given.hosts !== undefined && relocated === null && !isReachable;
   if (mayBeLost) out.warn(`these bundles have the old keys. If the hosts are lost, add ${namedInScript(cluster)}.`);
   if (store.exists()) warnOfAuthority(out, store);
+}
+
+async function installerOf(context: CommandContext, store: AuthStore, cluster: string, given: PlanOptions) {
+  if (given.sshUser === undefined) return null;
+  const { Installer } = await import('./install-planned.js');
+  const account = store.exists() ? inOperatorMode(store.read(), 'a plan').trust.account : '';
+  return new Installer(context, { user: given.sshUser, timeoutMs: given.hostTimeoutMs, cluster, account });
+}
+
+/** Null if the hosts of the stored plan stay. */
+async function relocate(
+  context: CommandContext,
+  stored: Plan | null,
+  given: PlanOptions & { readonly isReachable: boolean; readonly installer: Installer | null },
+): Promise<Procedure | null> {
+  if (stored?.platform !== 'systemd' || !(given.move || replacesHosts(stored, given))) return null;
+  const { moveHosts, replaceLostHosts } = await import('./relocate.js');
+  const relocation = { ...given, hosts: checkedHosts(given.hosts), folder: accessOf(given) };
+  return (given.move ? moveHosts : replaceLostHosts)(context, stored, relocation);
 }
 
 /** The stored plan, with the cluster's current hosts if it answers. */
@@ -223,7 +254,7 @@ async function forKubernetes(store: AuthStore, cluster: string, plan: Kubernetes
 
 function report(
   { out }: CommandContext,
-  { store, cluster, hosts, manifests, lines, status }: Made & { store: AuthStore; cluster: string; status: string },
+  { store, cluster, hosts, manifests, lines, flag }: Made & { store: AuthStore; cluster: string; flag: string },
   dryRun: boolean,
 ): void {
   const folder = shortPath(store.directory);
@@ -233,57 +264,10 @@ function report(
     out.style('dim', '  Back it up, and keep it private: it gives full access.'),
     '',
     ...lines,
-    '',
     'Then, on this machine:',
-    `  ${status}`,
+    `  quorate status${flag}`,
+    '',
+    `The backups are lost with the ${manifests === null ? 'hosts' : 'volumes'} that hold them. Save a copy elsewhere, regularly:`,
+    `  quorate snapshot save ${cluster}.snapshot${flag}`,
   ]);
-}
-
-/** Returns the new plan, after it was confirmed and stored. @throws QuorateError `already-exists`, `not-confirmed` */
-async function relocate(
-  { out, signal }: CommandContext,
-  folder: Access,
-  stored: HostsPlan,
-  given: ConfirmFlags & { readonly hosts: readonly string[]; readonly isReachable: boolean },
-): Promise<HostsPlan> {
-  const { store, deployment } = folder;
-  const { cluster } = deployment;
-  const canConfirm = given.dryRun || (given.yes ? given.understood !== undefined : out.canAsk);
-  // The planned servers are tried even with --nats, so that a wrong address does not pass for silence.
-  const servers = [...new Set([...folder.servers, ...serversOf(deployment)])];
-  const refuseIfAlive = async (): Promise<void> => {
-    const answers = given.isReachable || (canConfirm && (await answeringServers({ ...folder, servers })).length > 0);
-    const refusal = relocationRefusal(stored, { cluster, hosts: given.hosts, answers, canConfirm });
-    if (refusal !== null) throw refusal;
-  };
-  await refuseIfAlive();
-  refuseWrongName(given.understood, cluster);
-  const plan = successorPlan(stored, given.hosts, deployment);
-  const lost = listed(stored.hosts.map(({ id, address }) => `${id} on ${address}`));
-  out.warn(`the new plan revokes the keys of ${lost}. A host that does not answer may still be running.`);
-  if (given.dryRun) return plan;
-  const purpose = 'give up these hosts, and plan new ones';
-  await confirm({ out, signal }, { action: 'replace', word: cluster, purpose, yes: given.yes });
-  if (!given.yes) await refuseIfAlive();
-  const { adoptSuccessor } = await import('../write-bundles.js');
-  const kept = shortPath(await adoptSuccessor(store, plan, Date.now()));
-  out.note(`The old plan is kept in ${kept}. If the old hosts return, see "New addresses" in docs/reference/hosts.md.`);
-  return plan;
-}
-
-function successorLines(store: AuthStore, plan: HostsPlan, servers: readonly string[], flag: string): string[] {
-  return [
-    'Install each bundle as root. The new controllers stay blank, and wait for a snapshot:',
-    ...plan.hosts.map(
-      ({ id, address }) =>
-        `  ssh ${shellWord(`root@${address}`)} quorate deploy install - < ${shellWord(shortPath(bundleFileOf(store, id)))}`,
-    ),
-    '',
-    'Start the cluster from your latest snapshot, and give it the records of this folder:',
-    `  quorate bootstrap --recover-from FILE${flag}`,
-    `  quorate auth push${folderFlags(store).dir}`,
-    '',
-    'On each router, as root:',
-    `  quorate deploy router --nats ${shellWord(servers.join(','))}`,
-  ];
 }

@@ -31,7 +31,7 @@ export function progressOn({ out }: CommandContext): Progress {
   };
 }
 
-export function lockHost(
+export async function lockHost(
   { out, env, signal }: CommandContext,
   given: RemoteOptions,
   host: PlannedHost,
@@ -41,7 +41,9 @@ export function lockHost(
     signal,
     timeoutMs: given.hostTimeoutMs,
   });
-  return out.during(`Logging in to ${host.address}`, locking);
+  const locked = await out.during(`Logging in to ${host.address}`, locking);
+  if (locked.changedKey !== null) out.warn(`${locked.changedKey.cause}. ${locked.changedKey.remedy}`);
+  return locked;
 }
 
 export function commandTo(

@@ -32,7 +32,7 @@ type MemberStatus = Pick<NodeStatus, 'incarnation' | 'version' | 'gates' | 'upgr
   Partial<Pick<NodeStatus, 'raft' | 'operation' | 'state'>>;
 
 export interface Members {
-  /** The members that answer, and acknowledge the leader's entries. */
+  /** The members that answer, and acknowledge the leader's entries, or the standalone controller. */
   readonly healthy: readonly string[];
   /** The members on whose host the NATS server is reported as unusable. */
   readonly withoutNats: readonly string[];
@@ -45,6 +45,9 @@ export interface Members {
   readonly takesWrites: boolean;
   readonly sentence: string;
 }
+
+/** A standalone controller has no quorum to protect, so it restarts without an operation. */
+export const isStandalone = ({ statuses }: Members, id: string): boolean => statuses.get(id)?.state === 'standalone';
 
 const lookEveryMs = 200;
 /** How long a check may fail for a transient reason, such as an election or a late answer. */
@@ -59,7 +62,8 @@ export async function observeMembers({ client, cluster, hosts }: ClusterSession)
 export function membersIn({ rows, health, facts }: ClusterView, hosts: readonly PlannedHost[]) {
   const healthy = rows.filter(
     ({ record, progress, leads }) =>
-      record?.status.state === 'member' && inabilityOf({ progress, leads, status: record.status }) === null,
+      record?.status.state === 'standalone' ||
+      (record?.status.state === 'member' && inabilityOf({ progress, leads, status: record.status }) === null),
   );
   const unusable = natsServersOf(facts).filter(({ state }) => state !== 'up');
   const membersAt = (servers: typeof unusable): readonly string[] =>

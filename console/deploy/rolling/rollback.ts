@@ -15,6 +15,7 @@ import {
   type ClusterSession,
   cancelOperation,
   inOperation,
+  isStandalone,
   membersIn,
   planRestart,
 } from './restart.js';
@@ -95,7 +96,9 @@ export async function rollBack(run: HostRollback, due: readonly Host[]): Promise
     const waiting = `Waiting for ${host.id}`;
     progress.note(`Taking back ${host.id} on ${host.planned.address}`);
     const reserved =
-      voteOf(host.id, seen) === 'voting' ? await progress.during(waiting, reserveAndRollBack(run, host)) : null;
+      voteOf(host.id, seen) === 'voting' && !isStandalone(seen, host.id)
+        ? await progress.during(waiting, reserveAndRollBack(run, host))
+        : null;
     if (reserved !== 'done') {
       if (reserved !== null) seen = await settledMembers(run);
       if (voteOf(host.id, seen) === 'voting' && rest.some(({ id }) => voteOf(id, seen) === 'idle')) {

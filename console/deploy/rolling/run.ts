@@ -20,7 +20,15 @@ import type { RemoteHost } from '../remote-host.js';
 import { bundleOf, writeBundle } from '../write-bundles.js';
 import { gatesFinding, hostFinding, inRollingOrder, lastServerFindings, planFinding } from './checks.js';
 import { endRenewal, recordRenewed, renewedHosts } from './renewal.js';
-import { awaitRecovery, type ClusterSession, inOperation, type Members, planRestart, readMembers } from './restart.js';
+import {
+  awaitRecovery,
+  type ClusterSession,
+  inOperation,
+  isStandalone,
+  type Members,
+  planRestart,
+  readMembers,
+} from './restart.js';
 
 export interface Progress {
   note(line: string): void;
@@ -85,10 +93,6 @@ export async function findingsOf(
     needsNpm: target !== null,
     isNamed,
   };
-  if (due.length > 0 && [...members.statuses.values()].some(({ state }) => state === 'standalone')) {
-    const remedy = `Run \`quorate migrate\` and add hosts first, or ${manualProcedure}`;
-    return [fail('quorum-without-it', 'a standalone controller accepts no writes during a restart', remedy)];
-  }
   const findings = hosts.map((host) => hostFinding(host, members, expected));
   const [first] = due;
   if (first === undefined || findings.some(isFailed)) return findings;
@@ -102,6 +106,10 @@ export async function findingsOf(
   if (newer.length > 0) {
     const limit = 'It is refused if the cluster uses a feature that the package lacks.';
     findings.push(warn('downgrade', `this is a downgrade for ${inOrder(idsOf(newer))}`, limit));
+  }
+  if (isStandalone(members, first.id)) {
+    const sentence = `${first.id} is standalone, so it pauses while it restarts, and accepts no writes`;
+    return [...findings, warn('quorum-without-it', sentence, 'Routers keep their model meanwhile.')];
   }
   const plan = await planRestart(session, first.id, target === null);
   if (plan.before.voters > plan.before.quorum) return [...findings, ...plan.findings];
@@ -188,13 +196,14 @@ async function changeOne(run: RollingRun, host: RemoteHost, members: Members): P
   const { plan, session, target } = run;
   const status = members.healthy.includes(host.id) ? members.statuses.get(host.id) : undefined;
   const keepsVersion = target === null || target.version === status?.version;
-  const planned = await planRestart(session, host.id, keepsVersion);
-  refuseFailed([await checkPlan(session, plan), ...planned.findings]);
+  const planned = isStandalone(members, host.id) ? null : await planRestart(session, host.id, keepsVersion);
+  refuseFailed([await checkPlan(session, plan), ...(planned?.findings ?? [])]);
   const bundle = await newBundle(run, host);
   const restart = (): Promise<void> => host.install(bundle, target, status?.incarnation);
   // The workflow verifies a change of version, unless the cluster supports `restartOnly`. It cannot do that for a member
   // that is down. In both cases, its checks have passed, and the recovery is verified here.
-  const isSupported = status !== undefined && (!keepsVersion || 'restartOnly' in planned.parameters);
+  const isSupported =
+    planned !== null && status !== undefined && (!keepsVersion || 'restartOnly' in planned.parameters);
   await (isSupported ? inOperation(session, planned, restart) : restart());
   return awaitRecovery(session, members, host.id, target?.version);
 }

@@ -50,6 +50,25 @@ export const pushedEntry = (disaster: string): HostEntry => ({
 export const isPushedAfter = ({ entries }: HostRegister, disaster: string): boolean =>
   entries.some((entry) => idOf(entry) === idOf(pushedEntry(disaster)));
 
+/**
+ * Records a new address of a host, in the same form. The host's own entry cannot take it, because earlier releases
+ * remove a host with revision 1.
+ */
+export const movedEntry = (id: string, address: string, movedAt: number): HostEntry => ({
+  kind: 'server',
+  name: `moved:${id}:${address}`,
+  revision: movedAt,
+});
+
+export function lastMoveOf(
+  entries: readonly HostEntry[],
+  id: string,
+): { address: string; movedAt: number } | undefined {
+  const prefix = movedEntry(id, '', 0).name;
+  const [last] = entries.filter(({ name }) => name.startsWith(prefix)).sort((a, b) => b.revision - a.revision);
+  return last && { address: last.name.slice(prefix.length), movedAt: last.revision };
+}
+
 export function mergeHostRegisters(held: HostRegister, added: HostRegister): HostRegister {
   return {
     entries: mergeHosts(held.entries, added.entries),

@@ -70,14 +70,15 @@ async function refuses(t: ExecutionContext, machine: Machine, line: string, expe
 
 test.after.always(() => machines?.end());
 
-chapter('three hosts become a healthy cluster with five commands and three copies', async (t) => {
+chapter('three hosts become a healthy cluster with one command, and a snapshot is saved elsewhere', async (t) => {
   machines = await Machines.create();
   operator = await machines.at('10.0.0.100', 'none');
   reader = new Reader(machines, operator);
-  const blocks = section('Three hosts');
-  const commands = blocks.flatMap(({ lines }) => lines.map(({ command }) => command.split(' ')[0]));
-  t.deepEqual(commands.toSorted(), [...Array(5).fill('quorate'), ...Array(3).fill('scp')]);
-  const transcript = await follow(t, blocks);
+  await Promise.all([1, 2, 3].map(host));
+  const transcript = await follow(t, section('Three hosts'));
+  await operator.succeed('quorate snapshot inspect production.snapshot && rm production.snapshot');
+  // Later chapters install this bundle again.
+  await operator.succeed('scp quorate-auth/bundles/ctrl1.bundle 10.0.0.1:');
   t.regex(transcript, /ctrl1 runs, and waits for the other hosts: it sees 1 of 3/);
   t.regex(transcript, /ctrl3 runs, and is a member of the cluster production/);
   await sees('quorate status', /Healthy: 3 of 3/);
@@ -200,6 +201,11 @@ chapter('a fourth host is added and removed', async (t) => {
   await refuses(t, removed, 'quorate status', /nats-refused/);
   await refuses(t, removed, 'quorate deploy uninstall --delete-data --yes', /--yes alone does not/);
   await removed.succeed('test -s /var/lib/quorate/model.db && ! systemctl is-active quorate-nats quorate-controller');
+  await removed.succeed('cp /etc/quorate/installed.json record');
+  const aside = await removed.succeed('quorate deploy uninstall --set-aside --yes');
+  await removed.succeed(/`(quorate snapshot save .*)`/.exec(aside)?.[1] ?? 'false');
+  // With its record, the host can be uninstalled once more, which also deletes the data that was set aside.
+  await removed.succeed('cp record /etc/quorate/installed.json');
   await follow(t, section('Uninstall'));
   t.is(await removed.succeed('find /etc /var/lib -maxdepth 4 -name "quorate*"'), '');
 });

@@ -77,6 +77,7 @@ test.serial(
     t.regex((await run(`${three} --dir ${folder}-2`)).stderr, /there is a context production already/);
     const second = await run(`deploy plan --cluster staging --hosts fd00::1 --dir ${folder}-2`);
     t.regex(second.stdout, /scp .* 'root@\[fd00::1\]:'\n[\s\S]*quorate status --context staging/);
+    t.regex(second.stdout, /lost with the hosts.*\n +quorate snapshot save staging\.snapshot .*--context staging/);
     t.regex(second.stderr, /1 controller survives no failure/);
   },
 );
@@ -104,7 +105,7 @@ test.serial('a standalone plan starts its controller alone only until it gets a 
 test('other addresses are planned only for a silent cluster, and with its name', (t) => {
   const rows = [
     [false, true, null],
-    [false, false, /^Start these hosts.*--hosts b --yes --i-understand lab`/],
+    [false, false, /^Start these hosts.*--move --hosts b`.*--hosts b --yes --i-understand lab`/],
     [true, true, /^One of its NATS servers answers/],
     [true, false, /^One of its NATS servers answers/],
   ] as const;
@@ -119,16 +120,22 @@ test.serial('the hosts of a lost cluster are replaced by hosts that cannot found
   const { run, bundle, folder } = await silentDeployment();
   const read = (...names: string[]): string => readFileSync(path.join(folder, ...names), 'utf8');
   const [old, plan, record] = [bundle('ctrl1'), read('plan.json'), read('auth.json')];
-  t.regex((await run(`status --timeout 100ms`)).stderr, /Only if all are lost.*deploy plan --hosts HOST/s);
+  t.regex(
+    (await run(`status --timeout 100ms`)).stderr,
+    /Start the hosts.*--move.*Only if all are lost.*deploy plan --hosts HOST/s,
+  );
 
-  const move = 'deploy plan --hosts 10.0.0.4,10.0.0.5,10.0.0.6';
+  const move = 'deploy plan --hosts d.invalid,e.invalid,f.invalid';
   t.regex((await run(`${move} --yes`)).stderr, /already-exists/);
   t.regex((await run(`${move} --yes --i-understand staging`)).stderr, /the name to confirm is production/);
   t.regex((await run(`${move} --standalone --yes --i-understand production`)).stderr, /only for the first plan/);
   t.regex((await run(`${move} --dry-run`)).stdout, /Nothing was written/);
   t.deepEqual([read('plan.json'), read('auth.json')], [plan, record]);
 
-  t.regex((await run(`${move} --yes --i-understand production`)).stdout, /bootstrap --recover-from FILE/);
+  t.regex(
+    (await run(`${move} --yes --i-understand production`)).stdout,
+    /save FILE --data-dir DIR.*--recover-from FILE.*quorate bootstrap\n +quorate import model\.json/s,
+  );
   const [kept = ''] = readdirSync(path.join(folder, 'earlier-plans'));
   t.deepEqual([read('earlier-plans', kept, 'plan.json'), read('earlier-plans', kept, 'auth.json')], [plan, record]);
   t.false(existsSync(path.join(folder, 'bundles', 'ctrl1.bundle')));
@@ -151,7 +158,18 @@ test.serial('the hosts of a lost cluster are replaced by hosts that cannot found
     );
     t.regex(controllerFinding(each, [{ node: each.id, state: 'blank' }]).sentence, /waits for .*--recover-from/);
   }
-  t.regex((await run('context list')).stdout, /10\.0\.0\.4/);
+  t.regex((await run('context list')).stdout, /d\.invalid/);
+});
+
+test.serial('a moved host keeps its id and its keys, and the command can be repeated', async (t) => {
+  const { run, bundle } = await silentDeployment();
+  const { keyFiles } = bundle('ctrl1');
+  await run('deploy plan --move --hosts 127.0.0.2 --dry-run');
+  t.is(bundle('ctrl1').address, '127.0.0.1');
+  for (const _ of [1, 2])
+    t.regex((await run('deploy plan --move --hosts 127.0.0.2')).stdout, /127\.0\.0\.2 .* --accept-downtime < /);
+  t.like(bundle('ctrl1'), { address: '127.0.0.2', keyFiles });
+  t.is(bundle('ctrl1').servers.length, 1);
 });
 
 test.serial('hosts at the same addresses get new keys only with the name of the cluster', async (t) => {
@@ -192,6 +210,8 @@ test.serial('a plan that cannot work is refused, and writes nothing', async (t) 
     ['--cluster c --hosts a,b,c,d,e,f,g,h,i,j', /at most 9/],
     ['--cluster c --hosts a --replicas 3', /--replicas is for Kubernetes/],
     ['--cluster c --hosts a --kubernetes', /either for hosts or/],
+    ['--cluster c --kubernetes --ssh root', /either for hosts or/],
+    ['--cluster c --hosts a --move', /--move needs the folder/],
     ['--cluster c --kubernetes', /--image is missing/],
     ['--cluster c --kubernetes --image i --external-hosts 0.0.0.0', /cannot reach a host at 0/],
     ['--cluster c --kubernetes --image i --kube-namespace Big', /--kube-namespace: /],

@@ -93,6 +93,18 @@ export class Scene {
     await this.#writer?.kill();
   }
 
+  /** Stops the hosts, and starts them with their disks at other addresses. The writer knows only the old ones. */
+  async move(addresses: Readonly<Record<string, string>>): Promise<void> {
+    const hosts = await this.boot(Object.keys(addresses));
+    const all = (verb: string) =>
+      Promise.all(hosts.map((host) => host.succeed(`systemctl ${verb} quorate-controller quorate-nats`)));
+    await all('stop');
+    await this.#writer?.kill();
+    for (const [from, to] of Object.entries(addresses)) await this.machines.move(from, to);
+    await all('start');
+    this.#writes.beforeFailure = this.#written().length;
+  }
+
   async status(): Promise<string> {
     const { stdout, stderr } = await this.operator.run('quorate status');
     return stdout + stderr;
@@ -140,12 +152,8 @@ export class Scene {
 
   async setUp(options: string): Promise<void> {
     const { operator, router } = this;
-    const planned = await operator.succeed(`quorate deploy plan --cluster ${cluster} ${options} --json`);
-    const hosts: readonly { address: string; bundle: string }[] = JSON.parse(planned).hosts;
-    await this.boot(hosts.map(({ address }) => address));
-    await Promise.all(
-      hosts.map(({ address, bundle }) => operator.succeed(`ssh ${address} quorate deploy install - <${bundle}`)),
-    );
+    await this.boot(options.match(/10\.0\.0\.\d+/g) ?? []);
+    await operator.succeed(`quorate deploy plan --cluster ${cluster} ${options} --ssh root`);
     await operator.sees('quorate status', /Healthy|Standalone/);
     await router.succeed(`quorate deploy router --token ${await operator.succeed('quorate auth enrol router edge-1')}`);
     for (const name of ['writer', 'bob']) await operator.succeed(`quorate auth add operator ${name} --access admin`);

@@ -21,12 +21,13 @@ const confirm = `--yes --i-understand ${cluster}`;
 drill('same-addresses', {
   title: 'after all hosts are lost, the printed commands rebuild them at the same addresses, with new keys',
   keeps: 'the backup',
-  commandsMax: 7,
-  async run(scene) {
+  commandsMax: 5,
+  async run(scene, t) {
     await scene.lose(firstHosts);
     await scene.boot(firstHosts);
-    await scene.obey(/deploy plan/, { fill: sameAddresses, confirm: '--yes' });
-    await scene.obeyAll(/^(scp|ssh) /);
+    await scene.obey(/deploy plan --hosts/, { fill: sameAddresses, confirm: '--yes --ssh root' });
+    const repeated = await scene.operator.succeed(`${scene.commands.at(-1)} 2>&1`);
+    t.is(repeated.match(/ctrl[456] runs on \S+ already/g)?.length, 3);
     await scene.obey(/--recover-from/, { fill: { FILE: backupFile }, confirm });
     await scene.operator.sees('quorate status', /3 of 3 voters.*`quorate auth push`/s);
     await scene.obey(/auth push/);

@@ -148,6 +148,14 @@ export class Machines {
     this.#all.delete(address);
   }
 
+  /** Gives a machine another address. It keeps its disk, and its processes keep running. */
+  async move(from: string, to: string): Promise<void> {
+    const machine = await this.at(from);
+    await machine.succeed(`ip address del ${from}/24 dev eth0 && ip address add ${to}/24 dev eth0`);
+    this.#all.delete(from);
+    this.#all.set(to, machine);
+  }
+
   async end(): Promise<void> {
     for (const address of [...this.#all.keys()]) await this.lose(address);
     await this.#switch.kill();

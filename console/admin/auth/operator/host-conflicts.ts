@@ -25,7 +25,8 @@ export function isIssuedTwice(held: Deployment, name: string): boolean {
 export function withdrawDisplacedHosts(store: AuthStore, held: Deployment, plan: HostsPlan, now: number): Deployment {
   const displaced = readHostsPlan(store).hosts.filter(
     ({ id, address }) =>
-      plan.hosts.some((each) => each.id === id && each.address !== address) && isIssuedTwice(held, id),
+      plan.hosts.some((each) => each.id === id && each.address !== address && each.movedAt === undefined) &&
+      isIssuedTwice(held, id),
   );
   const keys = displaced.flatMap(({ id, address }) =>
     [{ role: 'controller', name: id } as const, hostOperatorOf(id)].flatMap((who) =>

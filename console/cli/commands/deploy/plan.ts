@@ -12,7 +12,7 @@ import { firstPlan } from '../../../deploy/plan.js';
 import { usageError } from '../../../terminal/context.js';
 import { dryRunSetting, setting, switchSetting, understoodSetting, yesSetting } from '../../config/common.js';
 import { integer, type SettingValues, text } from '../../config/setting.js';
-import { folderSettings, hostsValue } from '../../flags/deployment.js';
+import { folderSettings, hostsValue, hostTimeoutSetting, sshUserSchema } from '../../flags/deployment.js';
 import { defineFolderCommand, defineGroup } from '../../framework/command.js';
 
 export const deployGroup = defineGroup({
@@ -47,6 +47,19 @@ const settings = {
     describe: 'Names or addresses of the hosts, as routers, operators and the hosts themselves reach them',
     ...hostsValue,
   }),
+  move: switchSetting({
+    flag: 'move',
+    describe:
+      'With --hosts: the same hosts have these addresses now, in the order of the plan, and keep their ids, keys and data',
+  }),
+  sshUser: setting({
+    flag: 'ssh',
+    placeholder: 'USER',
+    describe: 'Also install the hosts through ssh, as root or as a user who may use sudo without a password',
+    defaultText: 'you install them',
+    schema: sshUserSchema.optional(),
+  }),
+  hostTimeoutMs: hostTimeoutSetting,
   standalone: switchSetting({
     flag: 'standalone',
     describe: 'Plan one host with a standalone controller, which `quorate migrate` can turn into a cluster later',
@@ -99,10 +112,11 @@ export const deployPlanCommand = defineFolderCommand({
   path: ['deploy', 'plan'],
   summary: 'Plan a cluster: its keys, a bundle for each host, and your context',
   description:
-    'Creates the folder of `quorate auth` with a certificate authority and all keys, writes one bundle for each host, and adds a context for the operator admin. A first plan contacts no host. With --kubernetes it writes one file of manifests instead. Run it again, without options, to make new bundles or manifests with renewed certificates; the keys stay. If the cluster answers, the bundles are those of its current hosts.\nIf all hosts are lost, give --hosts with new addresses. After a confirmation, it revokes the keys of the old hosts, keeps a copy of the old plan, and writes bundles with the same authority, whose controllers wait for `quorate bootstrap --recover-from FILE`.',
+    'Creates the folder of `quorate auth` with a certificate authority and all keys, writes one bundle for each host, and adds a context for the operator admin. With --ssh it also installs the hosts, except those that run already, so you can repeat it after a failure. Otherwise, a first plan contacts no host. With --kubernetes it writes one file of manifests instead. Run it again, without options, to make new bundles or manifests with renewed certificates; the keys stay. If the cluster answers, the bundles are those of its current hosts.\nIf hosts have new addresses and still have their disks, give --move and --hosts. This is refused while such a host answers at its old address.\nIf all hosts are lost, give only --hosts. After a confirmation, it revokes the keys of the old hosts, keeps a copy of the old plan, and writes bundles with the same authority, whose controllers wait for `quorate bootstrap`.',
   settings,
   examples: {
-    'Three hosts': 'quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3',
+    'Three hosts': 'quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --ssh root',
+    'The third host has a new address': 'quorate deploy plan --move --hosts 10.0.0.1,10.0.0.2,10.0.1.3 --ssh root',
     'In Kubernetes': 'quorate deploy plan --cluster production --kubernetes --image registry.example.com/quorate:0.8.0',
     'New bundles, before the certificates expire': 'quorate deploy plan',
   },
@@ -112,15 +126,23 @@ export const deployPlanCommand = defineFolderCommand({
 /** Returns a new plan, or the stored plan updated with those options that are allowed to change. */
 function planOf(stored: Plan | null, given: Given): Plan {
   const isKubernetes = given.kubernetes || stored?.platform === 'kubernetes';
-  if (isKubernetes && (given.hosts !== undefined || given.standalone || stored?.platform === 'systemd'))
+  if (
+    isKubernetes &&
+    ((given.hosts ?? given.sshUser) !== undefined || given.move || given.standalone || stored?.platform === 'systemd')
+  )
     throw usageError('a plan is either for hosts or for Kubernetes', 'Leave out one of them, or choose another --dir.');
   if (isKubernetes) return kubernetesPlanOf(stored?.platform === 'kubernetes' ? stored : null, given);
   const only = (['image', 'natsImage', 'namespace', 'replicas', 'externalHosts'] as const).find(
     (name) => given[name] !== undefined,
   );
   if (only !== undefined) throw usageError(`--${settings[only].flag} is for Kubernetes`, 'Give --kubernetes too.');
+  if (given.move && stored === null)
+    throw usageError('--move needs the folder of an existing cluster', 'Name it with --dir, or leave out --move.');
+  if (given.move && given.hosts === undefined)
+    throw usageError('--move needs --hosts', 'Give the addresses of all hosts, also of those that stay.');
   if (stored?.platform === 'systemd') {
-    if (!given.standalone || (stored.standalone === true && !replacesHosts(stored, given))) return stored;
+    if (!given.standalone || (stored.standalone === true && (given.move || !replacesHosts(stored, given))))
+      return stored;
     const remedy = 'Leave it out. `quorate migrate --rollback` makes the controller of a running cluster standalone.';
     throw usageError('--standalone is only for the first plan of a deployment', remedy);
   }

@@ -37,7 +37,7 @@ const probationSetting = setting({
 });
 
 const procedure =
-  'It checks the cluster and all hosts first, and asks once. It then restarts one host at a time, the leader last, and verifies the health of the cluster after each. It stops at the first host that does not return, and says how to go back. If it is interrupted, run it again: it skips the hosts that are done.';
+  'It checks the cluster and all hosts first, and asks once. It then restarts one host at a time, the leader last, and verifies the health of the cluster after each. A standalone controller pauses while it restarts. It stops at the first host that does not return, and says how to go back. If it is interrupted, run it again: it skips the hosts that are done.';
 
 const upgradeCommand = defineFolderCommand({
   path: ['deploy', 'upgrade'],

@@ -1,0 +1,176 @@
+/** Gives a planned cluster other addresses: its hosts move, or new hosts succeed the lost ones. */
+
+import { probeServer } from '../../../messaging/nats/server-probe.js';
+import { shellWord } from '../../../messaging/util/shell-word.js';
+import type { Access } from '../../admin/auth/access.js';
+import { serversOf } from '../../admin/auth/deployment.js';
+import { folderFlags } from '../../admin/auth/folder-flags.js';
+import { answeringServers } from '../../admin/auth/keys.js';
+import { bundleFileOf, type HostsPlan, type PlannedHost, stayingHosts } from '../../admin/auth/plan-file.js';
+import type { AuthStore } from '../../admin/auth/store.js';
+import { listed } from '../../presentation/format.js';
+import { type ConfirmFlags, confirm, refuseWrongName } from '../../terminal/confirm.js';
+import type { CommandContext } from '../../terminal/context.js';
+import { type Answers, type Move, moveCommand, movedPlan, moveRefusal, sshFlag } from '../move.js';
+import { relocationRefusal, successorPlan } from '../plan.js';
+import { shortPath } from './folder.js';
+import { heardStatuses, type Installer, isCutOff } from './install-planned.js';
+
+export interface Relocation extends ConfirmFlags, Move {
+  readonly folder: Access;
+  readonly isReachable: boolean;
+  readonly installer: Installer | null;
+}
+
+/** A plan, and the work that it leaves. */
+export interface Procedure {
+  readonly plan: HostsPlan;
+  /** The hosts to install. */
+  readonly due: readonly PlannedHost[];
+  /** How to install them without --ssh. */
+  readonly byHand: readonly string[];
+  /** The steps after the installation. `flag` selects the context. */
+  next(flag: string): readonly string[];
+}
+
+const answerMaxMs = 2_000;
+
+/** Reads only the greetings, because the certificate of a moved server is not valid at its new address. */
+async function answersAt({ deployment, tlsFirst }: Access, addresses: readonly string[]): Promise<Answers> {
+  const { accountName } = await import('../../admin/auth/operator/account.js');
+  const probes = addresses.map(async (address) => {
+    const [url = ''] = serversOf({ ...deployment, hosts: [address] });
+    const probe = await probeServer(url, { handshakeFirst: tlsFirst }, answerMaxMs).catch(() => null);
+    return probe?.info.cluster === accountName(deployment.cluster) ? [[address, probe.info.server_name] as const] : [];
+  });
+  return new Map((await Promise.all(probes)).flat());
+}
+
+const addressesOf = (plan: HostsPlan): string[] => stayingHosts(plan).map(({ address }) => address);
+
+/** Stores the plan with the new addresses. @throws QuorateError `check-failed`, `usage` */
+export async function moveHosts({ out }: CommandContext, stored: HostsPlan, given: Relocation): Promise<Procedure> {
+  const { folder, hosts } = given;
+  const { store } = folder;
+  const answers = await answersAt(folder, [...new Set([...addressesOf(stored), ...hosts])]);
+  const refusal = moveRefusal(stored, given, answers);
+  if (refusal !== null) throw refusal;
+  const plan = movedPlan(stored, hosts, Date.now());
+  const heard = await heardStatuses(folder);
+  const hasArrived = ({ id, address }: PlannedHost): boolean =>
+    heard !== 'unknown' && heard.some(({ node, host }) => node === id && host?.name === address);
+  const due = stayingHosts(plan).filter((host) => host.movedAt !== undefined && !hasArrived(host));
+  await given.installer?.check(due, true);
+  for (const [at, { id, address }] of stayingHosts(stored).entries())
+    if (address !== hosts[at]) out.note(`${id} moves from ${address} to ${hosts[at]}.`);
+  out.warn('if the disks were copied, the old machines must stay off: two copies of a controller can lose writes.');
+  if (!given.dryRun) await (await import('../write-bundles.js')).adoptPlan(store, plan, Date.now());
+  const { dir } = folderFlags(store);
+  const installs = due.map((host) => installLine(store, host, isCutOff(host, heard) ? ' --accept-downtime' : ''));
+  return {
+    plan,
+    due,
+    byHand: [
+      ...(due.length > 0 ? ['Install each bundle as root. The hosts keep their data:', ...installs, ''] : []),
+      'Record the addresses in the cluster, for other copies of this folder:',
+      `  quorate auth push${dir}`,
+    ],
+    next: (flag) => [
+      ...(due.length > 0 && due.length < hosts.length
+        ? [
+            'Give the other hosts the new addresses:',
+            `  quorate deploy renew${sshFlag(given.sshUser ?? 'USER')}${dir}${flag}`,
+            '',
+          ]
+        : []),
+      ...routerLines(folder, plan),
+    ],
+  };
+}
+
+/** Stores the plan of a successor, after it was confirmed. @throws QuorateError `already-exists`, `not-confirmed` */
+export async function replaceLostHosts(
+  { out, signal }: CommandContext,
+  stored: HostsPlan,
+  given: Relocation,
+): Promise<Procedure> {
+  const { folder, installer } = given;
+  const { store, deployment } = folder;
+  const { cluster } = deployment;
+  const mayBeRepeated =
+    stored.restoreOn !== undefined && addressesOf(stored).toSorted().join() === given.hosts.toSorted().join();
+  if (mayBeRepeated && (await installer?.hasBegun(stayingHosts(stored)))) {
+    refuseWrongName(given.understood, cluster);
+    await installer?.check(stayingHosts(stored));
+    out.note('These hosts are planned already, so they keep their ids and keys.');
+    return { ...successorProcedure(folder, stored), ...(given.isReachable && { next: () => [] }) };
+  }
+  const canConfirm = given.dryRun || (given.yes ? given.understood !== undefined : out.canAsk);
+  // The planned servers are tried even with --nats, so that a wrong address does not pass for silence.
+  const servers = [...new Set([...folder.servers, ...serversOf(deployment)])];
+  const refuseIfAlive = async (): Promise<void> => {
+    const answers = given.isReachable || (canConfirm && (await answeringServers({ ...folder, servers })).length > 0);
+    const refusal = relocationRefusal(stored, { ...given, cluster, answers, canConfirm });
+    if (refusal !== null) throw refusal;
+  };
+  await refuseIfAlive();
+  refuseWrongName(given.understood, cluster);
+  const plan = successorPlan(stored, given.hosts, deployment);
+  const answers = await answersAt(folder, given.hosts);
+  const move = `\`${moveCommand(stored, given, answers)}${folderFlags(store).dir}\``;
+  if (answers.size > 0)
+    out.warn(
+      `a NATS server of the cluster ${cluster} answers at ${listed([...answers.keys()])}, so its data may be intact. With the old plan, ${move} keeps that data.`,
+    );
+  else if (!given.yes) out.note(`If the hosts still have their disks, start them, or move them instead: ${move}`);
+  await installer?.check(plan.hosts);
+  const lost = listed(stored.hosts.map(({ id, address }) => `${id} on ${address}`));
+  out.warn(`the new plan revokes the keys of ${lost}. A host that does not answer may still be running.`);
+  if (given.dryRun) return successorProcedure(folder, plan);
+  const purpose = 'give up these hosts, and plan new ones';
+  await confirm({ out, signal }, { action: 'replace', word: cluster, purpose, yes: given.yes });
+  if (!given.yes) await refuseIfAlive();
+  const { adoptSuccessor } = await import('../write-bundles.js');
+  const kept = shortPath(await adoptSuccessor(store, plan, Date.now()));
+  out.note(`The old plan is kept in ${kept}. If the old hosts return, see "New addresses" in docs/reference/hosts.md.`);
+  return successorProcedure(folder, plan);
+}
+
+function successorProcedure(folder: Access, plan: HostsPlan): Procedure {
+  const due = stayingHosts(plan);
+  return {
+    plan,
+    due,
+    byHand: [
+      'Install each bundle as root. The new controllers stay blank until you start the cluster:',
+      ...due.map((host) => installLine(folder.store, host)),
+    ],
+    next: (flag) => [
+      'Start the cluster from the best copy that is left.',
+      '1. The disk of an old host. Save a snapshot from it, and use that as the backup:',
+      '  quorate snapshot save FILE --data-dir DIR',
+      '2. A backup:',
+      `  quorate bootstrap --recover-from FILE${flag}`,
+      '3. Only the routers. Copy model.json from the data directory of a router:',
+      `  quorate bootstrap${flag}`,
+      `  quorate import model.json${flag}`,
+      '',
+      'Give the cluster the records of this folder:',
+      `  quorate auth push${folderFlags(folder.store).dir}`,
+      '',
+      ...routerLines(folder, plan),
+    ],
+  };
+}
+
+function installLine(store: AuthStore, { id, address }: PlannedHost, flags = ''): string {
+  return `  ssh ${shellWord(`root@${address}`)} quorate deploy install -${flags} < ${shellWord(shortPath(bundleFileOf(store, id)))}`;
+}
+
+function routerLines({ deployment }: Access, plan: HostsPlan): readonly string[] {
+  const servers = serversOf({ ...deployment, hosts: addressesOf(plan) });
+  return [
+    'On each router that knows none of these addresses, as root:',
+    `  quorate deploy router --nats ${shellWord(servers.join(','))}`,
+  ];
+}

@@ -1,0 +1,69 @@
+/** What `quorate deploy plan --ssh` finds on a host, and whether it installs the bundle there. */
+
+import { fail, ok } from '../../messaging/rules/operations/finding.js';
+import { parseOrUndefined } from '../../messaging/util/try-or.js';
+import type { Finding } from '../../messaging/wire/schemas/operations.js';
+import { fileNames } from '../admin/auth/nats-config.js';
+import type { PlannedHost } from '../admin/auth/plan-file.js';
+import { type Installed, occupiedRemedy, recordSchema } from './host-checks.js';
+import * as at from './layout.js';
+import { changedHostKey, type Login, runSsh, type SshOptions, sshLine } from './ssh.js';
+
+export interface HostState {
+  readonly installed: Omit<Installed, 'madeAt'> | null;
+  readonly isRunning: boolean;
+  /** The address for which the running controller was installed. Null if its files have changed since its start. */
+  readonly runsAt: string | null;
+}
+
+const natsConfig = `${at.natsFolder}/${fileNames.server}`;
+const script = `echo; cat ${at.recordFile} 2>/dev/null
+systemctl --quiet is-active ${at.units.controller} || exit 0
+echo quorate-running
+started=$(TZ=UTC systemctl show --property ActiveEnterTimestamp --value ${at.units.controller})
+[ "$(date -d "$started" +%s)" -lt "$(stat -c %Y ${natsConfig})" ] || grep ^server_name: ${natsConfig} || :`;
+
+/** Changes nothing, and sends no key. Resolves to a failed finding if the host cannot be read. */
+export async function readHostState(login: Login, options: SshOptions): Promise<HostState | Finding> {
+  const { failure, stdout, stderr } = await runSsh(login, ['sh', '-c', script], '', options);
+  // With `StrictHostKeyChecking no`, ssh logs in although the key has changed.
+  const changed = changedHostKey(login, stderr);
+  if (changed !== null) return fail('host-ready', changed.cause, changed.remedy);
+  if (failure !== null) {
+    const remedy = `${stderr}\nMake \`${sshLine(login, ['true'])}\` work without a password.`.trim();
+    return fail('host-ready', `cannot log in to ${login.address}: ${failure}`, remedy);
+  }
+  return {
+    installed: recordSchema.safeParse(parseOrUndefined(/^\{.*?^\}/ms.exec(stdout)?.[0] ?? '')).data ?? null,
+    isRunning: /^quorate-running$/m.test(stdout),
+    runsAt: /^server_name: "(.*)"$/m.exec(stdout)?.[1] ?? null,
+  };
+}
+
+export type Wanted = PlannedHost & Pick<Installed, 'cluster' | 'account'>;
+
+export const holds = ({ installed }: HostState, { id, account }: Wanted): boolean =>
+  installed?.id === id && installed.account === account;
+
+/** This function is pure. */
+export function stateFinding(state: HostState, wanted: Wanted, isMove: boolean): Finding {
+  const check = 'host-ready';
+  const { installed } = state;
+  const { id, address } = wanted;
+  if (holds(state, wanted) || (installed === null && !isMove)) return ok(check, `${address} is ready for ${id}`);
+  if (installed === null)
+    return fail(
+      check,
+      `${address} does not have the disk of ${id}`,
+      'Correct the address. If that disk is lost, keep the old address in --hosts, and replace the host afterwards. If the host was never installed, leave out --ssh.',
+    );
+  const remedy = isMove
+    ? 'Give the addresses in the order of the ids of their controllers.'
+    : `${occupiedRemedy(installed, wanted, 'unknown')} To only write the bundles, leave out --ssh.`;
+  return fail(check, `${address} is the host of ${installed.id} of ${installed.cluster} already`, remedy);
+}
+
+/** A running controller is restarted only to give it the address to which it has moved. This function is pure. */
+export function needsBundle({ isRunning, runsAt }: HostState, { address, movedAt }: PlannedHost): boolean {
+  return !isRunning || (movedAt !== undefined && runsAt !== address);
+}
