@@ -29,10 +29,10 @@ function operator() {
     folder,
     text,
     bundle: (id: string) => decodeBundle(text(id), id),
-    run: (line: string) =>
+    run: (line: string, variables: Record<string, string> = {}) =>
       callQuorate(
         [...line.split(' '), ...(line.startsWith('deploy add') ? ['--nats', nowhere, '--timeout', '100ms'] : [])],
-        { env },
+        { env: { ...env, ...variables } },
       ),
   };
 }
@@ -170,6 +170,25 @@ test.serial('a moved host keeps its id and its keys, and the command can be repe
     t.regex((await run('deploy plan --move --hosts 127.0.0.2')).stdout, /127\.0\.0\.2 .* --accept-downtime < /);
   t.like(bundle('ctrl1'), { address: '127.0.0.2', keyFiles });
   t.is(bundle('ctrl1').servers.length, 1);
+});
+
+test.serial('with --ssh, a plan for lost hosts checks them first, and continues after a failure', async (t) => {
+  const { run, bundle, folder } = await silentDeployment();
+  const host = temporaryDirectory('ssh');
+  const plan = async (answer: string): Promise<string> => {
+    const mock = `#!/bin/sh\ncase "$*" in *'deploy install'*) exit 1; esac\n${answer}\n`;
+    writeFileSync(path.join(host, 'ssh'), mock, { mode: 0o755 });
+    const line = 'deploy plan --hosts 127.0.0.1 --yes --i-understand production --ssh root';
+    return (await run(line, { PATH: host })).stderr;
+  };
+  const holding = (id: string) => `echo '${JSON.stringify(bundle(id), ['cluster', 'account', 'id', 'madeAt'], 2)}'`;
+  const bundles = (): string => readdirSync(path.join(folder, 'bundles')).join();
+  t.regex(await plan('echo REMOTE HOST IDENTIFICATION HAS CHANGED >&2'), /host key of 127\.0\.0\.1 has changed/);
+  t.regex(await plan(holding('ctrl1')), /is the host of ctrl1.*--set-aside/s);
+  t.is(bundles(), 'ctrl1.bundle');
+  t.regex(await plan(':'), /revokes the keys of ctrl1.*was not installed/s);
+  t.regex(await plan(holding('ctrl2')), /planned already.*was not installed/s);
+  t.is(bundles(), 'ctrl2.bundle');
 });
 
 test.serial('hosts at the same addresses get new keys only with the name of the cluster', async (t) => {
