@@ -124,8 +124,8 @@ async function planSuccessor(client: ApiClient, parameters: Of<'new-cluster'>): 
   const findings = [
     warn(
       'what-is-lost',
-      `${lost}, and the old cluster ${cluster} will never serve again, even if its controllers return.`,
-      'If one of them still has its data, start it instead.',
+      `${lost}. Old controllers of ${cluster} that return still accept writes until they hear the new cluster, which they cannot on separate NATS servers.`,
+      'If one of them still has its data, start it instead. Otherwise keep the old hosts off, or stop their controllers.',
     ),
     (contents.cluster === cluster ? ok : warn)(
       'file-is-whole',

@@ -6,6 +6,7 @@ import { loginName } from '../local/user.js';
 import { aborted, type CommandContext } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
 import { type ConsoleLook, showConsole } from '../tui/open.js';
+import type { OwnCluster } from '../tui/state/clusters.js';
 import { controlOf } from './control.js';
 import { fleetFolder, planFleet } from './fleet.js';
 import { showHeadless } from './headless.js';
@@ -31,6 +32,7 @@ export interface DemoOptions extends ConsoleLook, Pick<DemoPlan, 'directory' | '
   readonly mode: 'console' | 'headless' | 'keep';
   /** Arguments of `quorate` that stop a kept demo. */
   readonly stopArguments: string;
+  readonly ownClusterAt: (cluster: string, url: string) => OwnCluster;
 }
 
 export async function runDemo(context: CommandContext, options: DemoOptions): Promise<void> {
@@ -64,7 +66,12 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
       quiet = true;
       filling.catch(() => undefined);
       const processControl = { ...controlOf(plan, up), setup: filling };
-      await showConsole(context, { ...up, processControl, cluster: demoCluster, operator: loginName('demo') }, options);
+      const own = options.ownClusterAt(demoCluster, up.nats.url);
+      await showConsole(
+        context,
+        { ...up, own, processControl, cluster: demoCluster, operator: loginName('demo') },
+        options,
+      );
       return;
     }
     await Promise.race([filling, aborted(leaving.signal)]);

@@ -7,7 +7,8 @@ import type { CommandContext } from '../terminal/context.js';
 import type { ConsoleOptions } from './screens/app.js';
 import type { ThemeName } from './theme.js';
 
-type ConsoleCluster = Session & Pick<ConsoleOptions, 'cluster' | 'operator' | 'origin' | 'clusters' | 'processControl'>;
+type ConsoleCluster = Session &
+  Pick<ConsoleOptions, 'cluster' | 'operator' | 'origin' | 'own' | 'clusters' | 'processControl'>;
 
 export interface ConsoleLook extends Pick<StageFlags, 'defaultStages' | 'defaultBakeMs'> {
   readonly readOnly: boolean;

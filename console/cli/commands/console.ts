@@ -53,17 +53,20 @@ export const consoleCommand = defineCommand({
     // Load the screens while the connection is made: both take about the same time.
     import('../../tui/screens/app.js').catch(() => undefined);
     const { clustersOf, settingsOf, originOf } = await import('../config/clusters.js');
+    const { ownClusterOf, withoutConnection } = await import('../config/own-cluster.js');
     const clusters = clustersOf(context, given.insecure);
     const terminalGone = aborted(out.whileRead(context.signal)).then(() => null);
-    let target = context.target;
+    let { target, env } = context;
     let settings: ClientSettings = given;
     for (;;) {
-      const on = { cluster: settings.cluster, operator: settings.as, clusters, origin: originOf(context, target) };
+      const own = ownClusterOf({ ...settings, context: target?.context ?? null, flags: target?.flags ?? '', env });
+      const on = { own, cluster: settings.cluster, operator: settings.as, clusters, origin: originOf(context, target) };
       const next = await withSession(context, settings, (session) =>
         Promise.race([showConsole(context, { ...session, ...on }, given), terminalGone]),
       );
       if (next === null) return;
       ({ given: settings, target } = settingsOf(context, next, given.insecure));
+      env = { ...withoutConnection(env), QUORATE_INSECURE: String(given.insecure) };
     }
   },
 });

@@ -8,6 +8,7 @@ import { defaultControllers, runDemo, stopDemo } from '../../demo/run.js';
 import { packageRoot } from '../../place.js';
 import { type CommandContext, type ExitCode, usageError } from '../../terminal/context.js';
 import { directorySetting, setting, switchSetting, yesSetting } from '../config/common.js';
+import { localCluster } from '../config/own-cluster.js';
 import { countValue, type SettingValues } from '../config/setting.js';
 import { defineCommand } from '../framework/command.js';
 import { consoleSettings } from './console.js';
@@ -89,6 +90,7 @@ export const demoCommand = defineCommand({
         ...given,
         directory,
         natsProgram,
+        ownClusterAt: (cluster, url) => localCluster(context.env, cluster, url),
         mode: given.keep ? 'keep' : given.headless ? 'headless' : 'console',
         stopArguments: [
           'demo --stop',

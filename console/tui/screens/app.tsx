@@ -9,14 +9,16 @@ import type { ApiClient } from '../../../messaging/index.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import { usesUtf8 } from '../ascii-marks.js';
 import { readHistory, saveFile, writeHistory } from '../files.js';
 import { defaultKeymap, type Keymap } from '../key-bindings.js';
-import type { Clusters, Origin } from '../state/clusters.js';
+import type { Clusters, Origin, OwnCluster } from '../state/clusters.js';
 import { firstFrameWaitMs } from '../state/limits.js';
 import type { ProcessControl } from '../state/processes.js';
 import { initialState, type StageDefaults } from '../state/state.js';
 import type { ColorDepth, ThemeName } from '../theme.js';
+import { inForeground, runTyped } from './foreground.js';
 import { type Shell, startShell } from './shell.js';
 
 export interface ConsoleOptions {
@@ -44,6 +46,8 @@ export interface ConsoleOptions {
   readonly keymap?: Keymap | undefined;
   /** Clusters that the operator can switch to. Default: none. */
   readonly clusters?: Clusters | undefined;
+  /** Lets the console follow its context, and run commands of the command line. Default: it does neither. */
+  readonly own?: OwnCluster | undefined;
   /** Processes that the operator can kill and start. Default: none. */
   readonly processControl?: ProcessControl | undefined;
   /** Source of the cluster's name, and the cluster's label and colour. */
@@ -59,7 +63,7 @@ export interface ConsoleOptions {
 export async function runConsole(options: ConsoleOptions): Promise<string | null> {
   // React reads this variable when it is loaded. Its development build is several times slower.
   process.env.NODE_ENV ??= 'production';
-  const { historyPath } = options;
+  const { historyPath, own } = options;
   const colorDepth = colorDepthOf(process);
   const history = historyPath === undefined ? [] : readHistory(historyPath);
   const shell = startShell({
@@ -90,13 +94,12 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
     },
     quit: () => quit(),
     copy: (text) => process.stdout.write(clipboardSequence(text)),
-    edit: async (fileName, text) => {
-      const { editText } = await import('../../local/editor.js');
-      let edited = text;
-      await suspend(async () => {
-        edited = await editText(text, fileName, process.env);
-      });
-      return edited;
+    own,
+    edit: (fileName, text) =>
+      handOver(async () => (await import('../../local/editor.js')).editText(text, fileName, process.env)),
+    run: async (line) => {
+      if (own === undefined) throw new QuorateError('usage', 'this console runs no commands', 'Use a shell.');
+      return handOver((interrupted) => runTyped(line, own, interrupted));
     },
     save: saveFile,
     exportModel: (fileName) => exportModel(options, fileName),
@@ -109,6 +112,11 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
   const historyWrites = new SerialQueue();
   let quit = (): void => {};
   let suspend = (work: () => Promise<void>): Promise<void> => work();
+  async function handOver<T>(work: (interrupted: AbortSignal) => Promise<T>): Promise<T> {
+    const result = Promise.withResolvers<T>();
+    await suspend(() => inForeground(work).then(result.resolve));
+    return result.promise;
+  }
   try {
     // The shell has already requested the statuses. Load the screens meanwhile, because each of the two takes about 100
     // ms.

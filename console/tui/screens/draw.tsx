@@ -117,6 +117,8 @@ export class Drawing {
 
   /** A key map may bind the terminal's keys too. Ctrl-L then does both, and Ctrl-Z only what it is bound to. */
   readonly #press = (press: KeyPress): void => {
+    // Keys may have arrived together with the one that has released the terminal.
+    if (this.#isReleased) return;
     const state = this.#shell.state();
     if (press.name === 'ctrl-l') this.#repaint();
     if (press.name === 'ctrl-z' && state.keymap.actionOf(press.name, contextsOf(state)) === null) this.#job.stopJob();

@@ -28,6 +28,7 @@ import { commandHint } from '../key-bindings.js';
 import { newest, slots } from '../state/data/series.js';
 import { healthOf } from '../state/health.js';
 import { findProcess } from '../state/processes.js';
+import { consoleRemedy } from '../state/remedies.js';
 import type { Facts } from '../state/state.js';
 import { headingSpans } from './components/heading.js';
 import { dim, type Spans } from './components/line.js';
@@ -116,7 +117,9 @@ function bringBackFields({ keyOf }: Viewport, facts: Facts, id: string): readonl
       name: 'Why it stopped',
       value: serviceCommand(place, 'log') ?? 'journalctl -u quorate-controller, or its stderr',
     },
-    ...(replace === null ? [] : [{ name: 'If the host is lost', value: replace }]),
+    ...(replace === null
+      ? []
+      : [{ name: 'If the host is lost', value: consoleRemedy(replace, keyOf('palette'), facts.origin?.flags) }]),
   ];
 }
 

@@ -37,11 +37,11 @@ function startByHand(facts: Facts): string {
   });
 }
 
-/** The console cannot start a process on another machine, so it shows the commands. */
+/** The commands for a deployed host, and for one that is set up by hand. */
 function stepLines(facts: Facts, replaces: string | null, { width, keyOf }: Viewport): readonly Spans[] {
   const rows = membersOf(facts);
   const blank = rows.filter(mayJoin);
-  const add = `quorate deploy add ADDRESS${replaces === null ? '' : ` ${shellOption('replaces', replaces)}`}`;
+  const add = `deploy add ADDRESS${replaces === null ? '' : ` ${shellOption('replaces', replaces)}`}`;
   const id = blank[0]?.id ?? 'ID';
   const text = (line: string): readonly Spans[] => sentenceLines(' ', line, width, 'plain');
   const command = (line: string): readonly Spans[] => sentenceLines('  ', line, width - 1, 'strong');
@@ -55,13 +55,12 @@ function stepLines(facts: Facts, replaces: string | null, { width, keyOf }: View
           [],
           ...text('For a new host:'),
         ]),
-    ...text('1. Where you ran `quorate deploy plan`, start this and leave it running:'),
-    ...command(add),
-    ...text('2. In a second terminal, copy the bundle that it names:'),
+    ...text('On the machine with the key folder, this installs and joins the host:'),
+    ...command(commandHint(keyOf('palette'), `${add} --ssh root`)),
+    ...text('Without --ssh, it waits while you copy the bundle from a second terminal:'),
     ...command('scp quorate-auth/bundles/ID.bundle root@ADDRESS:'),
-    ...text('3. On the new host, as root:'),
+    ...text('Then, on the new host, as root:'),
     ...command('quorate deploy install ID.bundle'),
-    ...text('With `--ssh root`, the first command does all three steps.'),
     [],
     ...text(
       'In a cluster that was set up by hand, start the controller with a new id and an empty directory. If NATS asks for keys, add the options that `quorate auth add controller ID` prints.',

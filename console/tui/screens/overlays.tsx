@@ -91,7 +91,7 @@ export function Palette({ input, found, cursor }: PaletteProps) {
   const top = topOf(0, index, found.length, height);
   return (
     <Box flexDirection="column" aria-role="listbox">
-      <Line spans={[{ text: ' :', tone: 'key' }, ...inputSpans(input), ...hint]} width={columns} />
+      <Line spans={[{ text: ' :', tone: 'key' }, ...inputSpans(input, columns - 2), ...hint]} width={columns} />
       <Line spans={[{ text: '─'.repeat(columns), tone: 'rule' }]} width={columns} />
       {found.length === 0 ? <Line spans={[dim('  No command matches.')]} width={columns} /> : null}
       {found.slice(top, top + height).map((command, offset) => (

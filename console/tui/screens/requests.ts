@@ -6,22 +6,30 @@ import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Beginning } from '../../../messaging/wire/schemas/operations.js';
 import { begin, planBeginning } from '../../admin/leaderless.js';
 import { recheckForOlderLeader, undoDifferences } from '../../admin/recheck.js';
-import { aimed, aimedText } from '../../presentation/aimed-commands.js';
 import { checkUndo } from '../../rollout/check-write.js';
+import { keyFor } from '../key-bindings.js';
 import type { Answer, Effect, Outcome, Request } from '../state/messages.js';
+import { consoleRemedy } from '../state/remedies.js';
+import type { State } from '../state/state.js';
 
 type RequestEffect = Extract<Effect, { type: 'request' }>;
 
-/** @param flags are added to the commands in the remedies of the answer */
-export async function ask(effect: RequestEffect, client: ApiClient, flags?: string): Promise<Answer> {
+/** The commands in the remedies of the answer are adapted to the console. */
+export async function ask(
+  effect: RequestEffect,
+  client: ApiClient,
+  { keymap, origin }: Pick<State, 'keymap' | 'origin'>,
+): Promise<Answer> {
   const { request } = effect;
+  const adapted = <Item extends { readonly remedy: string }>(item: Item): Item => ({
+    ...item,
+    remedy: consoleRemedy(item.remedy, keyFor(keymap, 'palette'), origin.flags),
+  });
   const outcome = await outcomeOf(async () => {
     const value = await send(effect, client);
-    return 'findings' in value ? { ...value, findings: aimed(value.findings, flags) } : value;
+    return 'findings' in value ? { ...value, findings: value.findings.map(adapted) } : value;
   });
-  const shown = outcome.ok
-    ? outcome
-    : { ...outcome, error: { ...outcome.error, remedy: aimedText(outcome.error.remedy, flags) } };
+  const shown = outcome.ok ? outcome : { ...outcome, error: adapted(outcome.error) };
   // The client ensures that the result belongs to the verb, but TypeScript cannot check that for a union of verbs.
   return { type: 'answer', verb: request.verb, request, outcome: shown } as Answer;
 }

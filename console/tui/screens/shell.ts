@@ -15,13 +15,14 @@ import { readLocal, upload } from '../../admin/snapshot-upload.js';
 import { checkWrite, prepareEdit } from '../../rollout/check-write.js';
 import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../../rollout/drive.js';
 import { startRollout } from '../../rollout/start.js';
-import type { Clusters } from '../state/clusters.js';
+import type { Clusters, OwnCluster } from '../state/clusters.js';
 import { preparingOf } from '../state/data/snapshots.js';
 import { eventsMax, tickMs } from '../state/limits.js';
 import type { Answer, Effect, Message } from '../state/messages.js';
 import type { ProcessControl } from '../state/processes.js';
 import { reduceAll } from '../state/reduce.js';
 import type { State } from '../state/state.js';
+import { followContext } from './follow-context.js';
 import { needsFrame, paceFrames } from './frames.js';
 import { ask, outcomeOf } from './requests.js';
 
@@ -39,6 +40,7 @@ export interface ShellOptions {
   /** Closes the screens to switch to the cluster of this context. */
   readonly leaveFor: (name: string) => void;
   readonly processControl?: ProcessControl | undefined;
+  readonly own?: OwnCluster | undefined;
   readonly initial: State;
   readonly client: ApiClient;
   readonly connection: NatsConnection;
@@ -46,6 +48,8 @@ export interface ShellOptions {
   readonly copy: (text: string) => void;
   /** Returns the text from the operator's editor; rejects if there is no editor or it failed. */
   readonly edit: (fileName: string, text: string) => Promise<string>;
+  /** Runs a command of the command line, and returns its exit code; rejects if it was not started. */
+  readonly run: (line: string) => Promise<number>;
   /** Writes a new file and returns its path. */
   readonly save: (fileName: string, text: string) => Promise<string>;
   /** Writes the whole model to a new file and returns its path. */
@@ -174,12 +178,13 @@ class Stepper {
  * unsubscribes.
  */
 function listen(options: ShellOptions, stepper: Stepper): () => void {
-  const { client, connection, clusters } = options;
+  const { client, connection, clusters, own } = options;
   const stops = [
     client.watchStatus((status) => stepper.hear({ type: 'status', status })),
     client.watchEvents((event) => stepper.hearEvent(event)),
     client.watchOperations((operation) => stepper.hear({ type: 'operation', operation })),
     options.processControl?.watch((processes) => stepper.hear({ type: 'processes', processes })),
+    own && followContext(own, connection, (message) => stepper.act(message)),
   ];
   options.processControl?.setup?.catch((error) =>
     stepper.hear({ type: 'problem', error: toQuorateError(error).toWire() }),
@@ -222,7 +227,7 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
     stepper.act({ type: 'saved', outcome: await outcomeOf(write) });
   switch (effect.type) {
     case 'request':
-      void ask(effect, options.client, options.initial.origin.flags).then((answer) => stepper.answer(answer));
+      void ask(effect, options.client, options.initial).then((answer) => stepper.answer(answer));
       return;
     case 'plan-stages':
     case 'start-rollout':
@@ -251,6 +256,11 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
     case 'edit':
       void outcomeOf(() => options.edit(effect.fileName, effect.text)).then((outcome) =>
         stepper.act({ type: 'edited', number: effect.number, outcome }),
+      );
+      return;
+    case 'run':
+      void outcomeOf(() => options.run(effect.line)).then((outcome) =>
+        stepper.act({ ...effect, type: 'ran', outcome }),
       );
       return;
     case 'save':

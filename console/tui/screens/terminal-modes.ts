@@ -1,5 +1,5 @@
 /** The modes of the terminal that the console needs and Ink does not manage. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 
 /**
  * Turns line wrapping off, so that if the terminal renders a name wider than calculated, only the end of that row is
@@ -27,4 +27,34 @@ export async function stopReading(): Promise<void> {
   await nextTurn();
   process.stdin.pause();
   await nextTurn();
+}
+
+/** The terminal's buffer counts as empty after it was read for this long. */
+const discardMs = 50;
+
+/** Drops the keys that another program has left unread. */
+export function discardInput(): Promise<void> {
+  // If the process was stalled, the timer fires before any input is read, so wait one more turn.
+  return readUntil(
+    sleep(discardMs).then(() => nextTurn()),
+    () => undefined,
+  );
+}
+
+export function waitForEnter(): Promise<void> {
+  const pressed = Promise.withResolvers<void>();
+  return readUntil(pressed.promise, (keys) => /[\r\n]/u.test(keys) && pressed.resolve());
+}
+
+async function readUntil(done: Promise<void>, take: (keys: string) => void): Promise<void> {
+  const { stdin } = process;
+  const read = (): void => {
+    for (let keys = stdin.read(); keys !== null; keys = stdin.read()) take(String(keys));
+  };
+  // Only raw mode delivers an unfinished line.
+  stdin.setRawMode(true).on('readable', read);
+  read();
+  await done;
+  stdin.off('readable', read);
+  await stopReading();
 }

@@ -40,3 +40,17 @@ export interface Origin {
   readonly flags?: string;
   readonly mark: ContextMark;
 }
+
+/** The arguments and the environment of a `quorate` process. */
+export interface Invocation {
+  readonly args: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+}
+
+/** The cluster that the console shows. */
+export interface OwnCluster {
+  /** Reads the servers from the context, as long as it has the name and the authority of this cluster. */
+  readonly servers: () => readonly string[];
+  /** Aims a typed command at this cluster. Rejects if the command would act on anything else. */
+  readonly invocationOf: (line: string) => Promise<Invocation>;
+}

@@ -1,9 +1,9 @@
 /** The health of the cluster, with remedies that name the commands of the palette. */
 import type { RemedyCommands } from '../../../messaging/rules/health/commands.js';
 import { type Health, judgeHealth } from '../../../messaging/rules/health/judge.js';
-import { aimed } from '../../presentation/aimed-commands.js';
 import { commandHint } from '../key-bindings.js';
 import { findProcess, stoppedIds } from './processes.js';
+import { consoleRemedy } from './remedies.js';
 import type { Facts } from './state.js';
 
 export function healthOf(facts: Facts, paletteKey: string): Health {
@@ -22,5 +22,9 @@ export function healthOf(facts: Facts, paletteKey: string): Health {
     startRouter: router && commandHint(paletteKey, `start ${router}`),
   };
   const health = judgeHealth(facts, commands);
-  return facts.origin?.flags ? { ...health, reasons: aimed(health.reasons, facts.origin.flags) } : health;
+  const reasons = health.reasons.map((reason) => ({
+    ...reason,
+    remedy: consoleRemedy(reason.remedy, paletteKey, facts.origin?.flags),
+  }));
+  return { ...health, reasons };
 }

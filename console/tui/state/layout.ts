@@ -222,6 +222,8 @@ export function overviewLayoutOf(state: State): OverviewLayout {
 const headed = 2; // a heading and the titles of the columns
 const gap = 1;
 const ratesRows = 1;
+/** Rows that the reasons leave for the routers and the events. */
+const lowerRowsMin = 5;
 /** Width of a router's row without its name. */
 const routerStateWidth = 47;
 
@@ -229,9 +231,12 @@ const routerStateWidth = 47;
 export function overviewLayout(size: Size, body: number, counts: OverviewCounts): OverviewLayout {
   // With few reasons, the members may use more of the screen.
   const share = counts.reasons.length <= 1 ? 2 : 3;
-  const members = Math.max(1, Math.min(counts.members, Math.max(3, Math.floor(body / share))));
-  const belowMembers = body - headed - members - gap - ratesRows;
-  const { reasons, reasonRows } = reasonsWithin(belowMembers - 5, counts.reasons);
+  const shared = body - headed - gap - ratesRows;
+  // The remedy of the worst problem matters more than a fourth controller.
+  const besideWorst = shared - lowerRowsMin + 1 - (counts.reasons[0] ?? 0);
+  const members = Math.max(1, Math.min(counts.members, Math.max(3, Math.min(besideWorst, Math.floor(body / share)))));
+  const belowMembers = shared - members;
+  const { reasons, reasonRows } = reasonsWithin(belowMembers - lowerRowsMin, counts.reasons);
   const hasOthers = counts.reasons.length > reasons || counts.notes > 0;
   const attentionRows = reasonRows + (hasOthers ? 1 : 0) + (reasons > 0 ? gap : 0);
   const spacing = belowMembers - attentionRows >= spacedRowsMin ? gap : 0;

@@ -27,7 +27,7 @@ export const eventBytesMax = 16 * 1024 * 1024;
 export const nodesMax = 256;
 export const historyMax = 50;
 export const placesMax = 32;
-export const inputLengthMax = 256;
+export const inputLengthMax = 1_000;
 
 export const routersPageLimit = 500;
 export const entitiesPageLimit = 500;

@@ -140,6 +140,10 @@ export type Message =
   | Answer
   /** The text from the operator's editor; `number` identifies the dialog. */
   | { readonly type: 'edited'; readonly number: number; readonly outcome: Outcome<string> }
+  /** The exit code of a command of the command line, or the reason why it was not started. */
+  | { readonly type: 'ran'; readonly line: string; readonly outcome: Outcome<number> }
+  /** The console's context names other servers than before. */
+  | { readonly type: 'replanned'; readonly servers: readonly string[]; readonly areAllNew: boolean }
   /** The result of writing a file: its path, or the error. */
   | { readonly type: 'saved'; readonly outcome: Outcome<string> }
   | ({ readonly type: 'key' } & KeyPress)
@@ -173,6 +177,8 @@ export type Effect =
   | { readonly type: 'copy'; readonly text: string }
   /** Opens text in the operator's editor; answered by `edited`. */
   | { readonly type: 'edit'; readonly number: number; readonly fileName: string; readonly text: string }
+  /** Runs a typed command of the command line on the terminal; answered by `ran`. */
+  | { readonly type: 'run'; readonly line: string }
   /** Writes a new file in the folder where the console was started; answered by `saved`. */
   | { readonly type: 'save'; readonly fileName: string; readonly text: string }
   /** Writes the whole model, at one position, to a new file in that folder; answered by `saved`. */

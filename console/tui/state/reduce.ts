@@ -8,9 +8,10 @@ import { rebaseChange, takeChecked, takeEdited, takeWritten } from './actions/ch
 import { takeRolloutEnded, takeRolloutOutcome, takeRolloutStarted, takeStagesPlanned } from './actions/stages.js';
 import { takeUndone, takeUndoPlan } from './actions/undo.js';
 import { pollOperation, takeOperationRecord, takePlan, takeStarted } from './actions/workflow.js';
+import { takeExit } from './commands/command-line.js';
 import { takeProcessOutcome } from './commands/processes.js';
 import { takeSnapshotAnswer } from './commands/snapshots.js';
-import { pollContexts, takeContexts, takeLook, takeNotSwitched } from './data/contexts.js';
+import { pollContexts, takeContexts, takeLook, takeNotSwitched, takeReplanned } from './data/contexts.js';
 import { pollHistory, takeHistory } from './data/history.js';
 import { pollRegister, takeRegister } from './data/key-register.js';
 import { pollLog, takeLog } from './data/log.js';
@@ -88,6 +89,10 @@ export function reduce(state: State, message: Message): Step<State> {
       return [takeLook(state, message), []];
     case 'not-switched':
       return [takeNotSwitched(state, message), []];
+    case 'replanned':
+      return [takeReplanned(state, message), []];
+    case 'ran':
+      return [takeExit(state, message), []];
     case 'saved':
       return message.outcome.ok
         ? flashed(state, 'ok', `Written to ${message.outcome.value}`)

@@ -43,7 +43,7 @@ export const whatRoutersLose: Check = {
     const replaced =
       others.length === 0
         ? ''
-        : `. If their own controllers (cluster id ${listed(others)}) return, those stand aside for good, and never serve their model again`;
+        : `. If their own controllers (cluster id ${listed(others)}) return, those stand aside for good once they hear this cluster. Until then they accept writes, so keep them stopped`;
     if (!givenUp && !replaced && routers.every(({ entities }) => entities === 0))
       return ok(`nothing is lost: the model of ${listed(ids)} is empty`);
     const counts = routers.flatMap(({ entities }) => entities ?? []);

@@ -47,7 +47,7 @@ export const fileOfThisCluster: Check = {
   answer: withFile((file, facts) => {
     if (file.clusterId !== facts.clusterId)
       return warn(
-        `it was written by another cluster: ${file.cluster} (cluster id ${file.clusterId}); the routers of that cluster will follow this one, and its controllers stand aside for good if it has the same name`,
+        `it was written by another cluster: ${file.cluster} (cluster id ${file.clusterId}); the routers of that cluster will follow this one, and its controllers stand aside for good if it has the same name, but only once they hear this one`,
       );
     const { timeline } = file.position;
     const other = facts.heard

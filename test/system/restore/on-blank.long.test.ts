@@ -26,7 +26,10 @@ test('only `bootstrap --recover-from` restores on a blank controller, once, and 
   await t.throwsAsync(cluster.api.request('restore.begin', asked, { node: 'n1' }), { code: 'cluster-exists' });
 
   cluster.pause('n1');
-  t.regex((await recover('--dry-run')).stdout, /will never serve again[\s\S]*1 service[\s\S]*Nothing was changed/);
+  t.regex(
+    (await recover('--dry-run')).stdout,
+    /still accept writes[\s\S]*keep the old hosts off[\s\S]*1 service[\s\S]*Nothing was changed/,
+  );
   await cluster.kill('n1');
   t.regex((await run('status')).stdout, /Start .*bootstrap\s+--recover-from\s+FILE/s);
   t.regex((await recover('--yes')).stderr, /--yes alone/);

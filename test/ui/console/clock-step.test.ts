@@ -51,7 +51,7 @@ for (const [direction, byMs] of [
     const shell = startShell({
       ...dyingCluster(),
       ...{ clusters: null, leaveFor: ignore, quit: ignore, copy: ignore, remember: ignore },
-      ...{ edit: unused, save: unused, exportModel: unused },
+      ...{ edit: unused, run: unused, save: unused, exportModel: unused },
       initial: { ...freshState(), ...currentMoment() },
     });
     t.teardown(shell.stop);

@@ -38,6 +38,8 @@ const sameOnCommandLine: Readonly<Record<string, string>> = {
   rollout: 'routers',
   export: 'export',
   import: 'import',
+  deploy: 'deploy',
+  auth: 'auth push',
 };
 
 /** Commands that only navigate or change the view. */
@@ -68,7 +70,9 @@ test('the screens for a new controller show commands that the program accepts', 
     const state = scenes[name]?.({ columns: 200, rows: 60 });
     return state === undefined ? '' : frameOf(state);
   });
-  const lines = [...frames.join('\n').matchAll(/^ +quorate (.*\S)/gmu)].map(([, line = '']) => line.split(' '));
+  const lines = [...frames.join('\n').matchAll(/^ +(?:quorate |:(?=deploy))(.*\S)/gmu)].map(([, line = '']) =>
+    line.split(' '),
+  );
   t.deepEqual(
     lines.map((words) => parseLine(words, root, commands).command.path.join(' ')),
     ['deploy add', 'deploy install', 'node', 'deploy add', 'deploy install', 'node'],

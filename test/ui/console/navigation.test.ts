@@ -126,6 +126,6 @@ test('the fix for a dead controller of a deployment names its host and its repla
     }),
   );
   const frame = frameOf(stateAfter({ ...state, nodes }, ...keys('m', '1')));
-  t.regex(frame, /Its machine +10\.0\.0\.3[\s\S]*quorate deploy add ADDRESS --replaces n3/u);
+  t.regex(frame, /Its machine +10\.0\.0\.3[\s\S]*:deploy add ADDRESS --replaces n3/u);
   t.notRegex(frame, /Remove n3/u);
 });

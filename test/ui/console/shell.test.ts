@@ -30,6 +30,7 @@ function shellOn(answer: Answerer, collected = () => [statusOf('n1'), statusOf('
       quits += 1;
     },
     copy: (text) => copied.push(text),
+    run: async () => 0,
     edit: async (_fileName, text) => text.replace('name: billing', 'name: accounting'),
     save: async (fileName) => `/tmp/${fileName}`,
     exportModel: async (fileName) => `/tmp/${fileName}`,

@@ -103,7 +103,7 @@ export const bootstrapCommand = defineCommand({
   path: ['bootstrap'],
   summary: 'Start a cluster on blank controllers under a name that was used before, empty or from a backup',
   description:
-    'Controllers that were started with --bootstrap-expect do not form a cluster if they find a sign of an earlier cluster with this name: one of its members was seen, a router has its model, or its backups are in the backup directory. The volumes of that cluster may only be missing temporarily. This command makes the controllers start an empty cluster anyway. Backups of the earlier cluster are kept, and its routers keep their model until you run `quorate routers adopt`.\nWith --recover-from, one blank controller starts the successor of the lost cluster from a snapshot instead, and the old cluster never serves again. The other controllers join it by themselves if they run with --bootstrap-expect.',
+    'Controllers that were started with --bootstrap-expect do not form a cluster if they find a sign of an earlier cluster with this name: one of its members was seen, a router has its model, or its backups are in the backup directory. The volumes of that cluster may only be missing temporarily. This command makes the controllers start an empty cluster anyway. Backups of the earlier cluster are kept, and its routers keep their model until you run `quorate routers adopt`.\nWith --recover-from, one blank controller starts the successor of the lost cluster from a snapshot instead. The other controllers join it by themselves if they run with --bootstrap-expect. Keep the old hosts off: their controllers accept writes until they hear the successor.',
   changes: always,
   settings: {
     recoverFrom: fileSetting({

@@ -1,8 +1,10 @@
 /** Every command of the console, with its title and whether it is available now. The palette and the menus use this list. */
+
 import { flashed } from '../input/navigation.js';
 import type { Step } from '../messages.js';
 import { type State, withView } from '../state.js';
 import type { Command } from './command.js';
+import { commandLineCommands } from './command-line.js';
 import { controllerCommands } from './controllers.js';
 import { modelCommands } from './model.js';
 import { operationCommands } from './operations.js';
@@ -22,6 +24,7 @@ export function commandsOf(state: State): readonly Command[] {
     ...operationCommands(state),
     ...placeCommands(state),
     ...modelCommands(state),
+    ...commandLineCommands(state),
     ...viewCommands(state),
     ...tagColumnCommands(state),
   ];

@@ -143,21 +143,6 @@ function exportModel(state: State): Step<State> {
   ]);
 }
 
-function exchangeCommands(): readonly Command[] {
-  return [
-    plain('export', 'Export the whole model to a file', 'json save exchange', exportModel),
-    plain('import', 'Show how to import a model from a file', 'exchange openziti load', (now) => [
-      flash(
-        now,
-        'info',
-        'Import a file from the command line:',
-        'quorate import FILE --dry-run shows what would be imported. Without --dry-run, it asks and then imports.',
-      ),
-      [],
-    ]),
-  ];
-}
-
 export function modelCommands(state: State): readonly Command[] {
   const blocked = barredBy(state);
   const entity = entityHere(state);
@@ -177,5 +162,12 @@ export function modelCommands(state: State): readonly Command[] {
   const creates = kindsOf(state).map(({ kind }) =>
     changing(`create ${kind}`, `Create a new ${kind}`, 'add entity', blocked, (now) => beginCreate(now, kind)),
   );
-  return [...here, ...past, ...undoCommands(state), ...rolloutCommands(state), ...creates, ...exchangeCommands()];
+  return [
+    ...here,
+    ...past,
+    ...undoCommands(state),
+    ...rolloutCommands(state),
+    ...creates,
+    plain('export', 'Export the whole model to a file', 'json save exchange', exportModel),
+  ];
 }

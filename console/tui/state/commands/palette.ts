@@ -11,6 +11,7 @@ import { selectedRow } from '../lists/rows.js';
 import { rank } from '../lists/search.js';
 import { placeOf, type ScreenName, type State } from '../state.js';
 import { type Command, changing, verbOf } from './command.js';
+import { typedCommand } from './command-line.js';
 import { commandsOf } from './index.js';
 import { entityHere, undoableHere } from './model.js';
 import { prerequisiteCommand } from './prerequisites.js';
@@ -23,6 +24,8 @@ const ofVerbMax = 5;
  * in full selects only that verb, and the id of a controller selects only that controller. A space alone lists all.
  */
 export function paletteCommands(state: State, query: string): readonly Command[] {
+  const typed = typedCommand(state, query);
+  if (typed !== undefined) return [typed];
   const commands = commandsOf(state);
   const [verb = '', ...operands] = query.trim().toLowerCase().split(/\s+/u);
   if (verb === '') return query === '' ? commandsHere(state, commands) : commands;
@@ -49,7 +52,8 @@ export function paletteCommands(state: State, query: string): readonly Command[]
 const screenCommands: Readonly<Partial<Record<ScreenName, readonly string[]>>> = {
   overview: ['changes', 'incidents', 'add controller', 'context'],
   members: ['add controller', 'join', 'migrate', 'recover'],
-  hosts: ['add controller'],
+  hosts: ['add controller', 'deploy'],
+  register: ['auth push'],
   routers: ['routers offline', 'model router', 'adopt', 'column'],
   model: ['export', 'import', 'column'],
   rollout: ['rollout resume', 'rollout promote', 'rollout abort', 'changes'],

@@ -5,8 +5,8 @@ import type { ContextMark } from '../../../presentation/context-mark.js';
 import { glyphs, type Tone } from '../../../presentation/tones.js';
 import type { ContextRow, ContextView } from '../clusters.js';
 import { flash, flashed } from '../input/navigation.js';
-import type { Answered, Step } from '../messages.js';
-import { placeOf, type State } from '../state.js';
+import type { Answered, MessageOf, Step } from '../messages.js';
+import { placeOf, type State, withView } from '../state.js';
 
 /** Names the cluster in prompts and results of a change, as in `cluster prod (context prod)`. */
 export function clusterText({ cluster, origin: { from } }: Pick<State, 'cluster' | 'origin'>): string {
@@ -40,6 +40,17 @@ export function switchTo(state: State, name: string): Step<State> {
 
 export function takeNotSwitched(state: State, { name, look }: Extract<Answered, { type: 'not-switched' }>): State {
   return flash(state, 'bad', `Still in ${state.cluster}. ${name}: ${look.sentence}`);
+}
+
+/** Closes any dialog, because its checks were made for the earlier hosts. */
+export function takeReplanned(state: State, { servers, areAllNew }: MessageOf<'replanned'>): State {
+  const { overlay } = state.view;
+  const closed = withView(state, { overlay: overlay?.kind === 'palette' ? overlay : null });
+  // The remedies would otherwise advise starting the old machines, which must stay off.
+  const nodes: State['nodes'] = areAllNew ? new Map() : state.nodes;
+  const connection = { ...state.connection, server: undefined };
+  const sentence = `The hosts of ${state.cluster} were planned again. The console now uses ${servers.join(', ')}.`;
+  return flash({ ...closed, nodes, connection }, 'warn', sentence);
 }
 
 const markTones = { red: 'badge-bad', yellow: 'badge-warn', green: 'badge-ok', blue: 'badge-info' } as const;

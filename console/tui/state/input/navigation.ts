@@ -1,15 +1,16 @@
 /** Moves between screens, and shows flash messages. */
 import { isDeepStrictEqual } from 'node:util';
-import { aimedText } from '../../../presentation/aimed-commands.js';
 import { type Confirmation, isConfirmed, quotedConfirmation } from '../../../presentation/confirmation.js';
 import type { Level } from '../../../presentation/tones.js';
 import type { Action } from '../../key-bindings.js';
+import { keyFor } from '../../key-bindings.js';
 import { followLog } from '../data/log.js';
 import { readEntity, readModel } from '../data/model-data.js';
 import { followRollout } from '../data/rollout.js';
 import { flashMs, flashOfTroubleMs, placesMax } from '../limits.js';
 import { readChanges } from '../lists/change-list.js';
 import type { Effect, Step } from '../messages.js';
+import { consoleRemedy } from '../remedies.js';
 import {
   type ListName,
   listNames,
@@ -131,7 +132,12 @@ function closed(state: State): State {
 export function flash(state: State, level: Level, sentence: string, remedy = ''): State {
   const forMs = level === 'bad' || level === 'warn' ? flashOfTroubleMs : flashMs;
   return withView(state, {
-    flash: { level, sentence, remedy: aimedText(remedy, state.origin.flags), until: state.now + forMs },
+    flash: {
+      level,
+      sentence,
+      remedy: consoleRemedy(remedy, keyFor(state.keymap, 'palette'), state.origin.flags),
+      until: state.now + forMs,
+    },
   });
 }
 

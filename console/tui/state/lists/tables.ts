@@ -256,7 +256,7 @@ export const tables = {
     columns: registerColumns,
     empty: (state: State) =>
       unansweredText(state, state.register) ??
-      'No key is registered. `quorate auth push` sends them, except static keys.',
+      `No key is registered. ${paletteHint(state, 'auth push')} sends them, except static keys.`,
   } satisfies Table<RegisterRow>,
   log: {
     rows: (state: State) => state.log.rows,
