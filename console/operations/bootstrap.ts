@@ -99,7 +99,9 @@ export async function beginEmpty(
   });
   await Promise.all(
     controllers.map((node) =>
-      client.request('cluster.bootstrap', node === first ? { founders: controllers } : {}, { node, signal }),
+      node === first
+        ? client.request('cluster.found', { founders: controllers }, { node, signal })
+        : client.request('cluster.bootstrap', {}, { node, signal }),
     ),
   );
   const clusterId = await out.during('Waiting for a leader', clusterIdOfLeader(client, signal));

@@ -448,10 +448,15 @@ export const apiVerbs = {
     to: 'node',
     changes: true,
     since: 5,
-    params: z.object({
-      /** Lets a controller without `--bootstrap-expect` found the cluster with these controllers, which include itself. Controllers before 0.8.0 ignore it. */
-      founders: z.array(nodeIdSchema).min(1).max(9).optional(),
-    }),
+    params: none,
+    result: none,
+  },
+  'cluster.found': {
+    summary:
+      'Like `cluster.bootstrap`, for a blank controller of version 0.8.0 or later that runs without `--bootstrap-expect`. For one minute, it tries to form a cluster of the `founders`: itself, and others that expect exactly that many voters.',
+    to: 'node',
+    changes: true,
+    params: z.object({ founders: z.array(nodeIdSchema).min(1).max(9) }),
     result: none,
   },
   'restore.begin': {

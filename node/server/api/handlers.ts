@@ -338,7 +338,11 @@ export function createHandlers(
     'key.start': async (parameters, context) => inWords(await operations().start(parameters, context)),
     'key.report': async ({ id, report }, context) => inWords(await operations().reportKey(id, report, context)),
 
-    'cluster.bootstrap': ({ founders }) => {
+    'cluster.bootstrap': () => {
+      deps.bootstrapper.overruleSigns();
+      return {};
+    },
+    'cluster.found': ({ founders }) => {
       deps.bootstrapper.overruleSigns(founders);
       return {};
     },
