@@ -12,6 +12,13 @@ import { plural } from '../presentation/format.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
 import { noSuchDirectory } from './reset.js';
 
+const nextSteps = [
+  "Next, with this file and an admin's key:",
+  '  to compare it with a running cluster: `quorate diff -f FILE`',
+  '  to add what that cluster lacks: `quorate import FILE`',
+  '  if no cluster is left: `quorate bootstrap --recover-from FILE`',
+].join('\n');
+
 export function saveFromDirectory({ out }: CommandContext, given: SaveOptions, dataDirectory: string): void {
   if (given.node !== undefined || given.name !== undefined)
     throw usageError('--node and --name are for a running controller', 'Leave them out, or leave out --data-dir.');
@@ -49,6 +56,7 @@ export function saveFromDirectory({ out }: CommandContext, given: SaveOptions, d
         `it includes ${plural(uncommitted, 'entry', 'entries')} that ${saved.node} did not know to be committed, and so may hold writes that were never acknowledged`,
       );
     if (incomplete !== undefined) out.warn(`it may lack the latest writes, because ${incomplete}`);
+    out.note(nextSteps);
   } finally {
     rmSync(workFolder, { recursive: true, force: true });
   }

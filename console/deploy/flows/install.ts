@@ -110,9 +110,10 @@ export async function uninstall(
   const aside = given.setsAside ? asideOf(id, Date.now()) : null;
   const changes = [...unitRemovals(), ...(deletesData ? deletions() : []), ...(aside ? movesAside(aside) : [])];
   let quorum = await quorumFindings(context, id, changes, given.acceptsDowntime);
+  const earlierData = existsSync(at.dataAsideFolder) ? ', and the data that was set aside there earlier' : '';
   const loss = warn(
     'what-is-lost',
-    `the keys of ${id} will be deleted, and so will its log, model and backups in ${at.dataFolder}`,
+    `the keys of ${id} will be deleted, and so will its log, model and backups in ${at.dataFolder}${earlierData}`,
     'To free the host and keep them, give --set-aside instead.',
   );
   report.check([...quorum, ...(deletesData ? [loss] : [])]);
