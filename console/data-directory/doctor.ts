@@ -34,9 +34,13 @@ export async function examineStopped(
   const wrong = all.filter((finding) => finding.outcome === 'fail');
 
   const subject = wrong.some((finding) => ofHost.includes(finding)) ? 'this host' : directory;
+  const hasLostWrites = findings.some(({ check }) => check === 'lost-writes' || check === 'newer-snapshot');
+  const withoutFailures = hasLostWrites
+    ? `${out.style('warn', '▲')} ${directory} can start, but has lost writes`
+    : `${out.style('good', '✔')} ${directory}: nothing is wrong`;
   const verdict =
     wrong.length === 0
-      ? `${out.style('good', '✔')} ${directory}: nothing is wrong`
+      ? withoutFailures
       : `${out.style('bad', '✖')} ${subject}: ${plural(wrong.length, 'thing is', 'things are')} wrong`;
   const { meta, damage } = factsAtStart.model;
   const save = `quorate snapshot save FILE --data-dir ${shellWord(directory)}`;

@@ -5,6 +5,7 @@ import type { RecoveryView, Survivor } from '../../messaging/rules/operations/re
 import { formatPosition } from '../../messaging/wire/position.js';
 import { examineForRecovery, recoverDirectory } from '../../node/member/start/recover-directory.js';
 import { recoveryRecord } from '../../node/server/start/recovery-record.js';
+import { betterCopyFindings } from '../../node/storage/directory/better-copies.js';
 import * as storage from '../../node/storage/index.js';
 import { isOfService, startService } from '../deploy/own-place.js';
 import { originOf } from '../local/user.js';
@@ -35,6 +36,7 @@ export async function recoverOffline(
       : [
           `The log of ${node} is missing, incomplete or a copy: any acknowledged writes after index ${lastIndex} are lost. Their number is unknown.`,
         ]),
+    ...betterCopyFindings(first).map(({ sentence, remedy }) => `${sentence} ${remedy}`),
     'No other controller was asked. Check that this cluster has no leader, and that no other survivor has a higher last term, or the same last term and a higher last index.',
   ];
   showSurvivors(out, given, view, survivor, losses);

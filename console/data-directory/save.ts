@@ -4,7 +4,8 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, realpathSync, rmSync } f
 import { dirname, resolve } from 'node:path';
 import { renameDurably } from '../../messaging/files/atomic-file.js';
 import { softwareVersion } from '../../messaging/version.js';
-import { toQuorateError } from '../../messaging/wire/errors.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { isNoRoom } from '../../node/storage/directory/files.js';
 import { snapshotOfDirectory } from '../../node/storage/snapshots/from-directory.js';
 import { inspectSnapshot } from '../../node/storage/snapshots/inspect.js';
 import { refuseTarget, type SaveOptions, savedLines } from '../operations/save-snapshot.js';
@@ -56,7 +57,14 @@ export function saveFromDirectory({ out }: CommandContext, given: SaveOptions, d
         `it includes ${plural(uncommitted, 'entry', 'entries')} that ${saved.node} did not know to be committed, and so may hold writes that were never acknowledged`,
       );
     if (incomplete !== undefined) out.warn(`it may lack the latest writes, because ${incomplete}`);
+    for (const { sentence, remedy } of made.betterCopies) out.warn(`${sentence} ${remedy}`);
     out.note(nextSteps);
+  } catch (error) {
+    // The error of a failed copy names its source.
+    if (!isNoRoom(error)) throw error;
+    throw new QuorateError('storage-full', `no room is left in ${dirname(path)}; nothing was saved`, {
+      remedy: 'Save the file to a disk that has room for twice the size of the databases.',
+    });
   } finally {
     rmSync(workFolder, { recursive: true, force: true });
   }

@@ -7,16 +7,7 @@
  * that (`quorate verify`).
  */
 
-import {
-  existsSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statfsSync,
-  statSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, readFileSync, rmSync, statfsSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { reuseRemedy } from '../../../messaging/rules/health/removed.js';
 import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
@@ -28,9 +19,10 @@ import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { unknownLogEnd } from '../../raft/data-loss.js';
 import { readModel } from '../model/check-model.js';
 import { stagingFolderName } from '../model-swap/install.js';
-import { namesIn } from '../snapshots/catalogue.js';
+import { finishedFilesIn, namesIn } from '../snapshots/catalogue.js';
 import { inspectSnapshot, isVerdictOnFile } from '../snapshots/inspect.js';
 import { incomingName } from '../snapshots/staging.js';
+import { betterCopyFindings, newerSnapshot } from './better-copies.js';
 import { sizeOf, trialWrite } from './files.js';
 import { type DirectoryFacts, fitOf, inspectDirectory, modelPathOf } from './inspect.js';
 import { lockDirectory, lockFileName } from './lock.js';
@@ -84,6 +76,7 @@ function examine(directory: string): Examination {
     ...examineStaging(facts),
     ...examineRestore(directory),
     ...examineSnapshots(directory),
+    ...betterCopyFindings(facts),
     examineSpace(facts),
     ...examineWriting(directory),
   ];
@@ -95,14 +88,17 @@ function examine(directory: string): Examination {
  * controller without other voters has to continue from the data that is intact.
  */
 function replaceRemedy(
-  { directory, model }: DirectoryFacts,
+  { directory, raft, model }: DirectoryFacts,
   contents: DirectoryContents,
   isModelWhole = model.damage.length === 0,
 ): string {
   const { node, cluster, voters, membership } = contents;
   const [where, id] = [`--data-dir ${shellWord(directory)}`, shellOption('id', node ?? 'ID')];
   const alone =
-    isModelWhole && model.meta !== null && membership !== 'standalone'
+    isModelWhole &&
+    model.meta !== null &&
+    membership !== 'standalone' &&
+    newerSnapshot({ directory, raft, model }) === undefined
       ? `The model is undamaged: \`quorate recover ${where}\` starts a new log from it. If that is refused, move raft.db away, with its -wal and -shm, and then: \`quorate recover ${where} ${id} ${shellOption('owner-cluster', cluster ?? 'CLUSTER')}\`.`
       : `Make it blank with \`quorate reset ${where}\` (a backup is kept), and start from the newest undamaged snapshot: \`quorate restore --from FILE ${id} ${where}\`.`;
   if (voters === 1 || membership === 'standalone') return `No other member has this data. ${alone}`;
@@ -179,6 +175,8 @@ function examineTail({ droppable, requiredLogEnd, hardState, lastIndex }: Direct
 function examineModel(facts: DirectoryFacts, contents: DirectoryContents): readonly Finding[] {
   const { directory, raft, model } = facts;
   const path = modelPathOf(directory, raft);
+  if (model.schema === 'none' && raft.compactionPoint.index > 0)
+    return [fail('model.db', 'model.db is missing or empty.', replaceRemedy(facts, contents))];
   if (model.schema === 'none') return [ok('model.db', 'model.db: nothing has been written to it.')];
   if (model.schema === 'newer') return [newerSchema('model.db', model.schemaVersion)];
   const damage = model.damage.map((sentence) => fail('model.db', sentence, replaceRemedy(facts, contents)));
@@ -279,7 +277,7 @@ function examineSnapshots(directory: string): readonly Finding[] {
   const findings: Finding[] = [];
   let whole = 0;
   for (const folder of [backupsFolderName, snapshotsFolderName, transferFolderName]) {
-    for (const path of filesIn(join(directory, folder))) {
+    for (const path of finishedFilesIn(join(directory, folder))) {
       try {
         inspectSnapshot(path);
         whole += 1;
@@ -299,17 +297,6 @@ function examineSnapshots(directory: string): readonly Finding[] {
   }
   if (whole > 0) findings.unshift(ok('snapshots', `The directory contains ${plural(whole, 'undamaged snapshot')}.`));
   return findings;
-}
-
-/**
- * Lists the finished files in a folder. Unfinished files, whose names begin with a dot, and SQLite's side files are
- * skipped.
- */
-function filesIn(folder: string): readonly string[] {
-  if (!existsSync(folder)) return [];
-  return readdirSync(folder, { withFileTypes: true })
-    .filter((each) => each.isFile() && !each.name.startsWith('.') && !/-(wal|shm|journal)$/.test(each.name))
-    .map((each) => join(folder, each.name));
 }
 
 export function examineSpace({ directory }: Pick<DirectoryFacts, 'directory'>): Finding {
@@ -345,7 +332,7 @@ function mebibytes(bytes: number): string {
 function leavingAsItWas<Result>(directory: string, work: () => Result): Result {
   const databases = [raftFileName, modelFileName].map((name) => join(directory, name));
   const staging = join(directory, stagingFolderName);
-  const all = [...databases, ...filesIn(staging)];
+  const all = [...databases, ...finishedFilesIn(staging)];
   const before = all.map((path) => ({ path, index: indexOf(`${path}-shm`), hadLog: existsSync(`${path}-wal`) }));
   try {
     return work();

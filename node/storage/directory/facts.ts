@@ -24,6 +24,8 @@ export interface RaftFacts {
   readonly requiredLogEnd: StateValue<'debt'> | null;
   /** The directory is a copy that no controller has opened yet, so it may lack entries without having a required log end. */
   readonly isCopy?: boolean;
+  /** The stored count of the write mark. See `write-mark.ts`. */
+  readonly writeCount?: number | undefined;
   /**
    * Damaged entries that are not known to be committed. A start drops them, and the leader sends them again. Found only in a
    * thorough inspection.

@@ -148,6 +148,7 @@ function readRaftFacts(database: Connection, base: DatabaseFacts): RaftFacts {
     damage.push(`The controller was taken out of service because of this damage: ${damagedMark.sentence}`);
   const incarnation = row('incarnation') ?? 0;
   const removed = row('removed') ?? null;
+  const writeMark = row('writeMark');
   const standalone = row('standalone') ?? false;
   return {
     ...base,
@@ -161,7 +162,8 @@ function readRaftFacts(database: Connection, base: DatabaseFacts): RaftFacts {
     standalone,
     pendingInstall,
     requiredLogEnd: row('debt') ?? null,
-    isCopy: isCopied(database.name, row('origin'), row('writeMark')),
+    isCopy: isCopied(database.name, row('origin'), writeMark),
+    writeCount: writeMark?.count,
     droppable: [],
     damage,
   };

@@ -38,8 +38,13 @@ export class WriteMark {
   /** Whether raft.db, which holds `stored`, was replaced by a copy. */
   showsCopy(stored: StoredMark | undefined): boolean {
     if (this.#named === undefined) return stored !== undefined;
-    if (this.#named > (stored?.count ?? 0)) return true;
+    if (this.isAheadOf(stored?.count ?? 0)) return true;
     return stored?.bornAt !== undefined && stored.bornAt !== this.#bornAt(this.#named);
+  }
+
+  /** Whether raft.db, which holds this count, has lost writes. Unlike `showsCopy`, it is false for a complete copy. */
+  isAheadOf(count: number): boolean {
+    return (this.#named ?? 0) > count;
   }
 
   /** Ensures that exactly one mark file exists, and returns the mark to store next. */

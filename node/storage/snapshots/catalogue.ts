@@ -85,6 +85,17 @@ export function namesIn(folder: string): readonly string[] {
   }
 }
 
+/**
+ * Lists the finished files in a folder. Unfinished files, whose names begin with a dot, and SQLite's side files are
+ * skipped.
+ */
+export function finishedFilesIn(folder: string): readonly string[] {
+  if (!existsSync(folder)) return [];
+  return readdirSync(folder, { withFileTypes: true })
+    .filter((each) => each.isFile() && !each.name.startsWith('.') && !/-(wal|shm|journal)$/.test(each.name))
+    .map((each) => join(folder, each.name));
+}
+
 /** Manifest of one file; null with a `problem` if it cannot be read. */
 export function manifestOf(path: string): Pick<CataloguedSnapshot, 'manifest' | 'problem'> {
   try {

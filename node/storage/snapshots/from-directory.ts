@@ -6,9 +6,11 @@ import { chmodSync, copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Finding } from '../../../messaging/wire/schemas/operations.js';
+import { betterCopyFindings } from '../directory/better-copies.js';
 import { type DirectoryFacts, fitOf, inspectDirectory, modelPathOf } from '../directory/inspect.js';
 import { isDirectoryLocked } from '../directory/lock.js';
-import { backupsFolderName, modelFileName, raftFileName, restoreFolderName } from '../directory/names.js';
+import { modelFileName, raftFileName, restoreFolderName } from '../directory/names.js';
 import { pendingReset } from '../directory/reset.js';
 import { SqliteRaftStore } from '../log/raft-store.js';
 import { checkModel } from '../model/check-model.js';
@@ -34,6 +36,8 @@ export interface DirectorySnapshot extends SnapshotFile {
   readonly uncommitted: number;
   /** Why the snapshot may lack entries that the controller had stored. Undefined if it has them all. */
   readonly incomplete: string | undefined;
+  /** The evidence that the databases have lost writes, and where to find those. */
+  readonly betterCopies: readonly Finding[];
 }
 
 /** @throws QuorateError `data-dir-locked`, `not-found`, `damaged`, `newer-schema` */
@@ -42,7 +46,7 @@ export function snapshotOfDirectory(source: DirectorySource): DirectorySnapshot 
   const copy = copyDatabases(directory, workFolder);
   const modelPath = modelPathOf(workFolder, copy.raft);
   refuseUnusable(directory, copy, modelPath);
-  const incomplete = applyLog(directory, copy, modelPath);
+  const unapplied = applyLog(directory, copy, modelPath);
   const file = writeSnapshot((path) => copyModel(modelPath, path), join(workFolder, 'snapshot'), {
     softwareVersion,
     clusterName: copy.raft.identity?.clusterName ?? source.clusterName,
@@ -50,8 +54,16 @@ export function snapshotOfDirectory(source: DirectorySource): DirectorySnapshot 
     createdBy: copy.raft.identity?.nodeId ?? 'unknown',
     origin: 'manual',
   });
+  const { meta } = file.manifest;
+  // Only the entries that were applied count, because the rest of the log is unusable.
+  const betterCopies = betterCopyFindings({
+    directory,
+    raft: { ...copy.raft, lastIndex: meta.position.index },
+    model: { ...copy.model, meta },
+  });
+  const incomplete = unapplied ?? (betterCopies.length > 0 ? 'the databases have lost writes' : undefined);
   const committed = Math.max(copy.raft.hardState.commit, copy.model.meta?.position.index ?? 0);
-  return { ...file, uncommitted: Math.max(0, file.manifest.meta.position.index - committed), incomplete };
+  return { ...file, uncommitted: Math.max(0, meta.position.index - committed), incomplete, betterCopies };
 }
 
 /** Copies the log and the valid model, and returns the facts about the copy. */
@@ -83,18 +95,20 @@ function refuseRunning(directory: string): void {
     );
 }
 
-function withoutModel(directory: string): QuorateError {
+function withoutModel(directory: string, betterCopies: readonly Finding[] = []): QuorateError {
+  const advice = betterCopies.map(({ sentence, remedy }) => `${sentence} ${remedy}`.trim()).join('\n');
   return new QuorateError(
     'not-found',
     `${directory} holds no model`,
-    `Name the folder that contains ${modelFileName}. A reset moves that file to a folder below ${join(directory, backupsFolderName)}.`,
+    advice || `Name the folder that contains ${modelFileName}.`,
   );
 }
 
 function refuseUnusable(directory: string, { raft, model }: DirectoryFacts, modelPath: string): void {
   if (raft.schema === 'newer' || model.schema === 'newer')
     throw new QuorateError('newer-schema', `a newer version of Quorate has written ${directory}`);
-  if (model.damage.length === 0 && model.meta === null) throw withoutModel(directory);
+  if (model.damage.length === 0 && model.meta === null)
+    throw withoutModel(directory, betterCopyFindings({ directory, raft, model }));
   // A snapshot gets new checksums, which would make damaged data look intact.
   if (model.damage.length > 0 || checkModel(modelPath).length > 0)
     throw new QuorateError(

@@ -3,11 +3,15 @@ import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } fr
 import { join } from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
+import type { QuorateError } from '../../../messaging/wire/errors.js';
+import { applyBatch } from '../../../node/model/index.js';
+import { examineDirectory } from '../../../node/storage/directory/doctor.js';
+import { openStorage } from '../../../node/storage/index.js';
 import { snapshotOfDirectory } from '../../../node/storage/snapshots/from-directory.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
 import { once } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { leave, survivor } from './recover-support.js';
+import { about, createOf, leave, survivor } from './recover-support.js';
 
 const save = (directory: string) =>
   snapshotOfDirectory({
@@ -107,3 +111,41 @@ test.serial(
     t.deepEqual(filesOf(crashed), before);
   },
 );
+
+test.serial('lost write-ahead logs are noticed, and a newer snapshot in the directory is advised', async (t) => {
+  const directory = temporaryDirectory('running');
+  leave(await survivor(directory));
+  const storage = openStorage({ ...about, directory });
+  storage.raft.persist({ entries: [createOf(43, 5)] });
+  applyBatch(storage.model, storage.raft.entries(22, 44, 1e6) ?? []);
+  await storage.createSnapshot(join(directory, 'backups', 'night.snapshot'));
+  const crashed = copyOf(directory);
+  storage.close();
+  const adviceOfDoctor = () =>
+    examineDirectory(crashed)
+      .findings.map(({ remedy }) => remedy)
+      .join(' ');
+  t.like(save(crashed), { incomplete: undefined, betterCopies: [] });
+  t.notRegex(adviceOfDoctor(), /night\.snapshot/);
+
+  for (const name of readdirSync(crashed).filter((each) => /-(wal|shm)$/.test(each))) rmSync(join(crashed, name));
+  const { incomplete, betterCopies } = save(crashed);
+  t.is(incomplete, 'the databases have lost writes');
+  t.deepEqual(
+    betterCopies.map(({ check }) => check),
+    ['lost-writes', 'newer-snapshot'],
+  );
+  t.regex(adviceOfDoctor(), /--recover-from \S+night\.snapshot/);
+
+  rmSync(join(crashed, 'model.db'));
+  t.regex(adviceOfDoctor(), /quorate restore --from FILE.*night\.snapshot/);
+  t.regex(t.throws<QuorateError>(() => save(crashed)).remedy, /night\.snapshot/);
+});
+
+test.serial('a blank directory names the data that was set aside in it', async (t) => {
+  const directory = temporaryDirectory('blank');
+  const aside = join(directory, 'set-aside', 'n1');
+  cpSync(await stopped(), aside, { recursive: true });
+  t.true(t.throws<QuorateError>(() => save(directory)).remedy.includes(`--data-dir ${aside}`));
+  t.true(examineDirectory(directory).findings.some(({ sentence }) => sentence.includes(aside)));
+});

@@ -1,0 +1,79 @@
+/**
+ * Finds evidence that the databases of a directory are not its best copy of the model. SQLite silently drops a damaged
+ * or missing write-ahead log, so databases that verify may still have lost acknowledged writes.
+ */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { ok, warn } from '../../../messaging/rules/operations/finding.js';
+import { shellWord } from '../../../messaging/util/shell-word.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
+import { comparable, formatPosition, type Position } from '../../../messaging/wire/position.js';
+import type { Finding } from '../../../messaging/wire/schemas/operations.js';
+import { finishedFilesIn, manifestOf, namesIn } from '../snapshots/catalogue.js';
+import { inspectSnapshot } from '../snapshots/inspect.js';
+import type { DirectoryFacts } from './facts.js';
+import { backupsFolderName, modelFileName, snapshotsFolderName } from './names.js';
+import { WriteMark } from './write-mark.js';
+
+/** What the databases hold. `directory` has the other files, even if the databases were read from a copy. */
+type Held = Pick<DirectoryFacts, 'directory' | 'raft' | 'model'>;
+
+const pathsIn = (folder: string): string[] => tryOr(() => namesIn(folder), []).map((name) => join(folder, name));
+
+const byAge = (one: Position, other: Position): number =>
+  one.timeline.epoch - other.timeline.epoch || one.index - other.index;
+
+/** The newest intact snapshot of this cluster in the directory, if it is ahead of both the model and the log. */
+export function newerSnapshot({ directory, raft, model: { meta } }: Held) {
+  const clusterId = raft.identity?.clusterId ?? meta?.clusterId;
+  const isAhead = (position: Position): boolean =>
+    meta === null ||
+    (byAge(position, meta.position) > 0 && (!comparable(position, meta.position) || position.index > raft.lastIndex));
+  return [backupsFolderName, snapshotsFolderName]
+    .flatMap((folder) => finishedFilesIn(join(directory, folder)))
+    .flatMap((path) => {
+      const found = manifestOf(path).manifest?.meta;
+      return found !== undefined && found.clusterId === clusterId ? [{ path, position: found.position }] : [];
+    })
+    .filter(({ position }) => isAhead(position))
+    .sort((one, other) => byAge(other.position, one.position))
+    .find(({ path }) => tryOr(() => inspectSnapshot(path), null) !== null);
+}
+
+/** The directories of earlier controllers, which a reset or `deploy uninstall --set-aside` has moved into this one. */
+function earlierDirectories(directory: string): readonly string[] {
+  return pathsIn(directory)
+    .flatMap(pathsIn)
+    .filter((path) => existsSync(join(path, modelFileName)));
+}
+
+/** Empty if nothing points to a better copy. A warning means that the databases have lost writes. */
+export function betterCopyFindings(held: Held): readonly Finding[] {
+  const { directory, raft, model } = held;
+  const findings: Finding[] = [];
+  if (raft.identity !== null && new WriteMark(directory).isAheadOf(raft.writeCount ?? 0))
+    findings.push(
+      warn(
+        'lost-writes',
+        'raft.db lacks writes that it once had: it is an older copy, or raft.db-wal is damaged or missing.',
+        'Other voters repair this. If there are none, copy the directory again with its -wal files, or look for the writes in a backup or the model of a router.',
+      ),
+    );
+  const newer = newerSnapshot(held);
+  if (newer !== undefined)
+    findings.push(
+      warn(
+        'newer-snapshot',
+        `The snapshot ${newer.path}, at ${formatPosition(newer.position)}, is a better copy than the databases.`,
+        `Unless another member has the data, restore it on a blank controller: \`quorate bootstrap --recover-from ${shellWord(newer.path)}\`.`,
+      ),
+    );
+  for (const path of model.meta === null ? earlierDirectories(directory) : [])
+    findings.push(
+      ok(
+        'earlier-data',
+        `Earlier data was set aside here. To read it: \`quorate snapshot save FILE --data-dir ${shellWord(path)}\`.`,
+      ),
+    );
+  return findings;
+}
