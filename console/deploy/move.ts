@@ -50,6 +50,15 @@ export function moveRefusal(plan: HostsPlan, move: Move, answers: Answers): Fold
     );
   for (const [at, address] of move.hosts.entries()) {
     const found = planned.find((host) => host.address === answers.get(address));
+    const isGivenUp =
+      plan.restoreOn !== undefined && planned[at]?.movedAt === undefined && found === undefined && answers.has(address);
+    if (isGivenUp)
+      return new FolderError(
+        'check-failed',
+        `${address} is a host that the plan for lost hosts has given up; it was at ${answers.get(address)}`,
+        () =>
+          'Its data is still there. If no new cluster has begun, copy plan.json and auth.json from earlier-plans/TIME/ back into the key folder, and repeat this command. Otherwise, run `quorate deploy uninstall --set-aside` on that host, and import its model.',
+      );
     if (found === undefined || found === planned[at]) continue;
     const sentence = `${address} is the host of ${found.id}, not of ${planned[at]?.id}`;
     return new FolderError('check-failed', sentence, ({ dir }) => `Run \`${moveCommand(plan, move, answers)}${dir}\`.`);

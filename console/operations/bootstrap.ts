@@ -107,10 +107,11 @@ export async function beginEmpty(
   const clusterId = await out.during('Waiting for a leader', clusterIdOfLeader(client, signal));
   out.result({ controllers, signs, clusterId }, () => [
     `${out.style('good', '✔')} the cluster ${word} has begun (cluster id ${clusterId})`,
+    `  If a router holds the earlier model, copy model.json from its data directory: \`${followUp(context, 'import model.json')}\``,
+    `  Only then make the routers follow this cluster: \`${followUp(context, 'routers adopt')}\``,
     ...(first === undefined
       ? []
       : [`  Give it the records of the key folder: \`quorate auth push${replanned?.dirFlag}\``]),
-    `  If a router holds the earlier model, copy model.json from its data directory: \`${followUp(context, 'import model.json')}\``,
     `  To see what is left: \`${followUp(context, 'status')}\``,
   ]);
 }

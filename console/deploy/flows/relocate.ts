@@ -154,6 +154,8 @@ function successorProcedure(folder: Access, plan: HostsPlan): Procedure {
       '3. Only the routers. Copy model.json from the data directory of a router:',
       `  quorate bootstrap${flag}`,
       `  quorate import model.json${flag}`,
+      'Once the routers know these addresses (see below):',
+      `  quorate routers adopt${flag}`,
       '',
       'Give the cluster the records of this folder:',
       `  quorate auth push${folderFlags(folder.store).dir}`,

@@ -4,7 +4,7 @@ import { entriesOfPlan, type HostsPlan, withKnownHosts } from '../../../console/
 import { occupiedRemedy } from '../../../console/deploy/host-checks.js';
 import { needsBundle, stateFinding } from '../../../console/deploy/host-state.js';
 import { movedPlan, moveRefusal } from '../../../console/deploy/move.js';
-import { firstPlan, withHost, withoutHost } from '../../../console/deploy/plan.js';
+import { firstPlan, successorPlan, withHost, withoutHost } from '../../../console/deploy/plan.js';
 import { mergeHosts } from '../../../messaging/rules/registers/host-register.js';
 
 test('no remedy for an occupied host deletes data, or stops a member', (t) => {
@@ -37,6 +37,13 @@ test('a move is refused while a host answers at its old address, or another one 
     const refusal = moveRefusal(firstPlan([...'abc']), { hosts: [...hosts] }, new Map(Object.entries(answers)));
     t.regex(refusal === null ? '' : `${refusal.message} ${refusal.remedy}`, expected, hosts);
   }
+});
+
+test('after a mistaken plan for lost hosts, a move names the way back, and the new hosts can still move', (t) => {
+  const successor = successorPlan(firstPlan(['a']), ['x'], { identities: [], revoked: [] });
+  t.regex(moveRefusal(successor, { hosts: ['x'] }, new Map([['x', 'a']]))?.remedy ?? '', /earlier-plans/);
+  for (const plan of [successor, movedPlan(successor, ['y'], 1)])
+    t.is(moveRefusal(plan, { hosts: ['y'] }, new Map([['y', 'x']])), null);
 });
 
 test('every copy of the folder ends with the last address of a host, unless the host was removed', (t) => {

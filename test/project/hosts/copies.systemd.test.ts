@@ -33,11 +33,10 @@ drill('only-routers', {
 
     const saved = router.pathOf(await router.succeed('find /var/lib/quorate-router -name model.json'));
     copyFileSync(saved, operator.pathOf('model.json'));
-    const begun = await scene.obey(/^quorate bootstrap$/, { confirm });
-    await scene.obey(/auth push/);
-    scene.previous = begun;
+    await scene.obey(/^quorate bootstrap$/, { confirm });
     await scene.obey(/^quorate import model\.json$/, { confirm: '--yes' });
     await scene.obey(/routers adopt/, { confirm });
+    await scene.obey(/auth push/);
     await hasAll(
       t,
       scene,

@@ -38,7 +38,10 @@ import { command, confirm, consoleOn, verified, waitMs } from './operator.js';
     await Promise.all([cluster.startBlank('n8'), cluster.startBlank('n9')]);
     await terminal.waitForText(':restore', waitMs);
     await command(terminal, `restore ${file}`);
-    t.regex(await terminal.waitForText(`Type "restore ${cluster.name}"`, waitMs), /never\s+serve\s+again/u);
+    t.regex(
+      await terminal.waitForText(`Type "restore ${cluster.name}"`, waitMs),
+      /still\s+accept\s+writes.*keep\s+the\s+old\s+hosts\s+off/su,
+    );
     await confirm(terminal, `restore ${cluster.name}`);
     await terminal.waitForText(verified, waitMs);
     await terminal.sendKeys('Escape');
