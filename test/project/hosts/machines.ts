@@ -127,12 +127,14 @@ export class Machines {
     this.#switch = holder;
   }
 
-  /** `archive` is the package to install. By default, the checkout is packed. */
+  /** `archive` is the package of a release to install. By default, the checkout is packed. */
   static async create(archive?: string): Promise<Machines> {
     const bridge = 'ip link add switch type bridge && ip link set switch up && echo ready && exec sleep infinity';
     const holder = await startProcess('unshare', ['--net', 'sh', '-c', bridge], { name: 'switch' });
     await holder.waitForLog('ready');
-    return new Machines(await installSoftware(archive ?? (await pack())), holder);
+    // Releases up to 0.7.0 do not start on every supported Node, so they get that of the checkout.
+    const node = archive === undefined ? process.execPath : path.join(checkoutRoot, 'node_modules/.bin/node');
+    return new Machines(await installSoftware(archive ?? (await pack()), node), holder);
   }
 
   /** The machine with this address in 10.0.0.0/24, which is started if there is none. */
@@ -200,7 +202,7 @@ export class Machines {
 }
 
 /** A folder for /usr/local, with Node, npm, nats-server, sshd and the package, and without links into the checkout. */
-async function installSoftware(archive: string): Promise<string> {
+async function installSoftware(archive: string, node: string): Promise<string> {
   const prefix = temporaryDirectory('prefix');
   await unpack(archive, prefix);
   const script = `set -e; mkdir bin; cp -rL "$1/lib" lib; cp "$2" bin/node; cp "$3" bin/nats-server
@@ -210,7 +212,7 @@ async function installSoftware(archive: string): Promise<string> {
     fi
     ln -s ../lib/node_modules/quorate/dist/packed/quorate.js bin/quorate; chmod -R a+rX .`;
   const folder = temporaryDirectory('software');
-  const programs = [process.execPath, realpathSync(toolPath('nats-server'))];
+  const programs = [node, realpathSync(toolPath('nats-server'))];
   await succeed('sh', ['-c', script, 'sh', prefix, ...programs], commandMaxMs, folder);
   if (sshRefused() === null) await installSshd(folder);
   return folder;
