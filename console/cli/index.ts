@@ -13,7 +13,7 @@ import { outputSettings } from './config/common.js';
 import { resolveSettings } from './config/resolve.js';
 import { asksControllers, sourcesOf } from './config/sources.js';
 import { chooseTarget, targetOf } from './config/target.js';
-import { type Command, defineGroup } from './framework/command.js';
+import { type Command, configKeysOf, defineGroup } from './framework/command.js';
 import { findCommand, type ParsedLine, parseLine } from './framework/parse.js';
 import { type Completion, completeWords, type Question } from './help/completion.js';
 import { renderHelp } from './help/help.js';
@@ -28,6 +28,7 @@ const helpWidthMax = 100;
 
 /** Loaded on demand, because the console and controllers should start fast, and do not need the other commands. */
 const allCommands = () => import('./commands/index.js');
+const knownKeys = async () => configKeysOf((await allCommands()).commands);
 type Tree = Pick<Awaited<ReturnType<typeof allCommands>>, 'commands' | 'root'>;
 
 export async function main(args: readonly string[]): Promise<void> {
@@ -123,9 +124,13 @@ async function runCommand(line: ParsedLine, out: Output, args: readonly string[]
   const interrupted = (): ExitCode | undefined =>
     signalled === undefined || command.runsUntilStopped === true ? undefined : exitOnSignal[signalled];
   try {
-    const sources = await sourcesOf(command, flags, env, (rivals, name) =>
-      command.changes?.(words, flags) === true ? chooseTarget(out, stop.signal, rivals, name) : Promise.resolve('file'),
-    );
+    const sources = await sourcesOf(command, flags, env, {
+      knownKeys,
+      choose: (rivals, name) =>
+        command.changes?.(words, flags) === true
+          ? chooseTarget(out, stop.signal, rivals, name)
+          : Promise.resolve('file'),
+    });
     for (const warning of sources.file?.warnings ?? []) out.warn(warning);
     // The output of a daemon is its log, which may be JSON.
     if (sources.ignored !== undefined && command.runsUntilStopped !== true)
@@ -193,7 +198,7 @@ async function askFor(question: Question, io: Io, { root, commands }: Tree): Pro
   try {
     const { completeByAsking } = await import('./help/complete-values.js');
     const { flags, words } = parseLine(question.words, root, commands);
-    return await completeByAsking(question, await sourcesOf(question.command, flags, io.env), words, io);
+    return await completeByAsking(question, await sourcesOf(question.command, flags, io.env, { knownKeys }), words, io);
   } catch {
     // The words typed so far are invalid, or the config file is broken. The command will report that; completion stays silent.
     return { type: 'words', words: [] };

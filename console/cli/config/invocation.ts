@@ -8,14 +8,14 @@ import { AuthStore } from '../../admin/auth/store.js';
 import { splitWords } from '../../local/split-words.js';
 import { usageError } from '../../terminal/context.js';
 import type { Invocation } from '../../tui/state/clusters.js';
-import { commands, root } from '../commands/index.js';
+import { paletteCommands, paletteRoot } from '../commands/palette.js';
 import { folderSetting, folderSettings } from '../flags/deployment.js';
 import { type Command, commandLine } from '../framework/command.js';
 import { parseLine } from '../framework/parse.js';
 import { allSettings } from '../help/help.js';
 import { clientSettings } from './common.js';
-import { authoritiesIn, isSameSet, type Route } from './own-cluster.js';
 import { resolveSettings, type Sources } from './resolve.js';
+import { authoritiesIn, isSameSet, type Route } from './route.js';
 import { asksControllers, sourcesOf } from './sources.js';
 
 interface Own extends Route {
@@ -28,7 +28,7 @@ type Flags = Sources['flags'];
 /** @throws QuorateError `usage` if the command is invalid, or would act on anything but the console's cluster. */
 export async function invocationOf(line: string, own: Own): Promise<Invocation> {
   const words = splitWords(line, homedir());
-  const { command, flags: typed, wantsHelp } = parseLine(words, root, commands);
+  const { command, flags: typed, wantsHelp } = parseLine(words, paletteRoot, paletteCommands);
   if (wantsHelp || command.execute === undefined) return { args: words, env: own.env };
   const usesFolder = command.settings['directory'] === folderSetting;
   if (!usesFolder && !asksControllers(command))
@@ -52,7 +52,8 @@ export async function invocationOf(line: string, own: Own): Promise<Invocation> 
 
 /** The context or the cluster is always named, so that the command neither uses nor offers the context in use. */
 function inheritedFlags(command: Command, { flags, context, cluster }: Own): Flags {
-  const given = parseLine(['console', ...splitWords(flags, homedir())], root, commands).flags;
+  // `import` has the same flags for the connection as the console.
+  const given = parseLine(['import', ...splitWords(flags, homedir())], paletteRoot, paletteCommands).flags;
   const all = { ...given, ...(context === null ? { cluster } : { context }) };
   const taken = allSettings(command).map(({ flag }) => flag);
   return Object.fromEntries(Object.entries(all).filter(([flag]) => taken.includes(flag)));

@@ -1,33 +1,12 @@
 /** The cluster of an open console. It is identified by its name and its authority, while its servers may change. */
 
-import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { devNull } from 'node:os';
-import { certificatePattern } from '../../../messaging/nats/certificates.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
-import type { ConnectionSettings } from '../../session/session.js';
-import type { Target } from '../../terminal/context.js';
 import type { OwnCluster } from '../../tui/state/clusters.js';
 import { settingsOf } from './clusters.js';
 import { clientSettings } from './common.js';
-
-type Address = Pick<ConnectionSettings, 'cluster' | 'nats' | 'tlsCa'>;
-
-/** How the console has reached its cluster. */
-export interface Route extends Address, Pick<Target, 'context' | 'flags'> {
-  readonly env: NodeJS.ProcessEnv;
-}
-
-export const isSameSet = (a: readonly string[], b: readonly string[]): boolean =>
-  a.toSorted().join() === b.toSorted().join();
-
-/** The public keys in a file of authorities. Unlike the certificates, they stay the same after a renewal. */
-export function authoritiesIn(file: string | undefined): readonly string[] {
-  if (file === undefined) return [];
-  const keyOf = (pem: string) => String(new X509Certificate(pem).publicKey.export({ type: 'spki', format: 'pem' }));
-  return tryOr(() => readFileSync(file, 'utf8').match(certificatePattern)?.map(keyOf) ?? [], []);
-}
+import { authoritiesIn, isSameSet, type Route } from './route.js';
 
 /** Removes the variables that describe another cluster. As in `settingsOf`, the secrets and `insecure` still apply. */
 export function withoutConnection(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { hostConfigPaths } from '../../deploy/layout.js';
 import { chooseContext, contextsPath } from '../../session/contexts.js';
-import { type Command, configKeysOf } from '../framework/command.js';
+import type { Command } from '../framework/command.js';
 import { clientSettings, configSetting, connectionSettings } from './common.js';
 import { type ConfigFile, configFilePath, loadConfigFile } from './file.js';
 import { withHostClient } from './host.js';
@@ -12,12 +12,20 @@ import { type Rivals, rivalsOf, saysWhere, withContext } from './target.js';
 
 type Choose = (rivals: Rivals, contextName: string) => Promise<'file' | 'context'>;
 
+interface SourceOptions {
+  /** Returns the keys that a config file may have. Without it, unknown keys are ignored. */
+  readonly knownKeys?: () => Promise<ReadonlySet<string>>;
+  readonly choose?: Choose;
+}
+
 export async function sourcesOf(
   command: Command,
   flags: Sources['flags'],
   env: NodeJS.ProcessEnv,
-  choose: Choose = () => Promise.resolve('file'),
+  { knownKeys, choose = () => Promise.resolve('file') }: SourceOptions = {},
 ): Promise<Sources> {
+  const load = async (path: string | undefined): Promise<ConfigFile | null> =>
+    path === undefined ? null : loadConfigFile(path, (await knownKeys?.()) ?? null);
   // A command that reads nothing from the config file must not fail because of it.
   if (Object.values(command.settings).every(({ key }) => key === undefined)) return { flags, env, file: null };
   const { config } = resolveSettings({ config: configSetting }, { flags, env, file: null });
@@ -54,12 +62,6 @@ async function withNameOfCreds(sources: Sources): Promise<Sources> {
 
 export function asksControllers(command: Command): boolean {
   return command.settings['context'] === clientSettings.context;
-}
-
-async function load(path: string | undefined): Promise<ConfigFile | null> {
-  if (path === undefined) return null;
-  const { commands } = await import('../commands/index.js');
-  return loadConfigFile(path, configKeysOf(commands));
 }
 
 function hostFileFor(command: Command, sources: Sources): string | undefined {

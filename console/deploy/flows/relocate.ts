@@ -1,5 +1,6 @@
 /** Gives a planned cluster other addresses: its hosts move, or new hosts succeed the lost ones. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { probeServer } from '../../../messaging/nats/server-probe.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import type { Access } from '../../admin/auth/access.js';
@@ -98,7 +99,7 @@ export async function replaceLostHosts(
   const { store, deployment } = folder;
   const { cluster } = deployment;
   const mayBeRepeated =
-    stored.restoreOn !== undefined && addressesOf(stored).toSorted().join() === given.hosts.toSorted().join();
+    stored.restoreOn !== undefined && isDeepStrictEqual(new Set(addressesOf(stored)), new Set(given.hosts));
   if (mayBeRepeated && (await installer?.hasBegun(stayingHosts(stored)))) {
     refuseWrongName(given.understood, cluster);
     await installer?.check(stayingHosts(stored));
