@@ -33,7 +33,9 @@ test('the result of a run names failed tests, crashed files and tests that were 
   const { resultOf } = await load<{ resultOf(output: string, code: number): unknown }>('ava-output.mjs');
   const problems = ['✘ [fail]: a › second', 'Uncaught exception in b.test.js', '◌ c › third'];
   const totals = ['1 test failed', '1 uncaught exception', '1 test remained pending after a timeout'];
-  const output = ['✔ a › first', ...problems, '─', ...totals].map((line) => `  ${line}\n`).join('');
+  const output = ['✔ a › first', ...problems, '  ✔ nested', '─', '✔ quoted', '─', ...totals]
+    .map((line) => `  ${line}\n`)
+    .join('');
   t.deepEqual(resultOf(output, 1), { passed: 1, failed: 3, problems });
   t.deepEqual(resultOf('', 1), { passed: 0, failed: 1, problems: [] });
 });
