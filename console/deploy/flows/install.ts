@@ -155,5 +155,5 @@ function asideClause({ data, config }: Aside): string {
   const where = hasModel
     ? `its data and its backups are in ${data}`
     : `${at.dataFolder} held no model, a data directory elsewhere stays as it is`;
-  return `${where}, and its keys are in ${config}. To read its model: \`quorate snapshot save FILE --data-dir ${hasModel ? shellWord(data) : 'DIR'}\``;
+  return `${where}, and its keys are in ${config}. To read its model: \`quorate snapshot save FILE --data-dir ${shellWord(hasModel ? data : 'DIR')}\``;
 }
