@@ -23,14 +23,17 @@ const pathsIn = (folder: string): string[] => tryOr(() => namesIn(folder), []).m
 const byAge = (one: Position, other: Position): number =>
   one.timeline.epoch - other.timeline.epoch || one.index - other.index;
 
-/** The newest intact snapshot of this cluster in the directory, if it is ahead of both the model and the log. */
+/**
+ * The newest intact snapshot of this cluster in the directory, if it is ahead of both the model and the log. A folder that
+ * cannot be read is skipped, because it must not prevent the rescue of the databases.
+ */
 export function newerSnapshot({ directory, raft, model: { meta } }: Held) {
   const clusterId = raft.identity?.clusterId ?? meta?.clusterId;
   const isAhead = (position: Position): boolean =>
     meta === null ||
     (byAge(position, meta.position) > 0 && (!comparable(position, meta.position) || position.index > raft.lastIndex));
   return [backupsFolderName, snapshotsFolderName]
-    .flatMap((folder) => finishedFilesIn(join(directory, folder)))
+    .flatMap((folder) => tryOr(() => finishedFilesIn(join(directory, folder)), []))
     .flatMap((path) => {
       const found = manifestOf(path).manifest?.meta;
       return found !== undefined && found.clusterId === clusterId ? [{ path, position: found.position }] : [];

@@ -149,3 +149,12 @@ test.serial('a blank directory names the data that was set aside in it', async (
   t.true(t.throws<QuorateError>(() => save(directory)).remedy.includes(`--data-dir ${aside}`));
   t.true(examineDirectory(directory).findings.some(({ sentence }) => sentence.includes(aside)));
 });
+
+for (const folder of ['backups', 'snapshots'])
+  test.serial(`the model is saved although the folder ${folder} cannot be read`, async (t) => {
+    const directory = copyOf(await stopped());
+    // Permissions do not stop root, but nobody can list a file.
+    rmSync(join(directory, folder), { recursive: true, force: true });
+    writeFileSync(join(directory, folder), '');
+    t.like(save(directory), { incomplete: undefined, betterCopies: [] });
+  });
