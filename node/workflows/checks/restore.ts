@@ -1,5 +1,5 @@
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
-import { formatCount, plural } from '../../../messaging/util/words.js';
+import { plural } from '../../../messaging/util/words.js';
 import { formatPosition, relateTimelines } from '../../../messaging/wire/position.js';
 import { votersOf } from '../../raft/index.js';
 import type { KindDifference } from '../../storage/types.js';
@@ -124,12 +124,11 @@ export const routersAffected: Check = {
   }),
 };
 
-/** Summarises the differences, for example `Restores 1, changes 4, deletes 1 (2 identities, 4 services)`. */
+/** Summarises the differences, for example `Restores 1 service; changes 1 identity, 3 services; deletes nothing`. */
 function inWords(differences: readonly KindDifference[]): string {
-  const sum = (of: 'added' | 'changed' | 'removed'): string =>
-    formatCount(differences.reduce((all, difference) => all + difference[of], 0));
-  const kinds = differences.map(({ kind, added, changed, removed }) => plural(added + changed + removed, kind));
-  return `Restores ${sum('added')}, changes ${sum('changed')}, deletes ${sum('removed')} (${kinds.join(', ')})`;
+  const counts = (of: 'added' | 'changed' | 'removed'): string =>
+    differences.flatMap((each) => (each[of] === 0 ? [] : plural(each[of], each.kind))).join(', ') || 'nothing';
+  return `Restores ${counts('added')}; changes ${counts('changed')}; deletes ${counts('removed')}`;
 }
 
 function answering(restore: RestoreFacts | null): readonly { readonly id: string; readonly answer: RestoreAnswer }[] {

@@ -511,7 +511,19 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ['ok', restore, answers({ b: null }), /all members that answer have enough/],
   ],
   'what-is-lost': [
-    ['warn', restore, {}, /^Restores 1, changes 1, deletes 2 \(4 services\); the journal is cleared/],
+    ['warn', restore, {}, /^Restores 1 service; changes 1 service; deletes 2 services; the journal is cleared/],
+    [
+      'warn',
+      restore,
+      file({
+        ...healthyFile(),
+        differences: healthyFile().differences.flatMap((each) => [
+          { ...each, kind: 'identity', added: 0, changed: 0, removed: 1 },
+          { ...each, added: 0, changed: 5, removed: 0 },
+        ]),
+      }),
+      /^Restores nothing; changes 5 services; deletes 1 identity;/,
+    ],
     ['ok', restore, file({ ...healthyFile(), differences: [] }), /the same entities.*journal is cleared/],
   ],
   'routers-affected': [

@@ -63,7 +63,7 @@ test("quorate restore restores a local file or a controller's backup, and refuse
   t.is(plan.confirmation, cluster.name);
   t.is(
     plan.findings.find(({ check }) => check === 'what-is-lost')?.sentence,
-    'Restores 1, changes 1, deletes 4 (6 services); the journal is cleared, so earlier changes cannot be undone and their request ids are forgotten',
+    'Restores 1 service; changes 1 service; deletes 4 services; the journal is cleared, so earlier changes cannot be undone and their request ids are forgotten',
   );
   t.is((await servicesOf(cluster, follower)).length, 6);
 

@@ -194,7 +194,7 @@ const restorePlan: OperationPlan = {
     {
       check: 'what-is-lost',
       outcome: 'warn',
-      sentence: 'Restores 1, changes 1, deletes 1 (3 services)',
+      sentence: 'Restores 1 service; changes 1 service; deletes 1 service',
       remedy: 'A snapshot of the model as it is now is taken before it is replaced.',
     },
   ],
