@@ -21,7 +21,8 @@ export class LogTail {
 
   add(entry: LogEntry): void {
     this.#sequence += 1;
-    const line = { sequence: this.#sequence, at: entry.at, level: entry.level, text: truncated(logText(entry)) };
+    const text = truncated(logText(withContextLast(entry)));
+    const line = { sequence: this.#sequence, at: entry.at, level: entry.level, text };
     const bytes = Buffer.byteLength(`${JSON.stringify(line)},`);
     this.#kept.push({ line, bytes });
     this.#bytes += bytes;
@@ -32,6 +33,16 @@ export class LogTail {
     const known = after?.run === this.#run ? after.sequence : 0;
     return { run: this.#run, lines: this.#kept.flatMap(({ line }) => (line.sequence > known ? line : [])) };
   }
+}
+
+/** Fields that neighbouring lines share, that repeat the message, or that are too long for a row of the console. */
+const contextFields: ReadonlySet<string> = new Set(['term', 'code', 'operationId', 'requestId', 'remedy']);
+
+/** A row shows only the beginning of a line, so the fields that tell lines apart come first. */
+function withContextLast(entry: LogEntry): LogEntry {
+  const rank = (name: string): number => Number(contextFields.has(name));
+  const fields = Object.entries(entry.fields).sort(([one], [other]) => rank(one) - rank(other));
+  return { ...entry, fields: Object.fromEntries(fields) };
 }
 
 /** Cuts between two characters. The result is a copy, because a slice would keep the whole text in memory. */

@@ -16,14 +16,15 @@ export class OperationLog {
     const step = parts.findLast((each) => each.state !== 'pending' && each.state !== 'skipped');
     const said = `${id} ${state} ${step?.step} ${step?.state}`;
     if (said === this.#said) return;
+    const isNewState = !this.#said.startsWith(`${id} ${state} `);
     this.#said = said;
+    const ofOperation = { workflow: parameters.workflow, state };
+    const ofStep = { step: step?.step, stepState: step?.state };
     this.#log.info('operation', {
       operationId: id,
-      workflow: parameters.workflow,
+      // The fields that have changed come first, because a narrow screen cuts the line.
+      ...(isNewState ? { ...ofOperation, ...ofStep } : { ...ofStep, ...ofOperation }),
       requestedBy,
-      state,
-      step: step?.step,
-      stepState: step?.state,
       detail: step?.detail,
       error: error?.message,
     });

@@ -2,7 +2,11 @@
 import test from 'ava';
 import { logBytesMax } from '../../../console/tui/state/limits.js';
 import type { State } from '../../../console/tui/state/state.js';
+import { systemClock } from '../../../node/member/clock.js';
+import { Log } from '../../../node/server/log/index.js';
 import { LogTail, tailBytesMax, tailLineBytesMax } from '../../../node/server/log/tail.js';
+import { OperationLog } from '../../../node/server/operations/log.js';
+import { restoreOperation } from '../../system/restore/operation.js';
 import { answerOf, healthyState, keys, stateAfter } from './fixtures.js';
 import { frameOf } from './frame.js';
 
@@ -56,4 +60,19 @@ test('the console marks the lines that it has missed, and limits those that it k
 
 test('a controller of an earlier release is not asked for its log', (t) => {
   t.regex(frameOf(following()), /n1 runs version 0\.1\.0, which does not send its log/u);
+});
+
+test('at 80 columns, each row about an operation shows what has changed', (t) => {
+  const log = new Log({ clock: systemClock, write: () => undefined });
+  log.describe(() => ({ term: 2 }));
+  const operations = new OperationLog(log);
+  const operation = restoreOperation('a'.repeat(32), 'b'.repeat(64), 'running');
+  for (const state of ['pending', 'running', 'done'] as const)
+    operations.note({ ...operation, steps: operation.steps.map((step) => ({ ...step, state })) });
+  operations.note({ ...operation, state: 'done' });
+  t.regex(
+    frameOf(polled(following(), log.tail)),
+    /workflow=restore state=done.*\n.*stepState=done.*\n.*stepState=running.*\n.*workflow=restore state=running/,
+  );
+  t.regex(log.tail.read({}).lines[0]?.text ?? '', /term=2 operationId=a{32}$/);
 });
