@@ -58,7 +58,7 @@ export function withRouterReasons(
     add(
       'routers-stalled',
       `${who(stalled.count, 'has', 'have')} made no progress with the model for more than a minute (${causesOf(stalled, commands)}).`,
-      `Read the router's log, and check the bandwidth and the MTU of its link. See ${commands.list}.`,
+      `Read the router's log. If the cause is its link, check the bandwidth and the MTU. See ${commands.list}.`,
     );
   if (stuck !== undefined)
     add(

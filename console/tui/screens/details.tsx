@@ -126,7 +126,7 @@ function troubleOf({ online, contents, stuck, stalled }: RouterView): readonly [
   if (stalled !== undefined)
     return [
       `The router makes no progress: ${stalled}.`,
-      'Read its log, and check the bandwidth and the MTU of its link.',
+      'Read its log. If the cause is its link, check the bandwidth and the MTU.',
     ];
   return routerTroubles[online ? (contents ?? (stuck === true ? 'stuck' : 'behind')) : 'offline'];
 }

@@ -99,6 +99,7 @@ export class RouterService {
       reconnectGraceMs: limits.reconnectGraceMs,
       routersMax: limits.routersMax,
       reach: (router, held) => this.#directed.reach(router, held),
+      lineage: () => options.endpoints(),
     });
     this.#directed = new DirectedDelivery({ ...options, now: this.#now, presence: this.#presence });
     const shared = { ...options, now: this.#now, counters: this.#counters, directed: this.#directed };

@@ -482,3 +482,16 @@ test('a router that is enabled again is awaited as long as a live one needs to a
   listen(3_500);
   t.like([...presence.progress(standing)], [{ presence: 'offline' }]);
 });
+
+test('a router of another cluster is not stalled, unless it has been adopted and still makes no progress', (t) => {
+  const presence = new Presence({ ...options, lineage: () => ({ clusterId: 'own', succeeds: ['adopted'] }) });
+  for (let nowMs = 0; nowMs <= 70_000; nowMs += 500) {
+    presence.listened(nowMs);
+    for (const clusterId of ['own', 'adopted', 'other'])
+      presence.heartbeat(beat(clusterId, { clusterId, position: at(9) }), standing, nowMs);
+  }
+  t.deepEqual(
+    presence.stalled().map(({ router }) => router),
+    ['own', 'adopted'],
+  );
+});

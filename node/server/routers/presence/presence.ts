@@ -17,7 +17,7 @@ import type { Applied } from '../../../../messaging/wire/schemas/rollout.js';
 import type { Heartbeat, HelloRequest, RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { lifted } from '../directed/lifted.js';
 import type { ContentsReport } from '../verification/expected-contents.js';
-import type { Holding } from '../verification/objections.js';
+import { type Holding, type Lineage, objectionOf } from '../verification/objections.js';
 import type { Census } from './census.js';
 import type { KnownRouter } from './known.js';
 import { Liveness, type LivenessOptions, overdueHeartbeats } from './liveness.js';
@@ -46,6 +46,8 @@ export interface PresenceOptions extends LivenessOptions {
   readonly routersMax: number;
   /** The furthest position at which the part of a directed router is the same as at `held`. */
   readonly reach?: (router: string, held: Position) => Position;
+  /** The id of this cluster, and those of the clusters that it has replaced. */
+  readonly lineage?: () => Lineage | null;
 }
 
 export interface Transition {
@@ -242,13 +244,22 @@ export class Presence {
   }
 
   #watchProgress(seen: Seen, sign: Sign, reached: Position | null, nowMs: number): void {
-    const lacksChanges = seen.online && this.#model !== null && (reached === null || isBehind(reached, this.#model));
+    const lacksChanges =
+      seen.online &&
+      this.#model !== null &&
+      (reached === null || isBehind(reached, this.#model)) &&
+      !this.#objects(seen, this.#model);
     // The position of a directed router stands still while it skips the changes of others.
     seen.stall.observe(
       lacksChanges ? { ...sign, position: reached } : sign,
       lacksChanges,
       this.#liveness.listeningAt(nowMs),
     );
+  }
+
+  /** A router that keeps the model of another cluster or timeline is not stalled: it has an alarm of its own. */
+  #objects(seen: Seen, model: Position): boolean {
+    return objectionOf(seen, this.#options.lineage?.() ?? null, model) !== null;
   }
 
   /** The routers that make no progress, with the likely cause. */
