@@ -43,6 +43,10 @@ export async function typeRow(
   shown: string,
   onMoment: (moment: Moment) => Promise<void> = async () => undefined,
 ): Promise<void> {
+  if (command === '') {
+    await terminal.waitForText(shown, waitMs);
+    return onMoment('result');
+  }
   if (!command.startsWith(':')) return terminal.type(command);
   const confirmations = rest.filter((key) => key !== 'Esc');
   const [words] = confirmations;

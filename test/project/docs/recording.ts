@@ -42,7 +42,7 @@ async function recordPart({ line, rows }: (typeof parts)[number]): Promise<reado
     await terminal.waitForText('5 of 5 online, 5 in sync', waitMs);
     await take(line, 'result');
     for (const { step, keys, shown } of rows)
-      await typeRow(terminal, keys, shown, (moment) => take(`${step} (${keys[0]})`, moment));
+      await typeRow(terminal, keys, shown, (moment) => take(keys.length === 0 ? step : `${step} (${keys[0]})`, moment));
     await terminal.waitForExit(waitMs);
   } finally {
     await terminal.kill();
