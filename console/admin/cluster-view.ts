@@ -3,12 +3,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import type { NatsConnection } from '../../messaging/nats/connection.js';
+import { exceededLimitOf, natsFailureOf } from '../../messaging/nats/failure.js';
 import { type Health, judgeHealth } from '../../messaging/rules/health/judge.js';
 import {
   type ClusterFacts,
   type HeardStatus,
   heard,
   isOvertaken,
+  type LoginRefusal,
   type MemberRow,
   membersOf,
 } from '../../messaging/rules/health/members.js';
@@ -104,11 +106,15 @@ export async function followCluster(
   const stop = client.watchStatus(hear);
   let upSince = startedAt;
   let isUp = true;
+  let refusal: ClusterFacts['connection']['refusal'];
   void (async () => {
     for await (const change of connection.status()) {
       const up: boolean = change.type === 'reconnect' ? true : change.type === 'disconnect' ? false : isUp;
       if (up !== isUp) upSince = steadyNow();
       isUp = up;
+      const cause = change.type === 'error' ? loginRefusalOf(change.error) : undefined;
+      if (cause !== undefined) refusal = { cause, at: steadyNow() };
+      if (change.type === 'reconnect') refusal = undefined;
     }
   })();
   for (const status of await client.collectStatus(roundTripMaxMs)) hear(status);
@@ -119,10 +125,16 @@ export async function followCluster(
         ...currentMoment(),
         startedAt,
         cluster,
-        connection: { up: isUp, since: upSince, lastHeardAt },
+        connection: { up: isUp, since: upSince, lastHeardAt, refusal },
         nodes: new Map(nodes),
       }),
   };
+}
+
+/** Undefined unless the error of a connection means that the server is reachable, and refuses this client. */
+export function loginRefusalOf(error: unknown): LoginRefusal | undefined {
+  if (exceededLimitOf(error) === 'connections') return 'connection-limit';
+  return natsFailureOf(error) === 'unknown-credentials' ? 'credentials' : undefined;
 }
 
 export function viewOf(facts: ClusterFacts): ClusterView {

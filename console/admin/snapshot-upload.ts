@@ -5,6 +5,7 @@ import { open, stat } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { snapshotHeaderProblem } from '../../messaging/files/sqlite-header.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { uploadChunkBytesMax } from '../../messaging/wire/schemas/api.js';
 import type { WorkflowParameters } from '../../messaging/wire/schemas/operations.js';
@@ -15,8 +16,18 @@ export type RestoreParameters = Extract<WorkflowParameters, { readonly workflow:
 /** Interval for polling the leader's progress with the file. */
 export const askAgainMs = 200;
 
-/** `otherwise` says how to name a snapshot on a controller instead. */
-export async function readLocal(file: string, otherwise: string): Promise<RestoreParameters> {
+const readChunkBytes = 1024 * 1024;
+
+/**
+ * Checks the header of the file, and then computes its checksum.
+ * @param otherwise says how to name a snapshot on a controller instead
+ */
+export async function readLocal(
+  file: string,
+  otherwise: string,
+  signal?: AbortSignal,
+  onProgress?: (readBytes: number, sizeBytes: number) => void,
+): Promise<RestoreParameters> {
   const path = resolve(file);
   const found = await stat(path).catch(() => null);
   if (found?.isFile() !== true)
@@ -26,8 +37,17 @@ export async function readLocal(file: string, otherwise: string): Promise<Restor
   if (found.size === 0) throw new QuorateError('snapshot-invalid', `${path} is empty`);
   const hash = createHash('sha256');
   try {
-    for await (const bytes of createReadStream(path)) hash.update(bytes);
+    const problem = snapshotHeaderProblem(path);
+    if (problem !== null)
+      throw new QuorateError('snapshot-invalid', `${path} is not a whole, undamaged snapshot: ${problem}`);
+    const stream = createReadStream(path, { highWaterMark: readChunkBytes, signal });
+    for await (const bytes of stream) {
+      hash.update(bytes);
+      onProgress?.(stream.bytesRead, found.size);
+    }
   } catch (cause) {
+    signal?.throwIfAborted();
+    if (cause instanceof QuorateError) throw cause;
     throw new QuorateError('snapshot-invalid', `${path} cannot be read`, { remedy: 'Check its permissions.', cause });
   }
   return { workflow: 'restore', sha256: hash.digest('hex'), sizeBytes: found.size, name: harmless(basename(path)) };

@@ -2,6 +2,7 @@
 
 import { statSync } from 'node:fs';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { isSqliteFile } from '../../messaging/files/sqlite-header.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
@@ -13,7 +14,7 @@ import { closedGate, entityRules } from '../model-files/cluster/entity-rules.js'
 import { onlyInModelNote } from '../model-files/cluster/only-in-model.js';
 import { later, pagesOf, readModel } from '../model-files/cluster/read-model.js';
 import { linesOfFile, linesOfText } from '../model-files/formats/export-stream.js';
-import { isSnapshotFile, readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
+import { readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
 import {
   type Remark,
   type AnySource as Source,
@@ -120,8 +121,7 @@ const unreadable = { code: 'import-invalid', remedy: 'Correct the path; - reads 
 async function readFile(file: string, kind: string | undefined): Promise<Source> {
   const where = nameOfGiven(file);
   const isFile = file !== '-' && tryOr(() => statSync(file).isFile(), false);
-  const streamed =
-    isFile && kind === undefined && !isSnapshotFile(file) ? streamSource(linesOfFile(file), where) : null;
+  const streamed = isFile && kind === undefined && !isSqliteFile(file) ? streamSource(linesOfFile(file), where) : null;
   if (streamed !== null) return streamed;
   const content = await readTextOrSnapshot(file, unreadable);
   if (typeof content !== 'string') return sourceOfSnapshot(content, kind);

@@ -8,7 +8,6 @@ import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { roundTripMaxMs } from '../admin/cluster-view.js';
 import { begin, blankAmong, collectMs, planBeginning } from '../admin/leaderless.js';
 import { refuseReadOnly } from '../admin/read-only.js';
-import { readLocal } from '../admin/snapshot-upload.js';
 import { listed } from '../presentation/format.js';
 import { successorAmong } from '../presentation/recovery.js';
 import type { ClientSettings, Session } from '../session/session.js';
@@ -16,7 +15,7 @@ import { type ConfirmFlags, confirm, namedInScript, refuseUnnamed } from '../ter
 import { type CommandContext, followUp, inTarget } from '../terminal/context.js';
 import { findingLines } from '../terminal/operation-lines.js';
 import { chooseFounders, replannedHosts } from './founders.js';
-import { bringFile, takeFrom } from './stage-file.js';
+import { bringFile, hashFile, takeFrom } from './stage-file.js';
 
 type Given = ClientSettings & ConfirmFlags & { readonly node: string | undefined };
 
@@ -41,7 +40,7 @@ export async function recoverFrom(
   const { node } = chosen;
   const staging = { ...context, timeoutMs: given.timeoutMs, blank: node, dryRun: given.dryRun };
   const staged = await (given.node === undefined
-    ? bringFile(staging, client, await readLocal(file, 'give --node ID'), resolve(file))
+    ? bringFile(staging, client, await hashFile(context, file), resolve(file))
     : takeFrom(staging, client, node, file));
   const parameters = { ...staged, workflow: 'new-cluster', node } as const;
   const { findings } = await planBeginning(client, parameters);

@@ -2,10 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { askAgainMs, type RestoreParameters, upload } from '../admin/snapshot-upload.js';
+import { askAgainMs, type RestoreParameters, readLocal, upload } from '../admin/snapshot-upload.js';
+import { formatBytes } from '../presentation/format.js';
 import { stagingOf, takeParams } from '../presentation/snapshots.js';
 import { harmless } from '../presentation/text.js';
 import type { CommandContext } from '../terminal/context.js';
+import { ProgressLine } from '../terminal/progress.js';
 
 /** Time limit for a controller to read and hash one of its snapshots, on a busy machine. */
 const takeMaxMs = 15 * 60_000;
@@ -17,6 +19,15 @@ type StagingContext = Pick<CommandContext, 'out' | 'signal'> & {
   readonly dryRun: boolean;
 };
 
+/** Identifies a snapshot on this machine by its checksum, and shows the progress. */
+export function hashFile(
+  { out, signal }: Pick<CommandContext, 'out' | 'signal'>,
+  file: string,
+): Promise<RestoreParameters> {
+  const progress = new ProgressLine(out, 'Reading the file', formatBytes);
+  return readLocal(file, 'give --node ID', signal, progress.show).finally(() => progress.end());
+}
+
 export async function bringFile(
   context: StagingContext,
   client: ApiClient,
@@ -24,10 +35,16 @@ export async function bringFile(
   path: string,
 ): Promise<RestoreParameters> {
   const { out, signal, blank, dryRun } = context;
-  await out.during(
-    `Sending ${parameters.name} to ${blank ?? 'the leader'}`,
-    upload(client, { ...parameters, dryRun }, path, signal, undefined, blank),
-  );
+  const progress = new ProgressLine(out, 'Sending the file', formatBytes);
+  const answered = Promise.withResolvers<void>();
+  const show = (sentBytes: number): void => {
+    answered.resolve();
+    progress.show(sentBytes, parameters.sizeBytes);
+  };
+  const sending = upload(client, { ...parameters, dryRun }, path, signal, show, blank).finally(() => progress.end());
+  // There is no progress to show before the controller's first answer.
+  await out.during(`Sending ${parameters.name} to ${blank ?? 'the leader'}`, Promise.race([answered.promise, sending]));
+  await sending;
   await untilReady(context, client, parameters);
   return parameters;
 }

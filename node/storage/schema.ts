@@ -2,6 +2,8 @@
  * The tables of both databases. To change a table: raise the version of its database, change the table here, add the
  * migration from the previous version, and store a file of that version as a fixture of the migration's test.
  */
+
+import { modelApplicationId } from '../../messaging/files/sqlite-header.js';
 import type { Connection, Schema } from './database.js';
 
 function hasRow(database: Connection, present: ReadonlySet<string>, table: string, condition = ''): boolean {
@@ -42,7 +44,7 @@ export const raftSchema: Schema = {
 
 export const modelSchema: Schema = {
   name: 'model',
-  applicationId: 0x51_4d_6f_31,
+  applicationId: modelApplicationId,
   version: 1,
   tables: [
     {

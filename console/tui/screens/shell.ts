@@ -10,6 +10,7 @@ import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connect
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
+import { loginRefusalOf } from '../../admin/cluster-view.js';
 import { isReadOnly } from '../../admin/read-only.js';
 import { readLocal, upload } from '../../admin/snapshot-upload.js';
 import { checkWrite, prepareEdit } from '../../rollout/check-write.js';
@@ -206,6 +207,8 @@ async function followConnection(connection: NatsConnection, stepper: Stepper): P
     if (stepper.isStopped) return;
     if (status.type === NatsEvents.Disconnect) stepper.hear({ type: 'connection', up: false, server: status.server });
     if (status.type === NatsEvents.Reconnect) stepper.hear({ type: 'connection', up: true });
+    const refusal = status.type === NatsEvents.Error ? loginRefusalOf(status.error) : undefined;
+    if (refusal !== undefined) stepper.hear({ type: 'login-refused', cause: refusal });
   }
 }
 
@@ -292,19 +295,14 @@ async function sendSnapshot(
 ): Promise<void> {
   const path = typed.startsWith('~/') ? `${homedir()}${typed.slice(1)}` : typed;
   const closed = new AbortController();
+  const signal = AbortSignal.any([stepper.signal, closed.signal]);
+  const report = (phase: 'read' | 'sent', doneBytes: number, sizeBytes: number): void => {
+    if (preparingOf(stepper.state)?.number !== number) closed.abort();
+    stepper.hear({ type: 'uploading', number, phase, doneBytes, sizeBytes });
+  };
   const outcome = await outcomeOf(async () => {
-    const file = await readLocal(path, 'open Backups');
-    await upload(
-      client,
-      file,
-      path,
-      AbortSignal.any([stepper.signal, closed.signal]),
-      (sentBytes) => {
-        if (preparingOf(stepper.state)?.number !== number) closed.abort();
-        stepper.hear({ type: 'uploading', number, sentBytes, sizeBytes: file.sizeBytes });
-      },
-      blank,
-    );
+    const file = await readLocal(path, 'open Backups', signal, (bytes, sizeBytes) => report('read', bytes, sizeBytes));
+    await upload(client, file, path, signal, (bytes) => report('sent', bytes, file.sizeBytes), blank);
     return file;
   });
   stepper.hear({ type: 'uploaded', number, outcome });

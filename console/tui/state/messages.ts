@@ -10,6 +10,7 @@ import type {
   UndoPlan,
   WireError,
 } from '../../../messaging/index.js';
+import type { LoginRefusal } from '../../../messaging/rules/health/members.js';
 import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { Beginning, ConfirmedPlan } from '../../../messaging/wire/schemas/operations.js';
@@ -106,7 +107,13 @@ export interface MousePress {
 }
 
 export type Message =
-  | { readonly type: 'uploading'; readonly number: number; readonly sentBytes: number; readonly sizeBytes: number }
+  | {
+      readonly type: 'uploading';
+      readonly number: number;
+      readonly phase: 'read' | 'sent';
+      readonly doneBytes: number;
+      readonly sizeBytes: number;
+    }
   | {
       readonly type: 'uploaded';
       readonly number: number;
@@ -131,6 +138,7 @@ export type Message =
   | { readonly type: 'processes'; readonly processes: readonly ManagedProcess[] }
   | ({ readonly type: 'process-controlled'; readonly outcome: Outcome<void> } & ProcessRequest)
   | { readonly type: 'connection'; readonly up: boolean; readonly server?: string }
+  | { readonly type: 'login-refused'; readonly cause: LoginRefusal }
   /** Whether NATS refuses the operator's changes. */
   | { readonly type: 'access'; readonly readOnly: boolean }
   | { readonly type: 'status'; readonly status: NodeStatus }

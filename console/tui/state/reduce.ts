@@ -57,6 +57,8 @@ export function reduce(state: State, message: Message): Step<State> {
       return [takeProcessOutcome(state, message), []];
     case 'connection':
       return connection(state, message.up, message.server);
+    case 'login-refused':
+      return [{ ...state, connection: { ...state.connection, refusal: { cause: message.cause, at: state.now } } }, []];
     case 'access':
       return [{ ...state, readOnly: message.readOnly }, []];
     case 'status':
@@ -190,7 +192,8 @@ function answer(state: State, message: Answer): Step<State> {
 
 function connection(state: State, up: boolean, server: string | undefined): Step<State> {
   if (state.connection.up === up) return [state, []];
-  const changed = { ...state, connection: { ...state.connection, up, since: state.now, server } };
+  const refusal = up ? undefined : state.connection.refusal;
+  const changed = { ...state, connection: { ...state.connection, up, since: state.now, server, refusal } };
   return [changed, up ? [{ type: 'collect' }] : []];
 }
 

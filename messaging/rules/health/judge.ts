@@ -124,16 +124,30 @@ function cutOff(facts: ClusterFacts): Health {
   const forText = formatDuration(facts.now - facts.connection.since);
   const last = facts.connection.lastHeardAt;
   const seen = last === null ? 'no data was received before' : `the data shown is from ${formatClock(last)}`;
-  const { server } = facts.connection;
-  const reason: Reason = {
-    code: 'console-cut-off',
-    level: 'bad',
-    sentence: 'This console has lost its connection to NATS; the cluster may still be healthy.',
-    remedy: `It reconnects automatically. Check ${server ?? 'the NATS server'} and the network to it.`,
-    node: null,
-  };
+  const reason: Reason = { code: 'console-cut-off', level: 'bad', ...cutOffCause(facts), node: null };
   const sentence = volatile(forText, (time) => `Console disconnected from NATS for ${time}; ${seen}`);
   return result('bad', sentence, [reason], null);
+}
+
+/** A refused client tries again every few seconds, so an older refusal means that the server no longer answers. */
+const refusalCurrentMs = 15_000;
+
+function cutOffCause({ connection: { server, refusal }, now }: ClusterFacts): Pick<Reason, 'sentence' | 'remedy'> {
+  if (refusal === undefined || now - refusal.at > refusalCurrentMs)
+    return {
+      sentence: 'This console has lost its connection to NATS; the cluster may still be healthy.',
+      remedy: `It reconnects automatically. Check ${server ?? 'the NATS server'} and the network to it.`,
+    };
+  if (refusal.cause === 'connection-limit')
+    return {
+      sentence: 'NATS refuses this console, because its limit of connections is reached.',
+      remedy: 'Raise that limit of the NATS server or account. The console reconnects automatically.',
+    };
+  return {
+    sentence: 'NATS refuses the credentials of this console: they may have changed, expired or been revoked.',
+    remedy:
+      'If the password, token or key is in a file, update the file, and the console reconnects. Otherwise, start it again with the new one.',
+  };
 }
 
 function nobodyHeard(facts: ClusterFacts): Health {

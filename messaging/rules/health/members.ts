@@ -33,7 +33,11 @@ export interface Connection {
   readonly lastHeardAt: number | null;
   /** The NATS server whose connection was lost, as HOST:PORT. */
   readonly server?: string | undefined;
+  /** The latest refusal by a NATS server since the connection was last established. */
+  readonly refusal?: { readonly cause: LoginRefusal; readonly at: number } | undefined;
 }
+
+export type LoginRefusal = 'credentials' | 'connection-limit';
 
 /** All local times in the facts are steady times, so setting the system clock changes no age. */
 export interface ClusterFacts extends Moment {

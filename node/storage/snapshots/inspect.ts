@@ -8,11 +8,11 @@
  * compacted. Together with SQLite's integrity check and the manifest's own checksum, it protects all data in the file.
  */
 import { createHash } from 'node:crypto';
-import { copyFileSync, existsSync, mkdtempSync, openSync, readSync, rmSync, statSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { withDescriptor } from '../../../messaging/files/atomic-file.js';
+import { isSqliteFile, snapshotHeaderProblem } from '../../../messaging/files/sqlite-header.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { indexTypeSchema, positionSchema, timelineSchema } from '../../../messaging/wire/position.js';
 import type { ModelMeta } from '../../model/store.js';
@@ -117,6 +117,8 @@ export function inspectSnapshot(path: string, name = path): SnapshotFile {
   if (found === undefined) throw invalid(name, 'there is no such file');
   if (!found.isFile()) throw invalid(name, 'it is not a file');
   try {
+    const problem = found.size === 0 ? 'it is empty' : snapshotHeaderProblem(path);
+    if (problem !== null) throw invalid(name, problem);
     // Hash the file before SQLite opens it.
     const sha256 = sha256OfFile(path);
     return withSnapshot(path, (database) => {
@@ -138,7 +140,7 @@ export function inspectSnapshot(path: string, name = path): SnapshotFile {
  * somebody's file. SQLite would apply that file, and therefore gets a copy of the snapshot elsewhere.
  */
 export function withSnapshot<Result>(path: string, read: (database: Connection) => Result): Result {
-  if (!sideFiles.some((suffix) => isDatabase(path + suffix))) return withDatabase(openReadOnly(path), read);
+  if (!sideFiles.some((suffix) => isSqliteFile(path + suffix))) return withDatabase(openReadOnly(path), read);
   const folder = mkdtempSync(join(tmpdir(), 'quorate-'));
   try {
     copyFileSync(path, join(folder, 'snapshot'));
@@ -154,13 +156,6 @@ export function entitiesOfSnapshot<Entity>(path: string, read: (body: unknown, a
     const bodies = database.prepare<[], string>('SELECT body FROM entities').pluck().iterate();
     return Array.from(bodies, (body, at) => read(JSON.parse(body), at));
   });
-}
-
-function isDatabase(path: string): boolean {
-  const header = Buffer.alloc(15);
-  if (!existsSync(path) || !statSync(path).isFile()) return false;
-  withDescriptor(openSync(path, 'r'), (file) => readSync(file, header));
-  return header.toString('latin1') === 'SQLite format 3';
 }
 
 /** Whether an inspection failed because of the file itself, and not because the inspection could not run. */

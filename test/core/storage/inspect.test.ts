@@ -1,9 +1,10 @@
 /** Tests that a snapshot file can be inspected without a cluster, and that each kind of damage is detected. */
 import { createHash } from 'node:crypto';
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ava from 'ava';
 import Database from 'better-sqlite3';
+import { readLocal } from '../../../console/admin/snapshot-upload.js';
 import { type ErrorCode, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { examineDirectory } from '../../../node/storage/directory/doctor.js';
 import { pendingReset, resetNoteName } from '../../../node/storage/directory/reset.js';
@@ -143,4 +144,29 @@ test('the error for an invalid received snapshot says "the received file" instea
   t.true(staging.writeChunk(0, bytes));
   await t.throwsAsync(staging.finish(), { code: 'snapshot-invalid', message: /^The received file is not a whole/ });
   follower.close();
+});
+
+test('a huge file of another kind is refused by its header, before an inspection and before an upload', async (t) => {
+  const text = join(temporaryDirectory('wrong'), 'text');
+  writeFileSync(text, 'some text');
+  for (const [path, message] of [
+    [text, /it is not a database/],
+    [sql(`${text}.db`, 'CREATE TABLE other (id)'), /not a snapshot of a controller/],
+  ] as const) {
+    // The file is sparse. Reading it would take longer than a test may run.
+    truncateSync(path, 2 ** 40);
+    await t.throwsAsync(readLocal(path, ''), { code: 'snapshot-invalid', message });
+    t.throws(() => inspectSnapshot(path), { code: 'snapshot-invalid', message });
+  }
+});
+
+test('reading a snapshot for an upload reports its progress, and can be interrupted', async (t) => {
+  const path = copyOf(await snapshot());
+  truncateSync(path, 2 ** 40);
+  const [interrupt, reason] = [new AbortController(), new Error('interrupted')];
+  const reading = readLocal(path, '', interrupt.signal, (readBytes, sizeBytes) => {
+    t.true(readBytes > 0 && readBytes < sizeBytes);
+    interrupt.abort(reason);
+  });
+  await t.throwsAsync(reading, { is: reason });
 });

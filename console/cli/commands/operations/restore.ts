@@ -3,9 +3,8 @@
 import { resolve } from 'node:path';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
-import { readLocal } from '../../../admin/snapshot-upload.js';
 import { runOperation } from '../../../operations/run.js';
-import { bringFile, takeFrom } from '../../../operations/stage-file.js';
+import { bringFile, hashFile, takeFrom } from '../../../operations/stage-file.js';
 import type { ConfirmFlags } from '../../../terminal/confirm.js';
 import { usageError } from '../../../terminal/context.js';
 import { clientSettings, defaultCluster, nodeSetting, switchSetting, understoodSetting } from '../../config/common.js';
@@ -65,7 +64,7 @@ export const restoreCommand = defineCommand({
       );
     const running = { ...given, cluster: given.cluster ?? defaultCluster };
     refuseUnconfirmed(running);
-    const local = node === undefined ? await readLocal(file, 'give --node ID') : null;
+    const local = node === undefined ? await hashFile(context, file) : null;
     const staging = { ...context, timeoutMs: given.timeoutMs, dryRun: given.dryRun };
     return runOperation(context, { ...running, dryRunWrites: true }, (client) =>
       local === null ? takeFrom(staging, client, node ?? '', file) : bringFile(staging, client, local, resolve(file)),

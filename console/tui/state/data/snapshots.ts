@@ -147,10 +147,13 @@ export function prepareRestore(state: State, { node, name }: SnapshotPlace): Ste
   return [opened, [{ type: 'request', request, timeoutMs: snapshotTimeoutMs }]];
 }
 
-export function takeUploadProgress(state: State, sent: MessageOf<'uploading'>): State {
+export function takeUploadProgress(
+  state: State,
+  { number, phase, doneBytes, sizeBytes }: MessageOf<'uploading'>,
+): State {
   const dialog = preparingOf(state);
-  const progress = `sent ${formatBytes(sent.sentBytes)} of ${formatBytes(sent.sizeBytes)}`;
-  return dialog?.number === sent.number ? withDialog(state, dialog, { progress }) : state;
+  const progress = `${phase} ${formatBytes(doneBytes)} of ${formatBytes(sizeBytes)}`;
+  return dialog?.number === number ? withDialog(state, dialog, { progress }) : state;
 }
 
 export function onRestoreFileRead(state: State, answer: Omit<MessageOf<'uploaded'>, 'type'>): Step<State> {
