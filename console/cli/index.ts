@@ -13,7 +13,7 @@ import { outputSettings } from './config/common.js';
 import { resolveSettings } from './config/resolve.js';
 import { asksControllers, sourcesOf } from './config/sources.js';
 import { chooseTarget, targetOf } from './config/target.js';
-import { type Command, configKeysOf, defineGroup } from './framework/command.js';
+import { configKeysOf, defineGroup } from './framework/command.js';
 import { findCommand, type ParsedLine, parseLine } from './framework/parse.js';
 import { type Completion, completeWords, type Question } from './help/completion.js';
 import { renderHelp } from './help/help.js';
@@ -26,7 +26,7 @@ type StopSignal = keyof typeof exitOnSignal;
 /** Maximum line width of the help, because longer lines are hard to read. */
 const helpWidthMax = 100;
 
-/** Loaded on demand, because the console and controllers should start fast, and do not need the other commands. */
+/** Loaded on demand, because controllers should start fast, and do not need the other commands. */
 const allCommands = () => import('./commands/index.js');
 const knownKeys = async () => configKeysOf((await allCommands()).commands);
 type Tree = Pick<Awaited<ReturnType<typeof allCommands>>, 'commands' | 'root'>;
@@ -84,20 +84,15 @@ async function readLine(args: readonly string[]): Promise<ParsedLine> {
 
 const emptyRoot = defineGroup({ path: [], summary: '', examples: {} });
 
-async function loadAlone(name: string | undefined): Promise<Command | undefined> {
-  if (name === 'console') return (await import('./commands/console.js')).consoleCommand;
-  return name === 'node' ? (await import('./commands/controller/node.js')).nodeCommand : undefined;
-}
-
 /**
- * Parses the command line of `console` or `node` without loading the other commands. Returns null for any other
+ * Parses the command line of `node` without loading the other commands. Returns null for any other
  * command, and for help and errors, which need all commands.
  */
 async function readAlone(args: readonly string[]): Promise<ParsedLine | null> {
-  const command = await loadAlone(args[0]);
-  if (command === undefined) return null;
+  if (args[0] !== 'node') return null;
+  const { nodeCommand } = await import('./commands/controller/node.js');
   return tryOr(() => {
-    const line = parseLine(args, emptyRoot, [command]);
+    const line = parseLine(args, emptyRoot, [nodeCommand]);
     return line.wantsHelp || line.wantsVersion ? null : line;
   }, null);
 }
@@ -136,8 +131,11 @@ async function runCommand(line: ParsedLine, out: Output, args: readonly string[]
     if (sources.ignored !== undefined && command.runsUntilStopped !== true)
       out.warn(`ignoring ${sources.ignored.join(', ')}: probably meant for another NATS server`);
     const target = asksControllers(command) ? targetOf(sources) : null;
-    // Without them, a printed command would act on the current context, which is another cluster.
-    if (target?.flags.includes(' --context')) out.remedyFlags = target.flags;
+    // A controller prints only its log.
+    if (command.path[0] !== 'node') {
+      const [{ aimOf }, { commands }] = await Promise.all([import('./config/aim.js'), allCommands()]);
+      out.aim = await aimOf(command, sources, commands);
+    }
     const working = command.execute({ out, env, signal: stop.signal, args, target }, sources, words);
     const code =
       command.runsUntilStopped === true ? await working : await Promise.race([working, tooSlowToStop(stop.signal)]);

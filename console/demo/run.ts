@@ -1,7 +1,7 @@
 /** Runs one demo from start to end. Whatever fails, all its processes are stopped, unless the demo is to be kept. */
 
 import { EventEmitter } from 'node:events';
-import { shellWord } from '../../messaging/util/shell-word.js';
+import { shellOption, shellWord } from '../../messaging/util/shell-word.js';
 import { loginName } from '../local/user.js';
 import { aborted, type CommandContext } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
@@ -60,6 +60,12 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
   try {
     const up = await Promise.race([started, aborted(leaving.signal)]);
     if (up === undefined) return;
+    // The file sets the context in use aside, and the other options override the variables of a shell.
+    const selecting = { config: options.directory.configFile, nats: up.nats.url, cluster: demoCluster };
+    out.aim = out.aim && {
+      ...out.aim,
+      options: Object.entries(selecting).map(([flag, value]) => shellOption(flag, value)),
+    };
     const filling = fill(plan, up);
     if (options.mode === 'console') {
       // From here on, print nothing, because the console shows any failure.
@@ -67,9 +73,10 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
       filling.catch(() => undefined);
       const processControl = { ...controlOf(plan, up), setup: filling };
       const own = options.ownClusterAt(demoCluster, up.nats.url);
+      const origin = { from: '', context: null, mark: {}, aim: out.aim };
       await showConsole(
         context,
-        { ...up, own, processControl, cluster: demoCluster, operator: loginName('demo') },
+        { ...up, own, origin, processControl, cluster: demoCluster, operator: loginName('demo') },
         options,
       );
       return;

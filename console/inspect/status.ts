@@ -9,7 +9,7 @@ import { wallTime } from '../../messaging/util/steady-time.js';
 import type { OperationView } from '../../messaging/wire/schemas/operations.js';
 import type { Rejections } from '../../messaging/wire/schemas/rollout.js';
 import { type ClusterView, newestOperations } from '../admin/cluster-view.js';
-import { aimedText } from '../presentation/aimed-commands.js';
+import { shellLines } from '../presentation/aimed-commands.js';
 import { pickColumns } from '../presentation/columns/column.js';
 import { memberColumns } from '../presentation/columns/members.js';
 import { withOperation } from '../presentation/operation-reasons.js';
@@ -82,7 +82,7 @@ export function shownStatus(
   }));
   const health = { ...judged, brief: undefined, reasons };
   const view = { facts, health, rows };
-  const policy = policyNote(servingStatus(facts));
+  const policy = policyNote(servingStatus(facts), out.aim);
   const told = operations.filter(({ id }) => reasons.some(({ operation }) => operation === id));
   const json = { at: wallTime(facts), cluster: facts.cluster, health, operations: told, controllers };
   return {
@@ -90,7 +90,7 @@ export function shownStatus(
     lines: [
       ...healthLines(out, view),
       ...(view.rows.length === 0 ? [] : ['', ...memberLines(out, view)]),
-      ...(policy === null ? [] : ['', ...wrap(policy, out.wrapWidth).map((line) => out.style('dim', line))]),
+      ...(policy === null ? [] : ['', ...shellLines(policy, out.wrapWidth).map((line) => out.style('dim', line))]),
       ...(verbose ? gateLines(out, view) : []),
     ],
   };
@@ -112,8 +112,7 @@ function remedyOf(context: CommandContext, { code, remedy, operation, resumable 
   if (code === 'operation-running') return `${remedy}  ${followUp(context, 'operations watch', operation ?? 'ID')}`;
   if (code === 'operation-failed')
     return `${remedy}  ${followUp(context, `operations ${resumable === true ? 'resume' : 'show'}`, operation ?? 'ID')}`;
-  // Programs compare the remedies in JSON, and know their own target.
-  return context.out.json ? remedy : aimedText(remedy, context.target?.flags);
+  return remedy;
 }
 
 /** The health sentence, followed by the reasons with their remedies. */

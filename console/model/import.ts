@@ -84,7 +84,7 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
       return 0;
     }
     if (missing !== null) throw missing;
-    out.note(lines.join('\n'));
+    out.noteData(lines.join('\n'));
     const count = sumOf(plan.create);
     if (count > 0 && !given.yes) await refuseReadOnly(connection, given);
     if (count > 0) await confirmImport(context, given, { count, widensAccess });
@@ -286,7 +286,7 @@ function planLines(out: Output, source: Source, plan: ImportPlan): readonly stri
     `  ${out.style('bold', 'left out')}           ${counted(Object.fromEntries(leftOut))}`,
     ...remarkLines(out, 'Left out', plan.leftOut),
     ...remarkLines(out, 'Imported with changes', source.changed),
-    ...(source.notes.length === 0 ? [] : ['Notes', ...source.notes.map((note) => `  ${clean(note)}`)]),
+    ...(source.notes.length === 0 ? [] : ['Notes', ...source.notes.map((note) => `  ${out.aimed(clean(note))}`)]),
   ];
 }
 
@@ -316,7 +316,7 @@ function remarkLines(out: Output, title: string, remarks: readonly Remark[]): re
     ...[...groups].flatMap(([reason, same]) => {
       const names = same.slice(0, namesShownMax).map(({ name }) => clean(name));
       const more = same.length > names.length ? `, and ${formatCount(same.length - names.length)} more` : '';
-      return [`  ${clean(reason)}`, `    ${out.style('dim', `${names.join(', ')}${more}`)}`];
+      return [`  ${out.aimed(clean(reason))}`, `    ${out.style('dim', `${names.join(', ')}${more}`)}`];
     }),
   ];
 }

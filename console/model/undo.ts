@@ -71,7 +71,7 @@ export async function undoChange(
       out.result({ ...plan, ...planJson(writePlan) }, () => [...lines, 'Nothing was changed (--dry-run).']);
       return plan.mayRun ? 0 : 1;
     }
-    out.note(lines.join('\n'));
+    out.noteData(lines.join('\n'));
     if (!plan.mayRun) throw refusal(plan);
     if (out.quiet) for (const warning of undoWarnings(plan)) out.warn(warning);
     await prepareWait(client, given);

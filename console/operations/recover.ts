@@ -16,7 +16,6 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import { isKnown } from '../../messaging/wire/schemas/operations.js';
 import { chooseSurvivor, collectMs, lossesOf, recoveryMaxMs, untilItLeads } from '../admin/leaderless.js';
-import { aimedText } from '../presentation/aimed-commands.js';
 import { formatTime, listed, plural } from '../presentation/format.js';
 import { survivorDifferences } from '../presentation/recovery.js';
 import { type ConfirmFlags, confirm, namedInScript, type Question, refuseUnnamed } from '../terminal/confirm.js';
@@ -65,10 +64,7 @@ export async function recoverOnline(context: CommandContext, given: RecoverOptio
   }
   if (given.dryRun) {
     if (out.json) out.printJson(recoveryJson(chosen.node, view, losses));
-    else
-      out.note(
-        aimedText(`Nothing was changed. To continue with ${chosen.node}: ${commandFor(chosen)}`, context.target?.flags),
-      );
+    else out.note(`Nothing was changed. To continue with ${chosen.node}: ${commandFor(chosen)}`);
     return 0;
   }
   if (chosen.removed && !given.fromRemoved)
@@ -144,7 +140,11 @@ export function showSurvivors(
   losses: readonly string[],
 ): void {
   if (out.json) return;
-  const lines = [...survivorLines(out, view, chosen), '', ...losses.map((each) => `${out.style('warn', '▲')} ${each}`)];
+  const lines = [
+    ...survivorLines(out, view, chosen),
+    '',
+    ...losses.map((each) => `${out.style('warn', '▲')} ${out.aimed(each)}`),
+  ];
   if (dryRun) out.print(lines.join('\n'));
   else out.note(`${lines.join('\n')}\n`);
 }
@@ -161,9 +161,9 @@ export function afterwards(
   { removed, uncommittedKept, backup }: Told,
   isDeployed: boolean,
 ): string {
-  const byHand = `${listed(removed)} cannot come back with the old data: reset each directory (quorate reset), start it, and join it (quorate members join)`;
+  const byHand = `${listed(removed)} cannot come back with the old data: reset each directory (quorate reset --data-dir DIR), start it, and join it (${followUp({ out, target }, 'members join', 'ID')})`;
   const onHosts = [
-    `${listed(removed)} cannot come back; the hosts to remove and to add are in \`${followUp({ target }, 'status')}\``,
+    `${listed(removed)} cannot come back; the hosts to remove and to add are in \`${followUp({ out, target }, 'status')}\``,
   ];
   const lines = [
     uncommittedKept === 0

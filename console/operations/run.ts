@@ -220,7 +220,7 @@ async function afterwards(
       const members = (await client.collectStatus(roundTripMaxMs)).map(({ node }) => node);
       const backup = (await listSnapshots(client, members)).snapshots.find((each) => each.name === name);
       if (backup === undefined) return [];
-      const options = ` ${shellOption('node', backup.node)}${context.target?.flags ?? ''}`;
+      const options = ` ${shellOption('node', backup.node)}`;
       return [`To undo it: quorate restore ${shellOperands(name, options)}`];
     }
     case 'migrate': {

@@ -5,6 +5,7 @@ import { outcomeText } from '../../messaging/rules/rollout/reports.js';
 import { policyText } from '../../messaging/rules/rollout-policy/settings.js';
 import type { StagedRollout, StageProgress } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import { type Aim, aimedText } from './aimed-commands.js';
 import { formatAge, formatDuration, plural } from './format.js';
 import { clean } from './text.js';
 
@@ -49,10 +50,12 @@ export function causeText({ reason, endedBy }: StagedRollout): string {
 }
 
 /** The rollout policy in one line. Its absence is noted only where one change could reach several routers. */
-export function policyNote(leader: NodeStatus | undefined): string | null {
+export function policyNote(leader: NodeStatus | undefined, aim?: Aim): string | null {
   if (leader?.rolloutPolicy === undefined) return null;
   if (leader.rolloutPolicy !== null) return `Rollout policy: ${clean(policyText(leader.rolloutPolicy))}`;
-  return leader.routers.online < 2 ? null : 'No rollout policy limits a change: see `quorate rollout policy`.';
+  return leader.routers.online < 2
+    ? null
+    : aimedText('No rollout policy limits a change: see `quorate rollout policy`.', aim);
 }
 
 /** ` (5 min so far)`, to follow a statement that the rollout is paused. Empty if the leader did not record when the pause began. */

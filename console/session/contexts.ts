@@ -43,11 +43,16 @@ export type ContextKey = (typeof contextKeys)[number];
 export const labelSchema = z.string().regex(/^[^\p{C}]{1,24}$/u, 'must be 1 to 24 printable characters');
 
 /** The settings of a context, with the same keys and values as in a config file. */
-export type Context = Readonly<Partial<Record<ContextKey, string | readonly string[]>>> & ContextMark;
+export type Context = Readonly<Partial<Record<ContextKey, string | readonly string[]>>> &
+  ContextMark & {
+    /** In place of `nats`: the context of the nats CLI that has the address and the credentials. */
+    readonly natsContext?: string | undefined;
+  };
 
 const connectionValue = z.union([z.string(), z.array(z.string())]).optional();
 export const contextSchema = z.strictObject({
   ...Object.fromEntries(contextKeys.map((key) => [key, connectionValue])),
+  natsContext: z.string().min(1).optional(),
   label: labelSchema.optional(),
   color: z.enum(markColors).optional(),
 });

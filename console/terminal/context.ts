@@ -27,10 +27,15 @@ export interface CommandContext {
 export interface Target {
   readonly cluster: string;
   readonly servers: readonly string[];
-  /** Source of the cluster's name, e.g. `context prod`, `./quorate.yaml`, `--cluster`. */
+  /**
+   * Source of the cluster's name, e.g. `context prod`, `./quorate.yaml`, `--cluster`. If a context has not supplied the
+   * servers, they follow its name.
+   */
   readonly from: string;
   /** Name of the context, if the cluster comes from one. */
   readonly context: string | null;
+  /** The option that names the context or the file in use, if that supplied the cluster without being named. */
+  readonly implied?: string | undefined;
   /** The config file, if the operator has named one. */
   readonly namedFile: string | undefined;
   /**
@@ -52,9 +57,14 @@ export function inTarget({ target }: Pick<CommandContext, 'target'>): string {
  * Returns a command line to suggest as the next step. It includes the connection flags of this command, so that it
  * reaches the same cluster even if another context is in use.
  */
-export function followUp({ target }: Pick<CommandContext, 'target'>, words: string, operand?: string): string {
-  if (operand === undefined) return `quorate ${words}${target?.flags ?? ''}`;
-  return `quorate ${words} ${shellOperands(operand, target?.flags)}`;
+export function followUp(
+  { out, target }: Pick<CommandContext, 'out' | 'target'>,
+  words: string,
+  operand?: string,
+): string {
+  // JSON is not aimed, but these commands have their flags there too.
+  const flags = out.json ? (target?.flags ?? '') : '';
+  return out.aimed(`quorate ${words}${operand === undefined ? flags : ` ${shellOperands(operand, flags)}`}`);
 }
 
 export function usageError(message: string, remedy: string): QuorateError {

@@ -6,6 +6,7 @@ import type {
   OperationView,
   StepRecord,
 } from '../../messaging/wire/schemas/operations.js';
+import { shellLines } from '../presentation/aimed-commands.js';
 import { plural } from '../presentation/format.js';
 import {
   impactRows,
@@ -31,11 +32,13 @@ export function findingLines(out: Output, findings: readonly Finding[]): readonl
 /** A finding or a reason: its sentence behind the mark of its level, and its remedy below. */
 export function markedLines(out: Output, said: Omit<ShownFinding, 'outcome'>, mark = glyphs[said.level]): string[] {
   const width = out.wrapWidth - 4;
-  const [first = '', ...rest] = wrap(said.sentence, width);
+  const [first = '', ...rest] = shellLines(out.aimed(said.sentence), width);
   return [
     `  ${out.style(styleOf(said.level), mark)} ${first}`,
     ...rest.map((line) => `    ${line}`),
-    ...(said.remedy === '' ? [] : wrap(said.remedy, width)).map((line) => `    ${out.style('dim', line)}`),
+    ...(said.remedy === '' ? [] : shellLines(out.aimed(said.remedy), width)).map(
+      (line) => `    ${out.style('dim', line)}`,
+    ),
   ];
 }
 
@@ -64,7 +67,7 @@ function impactLines(before: Impact, after: Impact): readonly string[] {
 /** If a step does not fit into one line of `width`, its result is shown below its title. */
 export function stepLines(out: Output, record: StepRecord, width: number): readonly string[] {
   const { tone, glyph, took } = shownStep(record, null);
-  const more = [record.detail, took].filter((part) => part !== '').join(', ');
+  const more = [out.aimed(record.detail), took].filter((part) => part !== '').join(', ');
   const head = `  ${out.style(styleOf(tone), tone === 'ok' ? tick : glyph)} `;
   if (more === '') return [`${head}${record.title}`];
   if (cells(`    ${record.title}  ${more}`) <= width) return [`${head}${record.title}${out.style('dim', `  ${more}`)}`];
@@ -122,7 +125,7 @@ export function operationLines(out: Output, operation: OperationView, verbose: b
       : [
           '',
           `${out.style('bad', 'error:')} ${error.message} ${out.style('dim', `(${error.code})`)}`,
-          `  ${error.remedy}`,
+          `  ${out.aimed(error.remedy)}`,
         ]),
   ];
 }

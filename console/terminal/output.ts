@@ -2,13 +2,13 @@
  * Output of commands: results go to stdout, progress and notes to stderr. Colours appear only on terminals. With --json, stdout
  * contains nothing but JSON.
  */
-import { styleText } from 'node:util';
+import { stripVTControlCharacters, styleText } from 'node:util';
 import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
 import { type QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { toJson, toYaml } from '../model-files/formats/serialize.js';
-import { aimedText } from '../presentation/aimed-commands.js';
+import { type Aim, aimedText, shellLines } from '../presentation/aimed-commands.js';
 import type { Emphasis } from '../presentation/operation.js';
-import { clean, harmless, harmlessLines, wrap } from '../presentation/text.js';
+import { cells, clean, harmless, harmlessLines } from '../presentation/text.js';
 
 export interface Stream {
   write(text: string): unknown;
@@ -65,6 +65,8 @@ export class Output {
   readonly format: OutputFormat;
   readonly quiet: boolean;
   readonly io: Io;
+  /** Where suggested commands must lead. It is set as soon as the command's settings are known. */
+  aim: Aim | undefined;
   readonly #noColor: boolean;
 
   constructor(io: Io, options: OutputOptions) {
@@ -120,13 +122,26 @@ export class Output {
     return harmlessLines(text, this.#hasColors(stream) ? layoutAndStyles : undefined);
   }
 
+  /**
+   * Aims the commands in a hint at this command's cluster. Notes, warnings, findings and remedies are aimed without
+   * this call. JSON is not, because programs compare its remedies, and know their own target.
+   */
+  aimed(text: string): string {
+    return this.json ? text : aimedText(text, this.aim);
+  }
+
   print(text: string): void {
     this.io.stdout.write(`${this.asText(text, this.io.stdout)}\n`);
   }
 
   /** Replaces the previous lines. Each line is cleared only after its new text, which avoids flicker. */
   redraw(lines: readonly string[]): void {
-    const shown = lines.slice(0, Math.max(1, (this.io.stdout.rows ?? 24) - 1));
+    let rowsLeft = (this.io.stdout.rows ?? 24) - 1;
+    const shown = lines.filter((line, at) => {
+      // A long command takes several rows.
+      rowsLeft -= Math.max(1, Math.ceil(cells(stripVTControlCharacters(line)) / this.wrapWidth));
+      return rowsLeft >= 0 || at === 0;
+    });
     this.io.stdout.write(
       `\u001b[H${shown.map((line) => `${this.asText(line, this.io.stdout)}\u001b[K\n`).join('')}\u001b[J`,
     );
@@ -150,16 +165,19 @@ export class Output {
 
   /** Prints additional information on stderr; not with --quiet or --json. */
   note(text: string): void {
+    this.noteData(this.aimed(text));
+  }
+
+  /** Like `note`, for text with the data of entities, which is printed as it is. */
+  noteData(text: string): void {
     if (!this.quiet && !this.json) this.io.stderr.write(`${this.asText(text, this.io.stderr)}\n`);
   }
 
   warn(text: string): void {
     if (this.json) return;
-    this.io.stderr.write(`${this.style('warn', 'warning:', this.io.stderr)} ${this.asText(text, this.io.stderr)}\n`);
+    const { stderr } = this.io;
+    stderr.write(`${this.style('warn', 'warning:', stderr)} ${this.asText(this.aimed(text), stderr)}\n`);
   }
-
-  /** The flags that commands in the remedy of an error must repeat. */
-  remedyFlags = '';
 
   /** Prints an error on stderr: as text, or with --json as an object. */
   error(thrown: unknown): void {
@@ -174,9 +192,9 @@ export class Output {
     stderr.write(`${this.style('bad', 'error:', stderr)} ${clean(abridged(error.message))} ${code}\n`);
     if (error.remedy !== '')
       stderr.write(
-        `${aimedText(error.remedy, this.remedyFlags)
+        `${this.aimed(error.remedy)
           .split('\n')
-          .flatMap((part) => wrap(part, width - 2))
+          .flatMap((part) => shellLines(part, width - 2))
           .map((line) => `  ${line}\n`)
           .join('')}`,
       );
@@ -232,5 +250,5 @@ export function done(out: Output, sentence: string): string {
 }
 
 export function pending(out: Output, sentence: string): string {
-  return `${out.style('warn', '▲')} ${sentence}`;
+  return `${out.style('warn', '▲')} ${out.aimed(sentence)}`;
 }

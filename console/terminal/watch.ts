@@ -40,7 +40,7 @@ export async function watch(out: Output, stop: AbortSignal, show: () => Shown | 
   const signal = out.whileRead(stop);
   while (!signal.aborted) {
     const { json, lines: table, notes = [], isLast } = await show();
-    const lines = out.quiet || out.format === 'name' ? table : [...table, ...notes];
+    const lines = out.quiet || out.format === 'name' ? table : [...table, ...notes.map((note) => out.aimed(note))];
     if (signal.aborted) return;
     if (out.json) out.printJsonLine(json);
     else if (out.isTerminal) out.redraw(lines);

@@ -3,8 +3,8 @@ const invisible = /[\p{Cc}\p{Cf}\u2028\u2029]/u;
 
 /** Quotes a word for a shell, so that commands in messages can be pasted whatever a name or a path contains. */
 export function shellWord(word: string): string {
-  // zsh expands a word that begins with `=`.
-  if (/^(?!=)[\w@%+=:,./-]+$/.test(word)) return word;
+  // zsh expands a word that begins with `=`. A final full stop or comma would be taken for the end of a clause.
+  if (/^(?!=)[\w@%+=:,./-]+(?<![^./][.,])$/.test(word)) return word;
   if (!invisible.test(word)) return `'${word.replaceAll("'", "'\\''")}'`;
   const octal = (character: string): string =>
     [...new TextEncoder().encode(character)].map((byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');

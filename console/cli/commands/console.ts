@@ -65,7 +65,10 @@ export const consoleCommand = defineCommand({
         Promise.race([showConsole(context, { ...session, ...on }, given), terminalGone]),
       );
       if (next === null) return;
-      ({ given: settings, target } = settingsOf(context, next, given.insecure));
+      const chosen = settingsOf(context, next, given.insecure);
+      settings = chosen.given;
+      target = chosen.target;
+      out.aim = out.aim && { commands: out.aim.commands, options: chosen.options };
       env = { ...withoutConnection(env), QUORATE_INSECURE: String(given.insecure) };
     }
   },

@@ -3,6 +3,7 @@
 import { resolve } from 'node:path';
 import * as z from 'zod';
 import { shellOption } from '../../../messaging/util/shell-word.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { type ContextMark, markColors } from '../../presentation/context-mark.js';
 import {
@@ -19,6 +20,7 @@ import { type Column, tableLines } from '../../terminal/table.js';
 import { printList } from '../../terminal/watch.js';
 import { clientSettings, setting, switchSetting, watchSetting, yesSetting } from '../config/common.js';
 import { configFilePath } from '../config/file.js';
+import { withNatsTools } from '../config/nats-tools.js';
 import { choiceValue, type Setting, type SettingTable, type SettingValues, text as textOf } from '../config/setting.js';
 import { argument, defineCommand, defineGroup, requiredArgument } from '../framework/command.js';
 
@@ -77,7 +79,8 @@ const markSettings = {
 const addCommand = defineCommand({
   path: ['context', 'add'],
   summary: 'Add a context from the given connection options',
-  description: 'The first context that you add becomes the context in use.',
+  description:
+    'The first context that you add becomes the context in use. Without --nats, it records the name of the context that is selected in the nats CLI, and always reads the address and the credentials from that one.',
   args: { name: nameArgument },
   settings: {
     ...given,
@@ -104,12 +107,22 @@ const addCommand = defineCommand({
     const contexts = readContexts(path);
     if (contexts.byName[values.name] !== undefined && !values.replace)
       throw usageError(`there is a context ${values.name} already`, 'Give --replace to replace it.');
-    const context = { ...contextFrom(values), ...markFrom(values) };
+    const context = {
+      ...contextFrom(values),
+      ...(values.nats === undefined && recordedServers(env)),
+      ...markFrom(values),
+    };
     const current = storeContext(path, values.name, context);
     out.result(
       { name: values.name, current: current === values.name, context },
       () => `Context ${values.name} is saved in ${path}${current === values.name ? ', and is now in use' : ''}.`,
     );
+    if (context.natsContext !== undefined)
+      out.note(`It uses the nats context ${context.natsContext}, whichever is selected later.`);
+    else if (values.nats === undefined)
+      out.warn(
+        'the context names no server, so it follows QUORATE_NATS, NATS_URL and the nats CLI; --nats fixes the servers',
+      );
     if (current === values.name) warnOfConfigFile({ out, env }, current);
   },
 });
@@ -123,6 +136,12 @@ function contextFrom(values: SettingValues<typeof given>): Context {
     return [[clientSettings[name as keyof typeof given].key, stored]];
   });
   return Object.fromEntries(entries);
+}
+
+/** Names the context of the nats CLI, if that supplies the servers now. */
+function recordedServers(env: NodeJS.ProcessEnv): Pick<Context, 'natsContext'> {
+  const natsContext = tryOr(() => withNatsTools({ flags: {}, env, file: null }, true).natsContext, undefined);
+  return natsContext === undefined ? {} : { natsContext };
 }
 
 function markFrom({ label, color }: ContextMark): ContextMark {
@@ -232,7 +251,11 @@ const columns: readonly Column<Row>[] = [
   { title: '', value: (row) => (row.used ? '*' : '') },
   { title: 'NAME', value: (row) => row.name, isName: true, widthMin: 6 },
   { title: 'CLUSTER', value: ({ context }) => text(context.cluster), widthMin: 6 },
-  { title: 'NATS', value: ({ context }) => text(context.nats), widthMin: 12 },
+  {
+    title: 'NATS',
+    value: ({ context }) => text(context.nats ?? (context.natsContext && `nats context ${context.natsContext}`)),
+    widthMin: 12,
+  },
   { title: 'AS', value: ({ context }) => text(context.as ?? context.user), dropOrder: 2 },
   { title: 'CREDENTIALS', value: ({ context }) => credentialsOf(context), widthMin: 10, dropOrder: 1 },
 ];

@@ -3,7 +3,7 @@
  * provides the settings for connecting to it.
  */
 
-import { shellOption } from '../../../messaging/util/shell-word.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { readCluster } from '../../admin/cluster-view.js';
 import { contextsPath, readContexts } from '../../session/contexts.js';
@@ -12,8 +12,9 @@ import type { CommandContext, Target } from '../../terminal/context.js';
 import { Output } from '../../terminal/output.js';
 import type { Clusters, Origin } from '../../tui/state/clusters.js';
 import { clientSettings } from './common.js';
+import { withNatsTools } from './nats-tools.js';
 import { resolveSettings } from './resolve.js';
-import { targetOf, withContext } from './target.js';
+import { connectionOptionsIn, targetOf, withContext } from './target.js';
 
 /** A cluster that has not answered after this time is shown as unreachable. */
 const lookMaxMs = 3_000;
@@ -25,17 +26,27 @@ const lookMaxMs = 3_000;
 export function settingsOf({ env }: Pick<CommandContext, 'env'>, name: string, insecure: boolean) {
   const path = contextsPath(env);
   const context = readContexts(path).byName[name] ?? {};
-  const secrets = { QUORATE_PASSWORD: env['QUORATE_PASSWORD'], QUORATE_TOKEN: env['QUORATE_TOKEN'] };
-  const sources = { flags: { insecure }, env: secrets, file: withContext(null, name, context, path) };
+  const { QUORATE_PASSWORD, QUORATE_TOKEN } = env;
+  const others = Object.entries(env).filter(([variable]) => !/^(?:QUORATE|NATS)_/.test(variable));
+  const sources = withNatsTools(
+    {
+      flags: { insecure: insecure || undefined, context: name },
+      env: { ...Object.fromEntries(others), QUORATE_PASSWORD, QUORATE_TOKEN },
+      file: withContext(null, name, context, path),
+    },
+    true,
+  );
   const given: ClientSettings = resolveSettings(clientSettings, sources);
-  const target: Target = { ...targetOf(sources), flags: ` ${shellOption('context', name)}` };
-  return { given, target };
+  return { given, target: targetOf(sources), options: connectionOptionsIn(sources) };
 }
 
-export function originOf({ env }: Pick<CommandContext, 'env'>, target: Target | null): Origin {
+export function originOf({ env, out }: Pick<CommandContext, 'env' | 'out'>, target: Target | null): Origin {
   const context = target?.context ?? null;
   const { label, color } = context === null ? {} : (readContexts(contextsPath(env)).byName[context] ?? {});
-  return { from: target?.from ?? '', context, flags: target?.flags, mark: { label, color } };
+  // The commands of a console are pasted into another shell, which may have another folder or context by then.
+  const implied = target?.implied === undefined ? [] : [target.implied];
+  const aim = out.aim && { ...out.aim, options: [...implied, ...out.aim.options] };
+  return { from: target?.from ?? '', context, aim, mark: { label, color } };
 }
 
 export function clustersOf(context: CommandContext, insecure: boolean): Clusters {
@@ -44,7 +55,8 @@ export function clustersOf(context: CommandContext, insecure: boolean): Clusters
   return {
     list: () =>
       Object.entries(readContexts(contextsPath(env)).byName).map(([name, { label, color }]) => {
-        const { cluster, servers } = settingsOf(context, name, insecure).target;
+        // `look` reports a context whose nats context is gone.
+        const { cluster = '', servers = [] } = tryOr(() => settingsOf(context, name, insecure).target, null) ?? {};
         return { name, cluster, servers, mark: { label, color } };
       }),
     look: async (name) => {

@@ -15,6 +15,8 @@ export interface ConfigFile {
   readonly title: string;
   /** Name of the context that these settings come from, or null if they come from a file. */
   readonly context: string | null;
+  /** The context of the nats CLI from which that context takes its servers. */
+  readonly natsContext?: string | undefined;
   /** Values that look like mistakes, each with its line. */
   readonly warnings?: readonly string[] | undefined;
   /** The value at a dotted key, or undefined. */

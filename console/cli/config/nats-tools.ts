@@ -8,11 +8,13 @@ import { unescape as percentDecoded } from 'node:querystring';
 import * as z from 'zod';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { userInfoPattern, withoutUserInfo } from '../../../messaging/nats/security.js';
+import { shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { userFolder } from '../../local/user-folders.js';
+import type { Selection } from '../../presentation/aimed-commands.js';
 import { connectionSettings as own } from './common.js';
 import { type Given, type Sources, sourceOf } from './resolve.js';
-import type { Setting } from './setting.js';
+import { optionText, type Setting } from './setting.js';
 
 interface Equivalent {
   readonly setting: Setting<unknown>;
@@ -50,7 +52,7 @@ export function withNatsTools(sources: Sources, readsContext: boolean): Sources 
   // If NATS_URL is set, the other NATS variables are meant for its servers, so they must not be used with another
   // address.
   if (hasAddress && toolsAddress.length > 0) return sources;
-  const context = readsContext && !hasAddress && toolsAddress.length === 0 ? selectedContext(env) : null;
+  const context = readsContext && !hasAddress && toolsAddress.length === 0 ? selectedContext(sources) : null;
   const hasCredentials = ownCredentials.some((setting) => sourceOf(setting, sources) !== undefined);
   const named = fromVariables(credentials, env);
   const addressed = [...fromContext([address], context), ...toolsAddress];
@@ -61,7 +63,34 @@ export function withNatsTools(sources: Sources, readsContext: boolean): Sources 
     ...fromVariables(tls, env),
     ...(hasCredentials ? [] : (given.find(({ length }) => length > 0) ?? [])),
   ]);
-  return { flags, env, file, fallback };
+  return { flags, env, file, fallback, natsContext: context?.name };
+}
+
+/** Like `withNatsTools`, but only for a context of Quorate that has recorded a context of the `nats` CLI. */
+export function withRecordedContext(sources: Sources): Sources {
+  return sources.file?.natsContext === undefined ? sources : withNatsTools(sources, true);
+}
+
+/**
+ * Repeats a choice of servers by NATS_URL or NATS_CONTEXT, which may have been set for one command only. Options
+ * cannot carry a password or a token, so with one of those the variable itself is repeated.
+ */
+export function natsToolsSelection(sources: Sources): Selection {
+  const { env, fallback, natsContext } = sources;
+  const isByVariable = natsContext === undefined ? fallback?.has(own.nats.env ?? '') : Boolean(env['NATS_CONTEXT']);
+  if (isByVariable !== true) return { options: [] };
+  const supplied = [address, ...credentials, ...tls].flatMap(({ setting }) => {
+    const isOverridden = sourceOf(setting, { ...sources, fallback: undefined }) !== undefined;
+    const raw = fallback?.get(setting.env ?? '')?.raw;
+    return raw === undefined || raw === false || isOverridden ? [] : [{ setting, raw }];
+  });
+  if (supplied[0]?.setting === own.nats && supplied.every(({ setting }) => setting.secret !== true))
+    return { options: supplied.map(({ setting, raw }) => optionText(setting.flag ?? '', raw)) };
+  if (natsContext !== undefined) return { options: [], variable: `NATS_CONTEXT=${shellWord(natsContext)}` };
+  const url = (env['NATS_URL'] ?? '')
+    .trim()
+    .replace(userInfoPattern, (info) => (info.includes(':') ? 'USER:PASSWORD@' : 'TOKEN@'));
+  return { options: [], variable: `NATS_URL=${shellWord(url)}` };
 }
 
 type Entry = readonly [string, Given];
@@ -100,7 +129,7 @@ interface NatsContext {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-const remedy = 'Select another one with `nats context select`, or name the servers with --nats.';
+const selectAnother = 'Select another one with `nats context select`, or name the servers with --nats.';
 
 const fileFields = ['creds', 'nkey', 'ca', 'cert', 'key'];
 
@@ -113,10 +142,17 @@ function expanded(path: unknown, env: NodeJS.ProcessEnv): unknown {
   return path.replaceAll(/\$(?:\{(\w+)\}|(\w+))/g, (whole, braced, bare) => env[braced ?? bare] ?? whole);
 }
 
-function selectedContext(env: NodeJS.ProcessEnv): NatsContext | null {
+/** The context that NATS_CONTEXT names, or else the one that Quorate's context has recorded, or else the selected one. */
+function selectedContext({ env, file }: Sources): NatsContext | null {
+  const recorded = env['NATS_CONTEXT'] ? undefined : file?.natsContext;
+  const remedy =
+    recorded === undefined
+      ? selectAnother
+      : `The context ${file?.context} takes its servers from there. Restore that file, or add the context again with --replace.`;
   const folder = join(dirname(userFolder('config', env)), 'nats');
   const selection = join(folder, 'context.txt');
-  const name = env['NATS_CONTEXT'] || (existsSync(selection) ? readTextFile(selection, { remedy }).trim() : '');
+  const name =
+    env['NATS_CONTEXT'] || recorded || (existsSync(selection) ? readTextFile(selection, { remedy }).trim() : '');
   if (name === '') return null;
   const path = join(folder, 'context', `${name}.json`);
   const text = readTextFile(path, { what: 'the context of the nats CLI', remedy });

@@ -15,6 +15,8 @@ export interface Sources {
   readonly file: ConfigFile | null;
   /** Values from the settings of the NATS tools, by the name of Quorate's own environment variable. */
   readonly fallback?: ReadonlyMap<string, Given>;
+  /** The context of the nats CLI that has supplied the servers. */
+  readonly natsContext?: string | undefined;
   /** Variables of the NATS tools that are set, but turned out to be meant for other servers. */
   readonly ignored?: readonly string[];
 }

@@ -5,6 +5,7 @@
 
 import { join } from 'node:path';
 import * as z from 'zod';
+import { shellOption } from '../../../messaging/util/shell-word.js';
 import { exactDuration } from '../../../messaging/util/words.js';
 import { homeFolder } from '../../local/user-folders.js';
 import { parseDuration } from '../../presentation/duration.js';
@@ -212,3 +213,9 @@ export function choiceValue<const Choices extends readonly [string, ...string[]]
 
 /** The fields of an optional setting whose value is a list. Its flag may be repeated. */
 export const listValue = <T>(item: z.ZodType<T>) => ({ repeatable: true, schema: list(item).optional() });
+
+/** A setting as it is written on a command line. */
+export function optionText(flag: string, value: unknown): string {
+  if (typeof value === 'boolean') return value ? `--${flag}` : `--${flag}=false`;
+  return shellOption(flag, String(value));
+}

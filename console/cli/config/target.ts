@@ -3,7 +3,9 @@
  * a config file in the current folder and the context in use name different clusters, the operator must choose before anything is
  * changed.
  */
+import { resolve } from 'node:path';
 import { shellOption } from '../../../messaging/util/shell-word.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { type Context, contextKeys } from '../../session/contexts.js';
 import { ask } from '../../terminal/confirm.js';
@@ -11,41 +13,50 @@ import type { Target } from '../../terminal/context.js';
 import type { Output } from '../../terminal/output.js';
 import { clientSettings, configSetting, connectionSettings } from './common.js';
 import type { ConfigFile } from './file.js';
+import { withRecordedContext } from './nats-tools.js';
 import { resolveSettings, type Sources, sourceOf } from './resolve.js';
-import type { Setting } from './setting.js';
+import { optionText, type Setting } from './setting.js';
 
 const named = { cluster: connectionSettings.cluster, nats: connectionSettings.nats } as const;
 
 export function targetOf(sources: Sources): Target {
   const { cluster, nats } = resolveSettings(named, sources);
   const source = sourceOf(named.cluster, sources) ?? sourceOf(named.nats, sources);
-  const from = source?.label ?? 'no other is configured';
   const { namedFile } = resolveSettings({ namedFile: configSetting }, sources);
   const context = source?.file?.context ?? null;
-  return { cluster, servers: nats, from, context, namedFile, flags: connectionFlagsIn(sources) };
+  const label = source?.label ?? 'no other is configured';
+  const from = context === null || hasOwnServers(sources) ? label : `${label}, at ${nats.join(', ')}`;
+  const flags = connectionOptionsIn(sources).map((option) => ` ${option}`);
+  return { cluster, servers: nats, from, context, namedFile, flags: flags.join(''), implied: impliedOption(sources) };
+}
+
+/** Whether the servers are those of the context, or of the nats context that it has recorded. */
+function hasOwnServers(sources: Sources): boolean {
+  if (sources.natsContext !== undefined) return sources.natsContext === sources.file?.natsContext;
+  return sourceOf(named.nats, sources)?.file !== undefined;
+}
+
+function impliedOption(sources: Sources): string | undefined {
+  const file = sourceOf(named.cluster, sources)?.file ?? sourceOf(named.nats, sources)?.file;
+  const isNamed = [configSetting, clientSettings.context].some((each) => sourceOf(each, sources) !== undefined);
+  if (file === undefined || isNamed) return undefined;
+  return file.context === null ? shellOption('config', resolve(file.path)) : shellOption('context', file.context);
 }
 
 /**
  * Returns the connection flags to repeat in a suggested command. Environment variables that select the cluster are
  * turned into flags, because they may have been set for this one command only.
  */
-function connectionFlagsIn({ flags, env }: Sources): string {
+export function connectionOptionsIn({ flags, env }: Sources): readonly string[] {
   const choosing: readonly Setting<unknown>[] = [configSetting, clientSettings.context, named.nats, named.cluster];
   const settings = [configSetting, ...Object.values(clientSettings)].filter(
     (each) => each !== clientSettings.timeoutMs,
   );
-  return settings
-    .flatMap((setting) => {
-      const variable = choosing.includes(setting) ? env[setting.env ?? '']?.trim() || undefined : undefined;
-      const given = flags[setting.flag ?? ''] ?? variable ?? [];
-      return [given].flat().map((value) => ` ${optionText(setting.flag ?? '', value)}`);
-    })
-    .join('');
-}
-
-function optionText(flag: string, value: unknown): string {
-  if (typeof value === 'boolean') return value ? `--${flag}` : `--${flag}=false`;
-  return shellOption(flag, String(value));
+  return settings.flatMap((setting) => {
+    const variable = choosing.includes(setting) ? env[setting.env ?? '']?.trim() || undefined : undefined;
+    const given = flags[setting.flag ?? ''] ?? variable ?? [];
+    return [given].flat().map((value) => optionText(setting.flag ?? '', value));
+  });
 }
 
 /** Whether the config file has connection settings; without any, the context in use applies. */
@@ -61,7 +72,8 @@ export interface Rivals {
 /** The two clusters, if the config file and the context in use name different ones; otherwise null. */
 export function rivalsOf(sources: Sources, name: string, context: Context, path: string): Rivals | null {
   const byFile = targetOf(sources);
-  const byContext = targetOf({ ...sources, file: withContext(sources.file, name, context, path) });
+  const inContext = { ...sources, file: withContext(sources.file, name, context, path) };
+  const byContext = targetOf(tryOr(() => withRecordedContext(inContext), inContext));
   const isSame =
     byFile.cluster === byContext.cluster && byFile.servers.toSorted().join() === byContext.servers.toSorted().join();
   return isSame ? null : { byFile, byContext };
@@ -78,6 +90,7 @@ export function withContext(file: ConfigFile | null, name: string, context: Cont
     path,
     title: `context ${name}`,
     context: name,
+    natsContext: context.natsContext,
     warnings: file?.warnings,
     get: (key) => (keys.has(key) ? values[key] : file?.get(key)),
     where: (key) => (keys.has(key) ? `context ${name} in ${path}` : (file?.where(key) ?? path)),

@@ -82,7 +82,7 @@ export async function abortAndFollow(context: CommandContext, client: ApiClient)
   out.result(
     { rollout, routers: restored.routers },
     () =>
-      `${mark} The rollout of ${clean(rollout.title)} was ${undoneText(rollout)}${inTarget(context)}; ${sparedText(rollout)}.\n  ${restored.text}`,
+      `${mark} The rollout of ${clean(rollout.title)} was ${undoneText(rollout)}${inTarget(context)}; ${sparedText(rollout)}.\n  ${out.aimed(restored.text)}`,
   );
   return rollout.kept === undefined && !restored.routers?.counts.rejected ? 0 : 1;
 }

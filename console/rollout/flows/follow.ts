@@ -29,7 +29,7 @@ export interface CompletedRollout {
 const restoredMaxMs = 20_000;
 
 /** Returns a command of the group `rollout` that reaches the same cluster. */
-export function rolloutCommand(context: Pick<CommandContext, 'target'>, verb: string): string {
+export function rolloutCommand(context: Pick<CommandContext, 'out' | 'target'>, verb: string): string {
   return followUp(context, `rollout ${verb}`);
 }
 

@@ -23,7 +23,7 @@ import { dialogHeading, headingSpans, waitingSpan } from './components/heading.j
 import { dim, type Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { errorLines } from './details.js';
-import { type Field, fieldLines, keyLine, sentenceLines, TextScreen } from './text.js';
+import { type Field, fieldLines, keyLine, remedyLines, sentenceLines, TextScreen } from './text.js';
 
 export function PastChangeScreen({ change }: { readonly change: PastChange }) {
   return <TextScreen lines={pastChangeLines(useViewport(), change)} />;
@@ -148,7 +148,7 @@ function obstacleLines({ error, later }: UndoObstacle, width: number): readonly 
   return [
     ...sentenceLines(glyphs.bad, error.message, width, 'bad'),
     ...(later === undefined
-      ? sentenceLines(' ', `→ ${error.remedy}`, width, 'dim')
+      ? remedyLines(error.remedy, width)
       : sentenceLines(' ', `${formatPosition(later.position)} by ${later.by}: ${changeText(later)}`, width, 'dim')),
     [],
   ];

@@ -7,6 +7,7 @@ import { formatPosition } from '../../../messaging/wire/position.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { entityYaml } from '../../model-files/formats/entity-document.js';
+import { aimedText } from '../../presentation/aimed-commands.js';
 import { memberState } from '../../presentation/columns/members.js';
 import {
   healthFindings,
@@ -132,11 +133,13 @@ function troubleOf({ online, contents, stuck, stalled }: RouterView): readonly [
 }
 
 /** Why a router does not have the newest model, and what to do. */
-function troubleLines({ width, keyOf }: Viewport, { processes }: Facts, view: RouterView): readonly Spans[] {
+function troubleLines({ width, keyOf }: Viewport, { processes, origin }: Facts, view: RouterView): readonly Spans[] {
   if (view.online && view.inSync) return [];
   const [sentence, advice] = troubleOf(view);
   const isStopped = findProcess(processes, view.id)?.isRunning === false;
-  const remedy = isStopped ? `Start it: ${commandHint(keyOf('palette'), `start ${view.id}`)}` : advice;
+  const remedy = isStopped
+    ? `Start it: ${commandHint(keyOf('palette'), `start ${view.id}`)}`
+    : aimedText(advice, origin?.aim);
   return [...sentenceLines(glyphs.warn, sentence, width, 'warn'), ...remedyLines(remedy, width), []];
 }
 

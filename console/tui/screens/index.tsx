@@ -153,7 +153,7 @@ function Screen({ state }: { readonly state: State }) {
           what={followedChange(state)}
           ended={outcomeShown(state)}
           isUndo={followsUndo(state)}
-          policy={policyNote(servingStatus(state))}
+          policy={policyNote(servingStatus(state), state.origin.aim)}
           routers={state.routers}
         />
       );

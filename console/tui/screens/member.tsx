@@ -119,8 +119,8 @@ function bringBackFields({ keyOf }: Viewport, facts: Facts, id: string): readonl
     },
     ...(replace === null
       ? []
-      : [{ name: 'If the host is lost', value: consoleRemedy(replace, keyOf('palette'), facts.origin?.flags) }]),
-  ];
+      : [{ name: 'If the host is lost', value: consoleRemedy(replace, keyOf('palette'), facts.origin?.aim) }]),
+  ].map((field) => ({ ...field, isAdvice: true }));
 }
 
 /** The leader's information about a controller from which this console has never received a status. */

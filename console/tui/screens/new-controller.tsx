@@ -10,7 +10,7 @@ import { unheardText } from '../state/unknown.js';
 import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
-import { sentenceLines, TextScreen } from './text.js';
+import { adviceLines, sentenceLines, TextScreen } from './text.js';
 
 interface NewControllerProps {
   readonly facts: Facts;
@@ -43,8 +43,9 @@ function stepLines(facts: Facts, replaces: string | null, { width, keyOf }: View
   const blank = rows.filter(mayJoin);
   const add = `deploy add ADDRESS${replaces === null ? '' : ` ${shellOption('replaces', replaces)}`}`;
   const id = blank[0]?.id ?? 'ID';
-  const text = (line: string): readonly Spans[] => sentenceLines(' ', line, width, 'plain');
-  const command = (line: string): readonly Spans[] => sentenceLines('  ', line, width - 1, 'strong');
+  const text = (line: string): readonly Spans[] => adviceLines(line, width, 'plain');
+  const command = (line: string): readonly Spans[] =>
+    adviceLines(line, width - 1, 'strong').map((spans) => [{ text: ' ' }, ...spans]);
   const reuse = ['remove', 'reset', 'join'].map((verb) => commandHint(keyOf('palette'), `${verb} ${replaces ?? 'ID'}`));
   return [
     ...(facts.processes.length === 0

@@ -9,7 +9,7 @@ import { recheckForOlderLeader, undoDifferences } from '../../admin/recheck.js';
 import { checkUndo } from '../../rollout/check-write.js';
 import { keyFor } from '../key-bindings.js';
 import type { Answer, Effect, Outcome, Request } from '../state/messages.js';
-import { consoleRemedy } from '../state/remedies.js';
+import { withConsoleRemedy } from '../state/remedies.js';
 import type { State } from '../state/state.js';
 
 type RequestEffect = Extract<Effect, { type: 'request' }>;
@@ -21,10 +21,8 @@ export async function ask(
   { keymap, origin }: Pick<State, 'keymap' | 'origin'>,
 ): Promise<Answer> {
   const { request } = effect;
-  const adapted = <Item extends { readonly remedy: string }>(item: Item): Item => ({
-    ...item,
-    remedy: consoleRemedy(item.remedy, keyFor(keymap, 'palette'), origin.flags),
-  });
+  const adapted = <Item extends { readonly remedy: string }>(item: Item): Item =>
+    withConsoleRemedy(item, keyFor(keymap, 'palette'), origin.aim);
   const outcome = await outcomeOf(async () => {
     const value = await send(effect, client);
     return 'findings' in value ? { ...value, findings: value.findings.map(adapted) } : value;

@@ -1,9 +1,11 @@
 /** Screens that consist of text. Functions produce the lines, which scroll together. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { Box } from 'ink';
 import { createContext, useContext, useLayoutEffect } from 'react';
 import { phraseOf, type Reason } from '../../../messaging/rules/health/reason.js';
 import type { Phrase } from '../../../messaging/util/phrase.js';
+import { consoleLines } from '../../presentation/aimed-commands.js';
 import { formatCount } from '../../presentation/format.js';
 import { cells, cutNames, fitted, wrapPhrase } from '../../presentation/text.js';
 import { glyphs, type Tone } from '../../presentation/tones.js';
@@ -77,6 +79,8 @@ export interface Field {
   readonly name: string;
   readonly value: string | Phrase;
   readonly tone?: Tone | undefined;
+  /** The value has a command, which must stay whole. */
+  readonly isAdvice?: boolean;
 }
 
 /** Names in one column, values in the next; a long value continues on the following lines. */
@@ -84,9 +88,17 @@ export function fieldLines(fields: readonly Field[], width: number): readonly Sp
   const whole = fields.map(({ name }) => name);
   const nameWidth = Math.max(20, Math.min(Math.floor(width / 3), Math.max(...whole.map(cells))));
   const names = cutNames(whole, nameWidth);
-  return fields.flatMap(({ value, tone }, at) =>
-    wrapPhrase(value, Math.max(10, width - nameWidth - 4)).map(
-      (line, index): Spans => [dim(`  ${fitted(index === 0 ? (names[at] ?? '') : '', nameWidth)} `), { ...line, tone }],
+  const valueWidth = Math.max(10, width - nameWidth - 4);
+  const linesOf = ({ value, isAdvice }: Field): readonly Phrase[] =>
+    isAdvice === true && typeof value === 'string'
+      ? consoleLines(value, valueWidth).map((text) => ({ text }))
+      : wrapPhrase(value, valueWidth);
+  return fields.flatMap((field, at) =>
+    linesOf(field).map(
+      (line, index): Spans => [
+        dim(`  ${fitted(index === 0 ? (names[at] ?? '') : '', nameWidth)} `),
+        { ...line, tone: field.tone },
+      ],
     ),
   );
 }
@@ -107,9 +119,19 @@ export function sentenceLines(
   );
 }
 
+/** Indented text whose commands can be pasted. */
+export function adviceLines(text: string, width: number, tone: Tone): readonly Spans[] {
+  return consoleLines(text, Math.max(10, width - 4)).map(
+    (line): Spans => [
+      { text: '   ', tone },
+      { text: line, tone },
+    ],
+  );
+}
+
 /** The remedy, shown below the problem. */
 export function remedyLines(remedy: string, width: number): readonly Spans[] {
-  return remedy === '' ? [] : sentenceLines(' ', `→ ${remedy}`, width, 'dim');
+  return remedy === '' ? [] : adviceLines(`→ ${remedy}`, width, 'dim');
 }
 
 /** Problems, each with its remedy. */

@@ -19,6 +19,7 @@ import { workflowConfirmation } from '../state/actions/workflow.js';
 import { clusterText } from '../state/data/contexts.js';
 import { operationSilentMs } from '../state/limits.js';
 import type { PreparingOverlay, WorkflowOverlay } from '../state/overlays.js';
+import { withConsoleRemedy } from '../state/remedies.js';
 import type { State } from '../state/state.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
@@ -218,7 +219,14 @@ function recordLines(
   const warning = volatile(formatDuration(silent), (time) => ` ${glyphs.warn} No update for ${time}${request}.`);
   const isStale = held.operation.finishedAt === null && silent > operationSilentMs;
   const stale: Spans[] = isStale ? [[{ ...warning, tone: 'warn' }]] : [];
-  return operationLines(viewport, records, held.operation, [...stale, ...problem, ...next(held.operation)]);
+  const { findings, error } = held.operation;
+  const paletteKey = viewport.keyOf('palette');
+  const operation = {
+    ...held.operation,
+    findings: findings.map((finding) => withConsoleRemedy(finding, paletteKey, records.origin.aim)),
+    error: error && withConsoleRemedy(error, paletteKey, records.origin.aim),
+  };
+  return operationLines(viewport, records, operation, [...stale, ...problem, ...next(held.operation)]);
 }
 
 export function OperationScreen({ records, id }: { readonly records: Records; readonly id: string }) {

@@ -1,4 +1,5 @@
 /** The other clusters that the console knows from contexts, and the origin of the one that it shows. */
+import type { Aim } from '../../presentation/aimed-commands.js';
 import type { ContextMark } from '../../presentation/context-mark.js';
 import type { Level } from '../../presentation/tones.js';
 
@@ -36,8 +37,8 @@ export interface Origin {
   /** E.g. `context prod`, `./quorate.yaml`. */
   readonly from: string;
   readonly context: string | null;
-  /** The flags that make a command in a shell act on this cluster, each preceded by a space. */
-  readonly flags?: string;
+  /** Makes a command in a shell act on this cluster. */
+  readonly aim?: Aim | undefined;
   readonly mark: ContextMark;
 }
 

@@ -24,7 +24,7 @@ export function healthOf(facts: Facts, paletteKey: string): Health {
   const health = judgeHealth(facts, commands);
   const reasons = health.reasons.map((reason) => ({
     ...reason,
-    remedy: consoleRemedy(reason.remedy, paletteKey, facts.origin?.flags),
+    remedy: consoleRemedy(reason.remedy, paletteKey, facts.origin?.aim),
   }));
   return { ...health, reasons };
 }

@@ -5,6 +5,7 @@ import { keepersOf, membersOf, prunerIds } from '../../../messaging/rules/health
 import { phraseOf } from '../../../messaging/rules/health/reason.js';
 import type { Reason } from '../../../messaging/rules/health/reasons.js';
 import type { Phrase } from '../../../messaging/util/phrase.js';
+import { consoleLines } from '../../presentation/aimed-commands.js';
 import { nameOf } from '../../presentation/labelled-routers.js';
 import { unprunedNote } from '../../presentation/snapshots.js';
 import { cells, wrap, wrapPhrase } from '../../presentation/text.js';
@@ -47,8 +48,14 @@ export interface FlashLines {
 /** The flash message, wrapped to several rows, because a truncated remedy is useless. */
 export function flashLines({ view: { flash }, size }: State): FlashLines {
   if (flash === null) return { sentence: [], remedy: [] };
-  const inRows = (text: string): readonly string[] => wrap(text, size.columns - flashIndent - 1).slice(0, flashRowsMax);
-  return { sentence: inRows(flash.sentence), remedy: flash.remedy === '' ? [] : inRows(flash.remedy) };
+  const width = size.columns - flashIndent - 1;
+  const remedy = flash.remedy === '' ? [] : consoleLines(flash.remedy, width);
+  // The last row must not end in the middle of a command.
+  const lastRow = remedy.findIndex((row, at) => at >= flashRowsMax - 1 && !row.endsWith('\\'));
+  return {
+    sentence: wrap(flash.sentence, width).slice(0, flashRowsMax),
+    remedy: remedy.slice(0, Math.min(lastRow === -1 ? remedy.length : lastRow + 1, 2 * flashRowsMax)),
+  };
 }
 
 export const flashIndent = 3;
@@ -156,7 +163,7 @@ export function reasonTexts(
   const { remedy } = reason;
   return {
     sentence: wrapPhrase(phraseOf(reason), columns - flashIndent - hint.length - 2),
-    remedy: wrap(remedy === '' ? 'Nothing needs to be done.' : `→ ${remedy}`, columns - flashIndent - 1),
+    remedy: consoleLines(remedy === '' ? 'Nothing needs to be done.' : `→ ${remedy}`, columns - flashIndent - 1),
   };
 }
 

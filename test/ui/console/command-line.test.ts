@@ -12,6 +12,7 @@ import { inputLengthMax } from '../../../console/tui/state/limits.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { consoleRemedy } from '../../../console/tui/state/remedies.js';
 import type { State } from '../../../console/tui/state/state.js';
+import { aimAt } from '../../support/aim.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { blankStatus, healthyState, keys, stateAfter, tick } from './fixtures.js';
 import { frameOf } from './frame.js';
@@ -41,7 +42,7 @@ test('the palette runs only whole typed commands, and none while locked or read-
 
 test('remedies name the palette for the commands that it runs', (t) => {
   t.is(
-    consoleRemedy('`quorate import F`, `quorate diff`, `quorate deploy install B`', ':', ' --context a'),
+    consoleRemedy('`quorate import F`, `quorate diff`, `quorate deploy install B`', ':', aimAt('--context a')),
     '`:import F`, `quorate diff --context a`, `quorate deploy install B`',
   );
 });

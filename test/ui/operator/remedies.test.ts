@@ -6,11 +6,14 @@ import { join } from 'node:path';
 import test from 'ava';
 import { commands, root } from '../../../console/cli/commands/index.js';
 import { parseLine } from '../../../console/cli/framework/parse.js';
+import { aimedText } from '../../../console/presentation/aimed-commands.js';
+import { suggestedCommands } from '../../../console/presentation/suggested-commands.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { errorTable } from '../../../messaging/wire/errors.js';
 import { startRules } from '../../../node/member/start/decide-start.js';
 import { defaultRemedy } from '../../../node/workflows/checks/check.js';
 import { workflows } from '../../../node/workflows/index.js';
+import { aimAt } from '../../support/aim.js';
 import { checkoutRoot } from '../../support/checkout.js';
 
 /** Returns the `quorate` commands that a text names between backticks. */
@@ -119,4 +122,43 @@ test('remedies, descriptions and messages throughout the source name only valid 
     }
   }
   t.true(named > 20, `${named}`);
+});
+
+/** The strings of a source file. An expression is a word if it follows a space, and otherwise stands for more options. */
+function stringsIn(file: string): readonly string[] {
+  let source = readFileSync(join(checkoutRoot, file), 'utf8')
+    .replaceAll(/^\s*\/\*[\s\S]*?\*\/|^\s*\/\/.*$/gm, '')
+    .replaceAll(/\$\{shellOption\('([\w-]+)'[^}]*\}/g, '--$1 word');
+  const innermost = /([ =]?)\$\{(?:[^{}]|(?<!\$)\{[^{}]*\})*\}/g;
+  while (source.search(innermost) !== -1)
+    source = source.replaceAll(innermost, (_all, before) => (before === '' ? '' : `${before}word`));
+  return [...source.matchAll(/(?<!name: )(['"`])((?:\\.|(?!\1)[^\\\n])*)\1/g)].map(([, , text = '']) =>
+    text.replaceAll('\\n', '\n').replaceAll('\\`', '`'),
+  );
+}
+
+test('the parser accepts every command in the source after it was aimed', (t) => {
+  const aim = aimAt('--config c', '--context a', '--nats b', '--cluster c', '--tls-first', '--creds-file d', '--as e');
+  const aimed = [...sources.keys()].flatMap((file) =>
+    stringsIn(file)
+      .flatMap((text) => suggestedCommands(aimedText(text, aim)))
+      .filter(({ words }) => words.join(' ').includes('--context a'))
+      .map(({ words }) => ({
+        file,
+        line: words
+          .slice(1)
+          .join(' ')
+          .replace(/ (?:[|<>]|&&) .*/, ''),
+      })),
+  );
+  // In these, an expression stands for the verb or for several options.
+  const computed = ['console word', 'recover word word', 'restore --from FILE word word', 'members word word'];
+  const problems = aimed.flatMap(({ file, line }) => {
+    if (computed.some((start) => line.startsWith(`${start} --`))) return [];
+    const problem = problemOf(line.replaceAll(/'[^']*'/g, 'word'));
+    // A text may mention a command without its arguments.
+    return problem === undefined || problem.endsWith('are missing') ? [] : [`${file}: ${line}: ${problem}`];
+  });
+  t.deepEqual(problems, []);
+  t.true(aimed.length > 300, `${aimed.length}`);
 });

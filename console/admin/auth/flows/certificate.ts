@@ -42,7 +42,7 @@ export async function renewServerCertificates({ out }: CommandContext, given: Ce
   const renewal = { store, deployment, files, days, now };
   const { json, lines } = await (isOperatorMode(deployment) ? renewForEachHost : reloadServers)(out, renewal);
   out.result({ hosts: deployment.hosts, days, ...json, notice: notice ?? undefined }, () => [
-    ...lines,
+    ...lines.map((line) => out.aimed(line)),
     ...(notice === null ? [] : [pending(out, notice)]),
   ]);
 }

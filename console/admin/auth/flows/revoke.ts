@@ -82,7 +82,7 @@ function report(
     ...(marked === null || isUntold ? [] : ['  the controllers refuse it too']),
     ...(isUntold ? [`  ${pending(out, `the controllers could not be notified: ${marked.message}`)}`, ...repair] : []),
   ];
-  out.print(lines.join('\n'));
+  out.print(out.aimed(lines.join('\n')));
   for (const sentence of applied.unchecked ?? []) out.warn(sentence);
   if (role === 'controller' && modeOf(access).signsKeys) out.note(remainingAccess);
   return code;

@@ -135,7 +135,7 @@ export const nodeSettings = {
   }),
   historyKeep: setting({
     ...settingNames('history-keep', 'node.history.keep'),
-    describe: 'Keep events for this long, for `quorate events --since` and the console',
+    describe: 'Keep events for this long, for `quorate events --since TIME` and the console',
     ...timeValue({ min: 60_000, max: 3_650 * 24 * 3_600_000, byDefault: 30 * 24 * 3_600_000 }),
   }),
   historyMax: setting({

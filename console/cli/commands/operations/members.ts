@@ -88,7 +88,7 @@ function show(out: Output, view: ClusterView, known: Committed | Error): Shown {
   if (blank.length > 0)
     lines.push(
       '',
-      `Blank, may join: ${listed(blank)}  ${out.style('dim', `quorate members join ${shellOperands(blank.slice(0, 1))}`)}`,
+      `Blank, may join: ${listed(blank)}  ${out.style('dim', out.aimed(`quorate members join ${shellOperands(blank.slice(0, 1))}`))}`,
     );
   const others = outside.filter((row) => !blank.includes(row.id));
   if (others.length > 0)

@@ -5,7 +5,7 @@ import { capital, plural } from '../../../presentation/format.js';
 import { impactRows, shownFindings, shownStep, trailOf, verdictOf } from '../../../presentation/operation.js';
 import { fitted } from '../../../presentation/text.js';
 import { glyphs, type Level, type Tone } from '../../../presentation/tones.js';
-import { remedyLines, sentenceLines } from '../text.js';
+import { adviceLines, remedyLines, sentenceLines } from '../text.js';
 import { dim, type Span, type Spans } from './line.js';
 
 /** The finding with which the dialog of a restore begins, and which `planLines` leaves out. */
@@ -37,7 +37,7 @@ const worstFirst: readonly Level[] = ['bad', 'warn', 'info', 'ok'];
 export function findingLines(findings: readonly Finding[], width: number): readonly Spans[] {
   const sorted = shownFindings(findings).toSorted((a, b) => worstFirst.indexOf(a.level) - worstFirst.indexOf(b.level));
   return sorted.flatMap(({ outcome, level, sentence, remedy }) => {
-    const [first = [], ...rest] = sentenceLines(' ', sentence, width - 8, level === 'ok' ? 'plain' : level);
+    const [first = [], ...rest] = adviceLines(sentence, width - 8, level === 'ok' ? 'plain' : level);
     const mark: Span = { text: `   ${glyphs[level]} ${outcome.padEnd(4)} `, tone: level };
     const below = [...rest, ...remedyLines(remedy, width - 8)];
     return [[mark, ...first.slice(1)], ...below.map((line): Spans => [{ text: '       ' }, ...line])];

@@ -4,7 +4,6 @@ import { worstFirst } from '../../../../messaging/rules/health/judge.js';
 import { mayJoin, membersOf } from '../../../../messaging/rules/health/members.js';
 import type { Reason } from '../../../../messaging/rules/health/reasons.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
-import { aimed } from '../../../presentation/aimed-commands.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
 import { retryInShell, withRouterReasons } from '../../../presentation/rejections.js';
 import { commandHint, keyFor } from '../../key-bindings.js';
@@ -12,6 +11,7 @@ import { routerName } from '../data/router-entities.js';
 import { healthOf } from '../health.js';
 import { operationsOf } from '../lists/tables.js';
 import { findProcess, stoppedIds } from '../processes.js';
+import { withConsoleRemedy } from '../remedies.js';
 import type { State } from '../state.js';
 
 export interface QuickFix {
@@ -43,7 +43,9 @@ export function reasonsOf(state: State): readonly Reason[] {
       only ? `\`quorate model undo ${change} --only\` in a shell` : commandHint(paletteKey, `undo ${change}`),
     list: commandHint(paletteKey, 'routers'),
   });
-  const all = withOperation(aimed(found, state.origin.flags), operationsOf(state)[0], wallTime(state));
+  const all = withOperation(found, operationsOf(state)[0], wallTime(state)).map((reason) =>
+    withConsoleRemedy(reason, paletteKey, state.origin.aim),
+  );
   // Offline routers come before the other notes, because their users are affected now.
   const rank = ({ code }: Reason): number => (code === 'routers-offline' ? 0 : 1);
   return worstFirst(all.toSorted((a, b) => rank(a) - rank(b)));

@@ -135,7 +135,7 @@ export function flash(state: State, level: Level, sentence: string, remedy = '')
     flash: {
       level,
       sentence,
-      remedy: consoleRemedy(remedy, keyFor(state.keymap, 'palette'), state.origin.flags),
+      remedy: consoleRemedy(remedy, keyFor(state.keymap, 'palette'), state.origin.aim),
       until: state.now + forMs,
     },
   });

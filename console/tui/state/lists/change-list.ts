@@ -7,6 +7,7 @@ import { memoized } from '../../../../messaging/util/caches.js';
 import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { PastChange } from '../../../../messaging/wire/schemas/changes.js';
+import { aimedText } from '../../../presentation/aimed-commands.js';
 import { newestChange } from '../../../presentation/columns/routers.js';
 import { formatCount } from '../../../presentation/format.js';
 import { changeText } from '../../../presentation/past-changes.js';
@@ -71,11 +72,11 @@ function withChanges(
 }
 
 /** Why a filter without a result proves nothing yet; null if the whole journal was searched. */
-export function unsearchedChanges({ changes: { rows, more, next, reading, error } }: State): string | null {
+export function unsearchedChanges({ changes: { rows, more, next, reading, error }, origin }: State): string | null {
   const searched = `Searched the newest ${formatCount(rows.length)} changes`;
   if (error !== null) return `Unknown: not all changes could be read: ${error.message}`;
   if (next !== null || reading !== null) return `${searched}; reading more ...`;
-  return more ? `${searched}. \`quorate model history\` lists the older ones.` : null;
+  return more ? aimedText(`${searched}. \`quorate model history\` lists the older ones.`, origin.aim) : null;
 }
 
 /** Caches the texts, because the filter is applied again after every page. */

@@ -1,0 +1,110 @@
+/** With two clusters of one name, a command and its suggestions act on the chosen one, however it was chosen. */
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import test from 'ava';
+import { settingsOf } from '../../../console/cli/config/clusters.js';
+import { splitWords } from '../../../console/local/split-words.js';
+import { suggestedCommands } from '../../../console/presentation/suggested-commands.js';
+import { callQuorate, callWorkflow } from '../../support/cli.js';
+import { startCluster, type TestCluster } from '../../support/cluster.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+
+const home = temporaryDirectory('targets');
+const secret = 'a-secret-password';
+let prod: TestCluster;
+let staging: TestCluster;
+
+function written(name: string, content: unknown): string {
+  const file = join(home, name);
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, typeof content === 'string' ? content : JSON.stringify(content));
+  return file;
+}
+
+/** Runs a line as a shell would, with any variables before the command. */
+async function run(line: string, call = callQuorate) {
+  const words = splitWords(line, home);
+  const at = words.indexOf('quorate');
+  const variables = Object.fromEntries(words.slice(0, at).map((word) => word.split('=')));
+  const { stdout, stderr, code } = await call(words.slice(at + 1), {
+    env: { XDG_CONFIG_HOME: home, ...variables },
+  });
+  return { code, text: stdout + stderr };
+}
+
+const service = written('service.json', { kind: 'service', id: 'sg', name: 'St. Gallen' });
+
+test.before(async () => {
+  prod = await startCluster({ name: 'edge', controllers: 1 });
+  staging = await startCluster({ name: 'edge', controllers: 1 });
+  await staging.startBlank('s2');
+  written('nats/context/prod.json', { url: prod.natsUrl });
+  written('nats/context/staging.json', { url: staging.natsUrl });
+  written('nats/context/login.json', { url: staging.natsUrl, user: 'alice', password: secret });
+  written('staging.yaml', { nats: staging.natsUrl, cluster: 'edge' });
+  // As earlier releases stored it, the context in use has no server, and follows the nats CLI.
+  written('quorate/contexts.yaml', { current: 'old', contexts: { old: { cluster: 'edge' } } });
+  written('nats/context.txt', 'login');
+  await run('quorate context add recorded --cluster edge');
+  await run(`quorate context add staging --cluster edge --nats ${staging.natsUrl}`);
+  written('nats/context.txt', 'prod');
+});
+
+test.after.always(() => Promise.all([prod?.end(), staging?.end()]).then(() => undefined));
+
+const ways = [
+  'quorate --context staging',
+  'quorate --context recorded',
+  'QUORATE_CONTEXT=staging quorate',
+  'quorate --nats {url} --cluster edge',
+  'QUORATE_NATS={url} quorate',
+  'quorate --config {home}/staging.yaml',
+  'QUORATE_CONFIG={home}/staging.yaml quorate',
+  'NATS_URL={url} quorate',
+  'NATS_CONTEXT=staging quorate',
+  'NATS_CONTEXT=login quorate',
+];
+
+for (const [index, way] of ways.entries())
+  test.serial(`the suggestions of "${way}" act on the chosen cluster`, async (t) => {
+    const quorate = way.replace('{url}', staging.natsUrl).replace('{home}', home);
+    const follow = async (command: string, verb: string, edit = (line: string) => line) => {
+      const { text } = await run(`${quorate} ${command}`);
+      t.false(text.includes(secret));
+      const suggested = suggestedCommands(text).find(({ words }) => words.includes(verb));
+      t.truthy(suggested, text);
+      return run(edit(suggested?.words.join(' ') ?? ''), callWorkflow);
+    };
+    // Only staging has this blank controller, and these entities.
+    const dryRun = (line: string): string => `${line.replace(/\b(?:ID|NEW)\b/, 's2')} --dry-run`;
+    for (const command of ['status', 'members', `members remove ${await staging.leader()} --dry-run`])
+      t.like(await follow(command, 'members', dryRun), { code: 0 }, command);
+    await run(`${quorate} apply -f ${service} --applyset one`);
+    t.like(await follow(`apply -f ${service} --applyset two`, 'update'), { code: 0 });
+    const other = written('other.json', { kind: 'service', name: `web-${index}` });
+    t.like(await follow(`apply -f ${other}`, 'undo', (line) => `${line} --yes`), { code: 0 });
+    t.deepEqual(await prod.modelOf(await prod.leader()), []);
+  });
+
+test.serial('JSON and the data of entities are not aimed', async (t) => {
+  t.regex((await run('quorate status --context staging --json')).text, /quorate members join s2"/);
+  await run("quorate model create service --name '`quorate status`' --context staging");
+  for (const command of ['model list service', 'export', "model get service '`quorate status`'"])
+    t.regex((await run(`quorate ${command} --context staging`)).text, /`quorate status`/);
+});
+
+test.serial('a write names its servers, unless they are those of its context', async (t) => {
+  const create = async (way: string, name: string) => (await run(`${way} model create service --name ${name}`)).text;
+  t.regex(await create('quorate --context recorded', 'a'), /\(context recorded\)/);
+  t.true((await create('quorate', 'b')).includes(`(context old, at ${prod.natsUrl})`));
+  t.true((await create('NATS_CONTEXT=prod quorate --context recorded', 'c')).includes(`at ${prod.natsUrl})`));
+});
+
+test.serial('a context records the name of a nats context, and never falls back to another', async (t) => {
+  const { text } = await run('quorate context list --json');
+  t.deepEqual(JSON.parse(text).contexts.recorded, { cluster: 'edge', natsContext: 'login' });
+  const inConsole = settingsOf({ env: { XDG_CONFIG_HOME: home, NATS_CONTEXT: 'prod' } }, 'recorded', false);
+  t.like(inConsole.given, { nats: [staging.natsUrl], password: secret });
+  rmSync(join(home, 'nats/context/login.json'));
+  t.regex((await run('quorate status --context recorded')).text, /login\.json.*\n.*--replace/);
+});
