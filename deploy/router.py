@@ -3,11 +3,12 @@
 
     python3 router.py --cluster production --id edge-1 --nats 127.0.0.1:4222 --data-dir /var/lib/edge-1
 
-It follows docs/reference/router-protocol.md and keeps the whole model in memory. After each change it prints its position,
-the number of entities, and their hash. `Router.configure` stands for your program: its outcome is reported to the controllers.
+It follows docs/reference/router-protocol.md and saves the whole model, which it serves at once after a restart. After each
+change it prints its position, the number of entities, and their hash.
+`Router.configure` stands for your program: its outcome is reported to the controllers.
 In production, use a NATS library: the client in this file supports neither TLS nor NKeys.
 """
-import argparse, collections, decimal, hashlib, json, os, random, signal, socket, time, urllib.parse
+import argparse, collections, decimal, hashlib, json, os, random, signal, socket, sys, time, urllib.parse
 
 VERSIONS = {"min": 1, "max": 1}
 INDEX_TYPES = ["legacy", "raft"]
@@ -82,6 +83,20 @@ def canonical(value):
     return json.dumps(value, ensure_ascii=False)
 
 
+def is_stream_ack(body):
+    """A JetStream stream that records a request replies too, usually before the controller."""
+    return {"stream", "seq"} <= json.loads(body).keys()
+
+
+def save(path, value):
+    """Replaces the file atomically. Only the owner can read it, because configs may hold secrets."""
+    with open(os.open(path + ".new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
+        json.dump(value, file)
+        file.flush()
+        os.fsync(file.fileno())
+    os.replace(path + ".new", path)
+
+
 def ids_of(endpoints):
     return [each["id"] for each in (endpoints or {}).get("controllers", [])]
 
@@ -95,6 +110,7 @@ class Router:
         self.held, self.model = None, {}
         self.alerts, self.told = [], {}
         self.file = os.path.join(options.data_dir, "endpoints.json")
+        self.model_file = os.path.join(options.data_dir, "entities.json")
         self.session, self.failures, self.requests = None, 0, 0
         self.endpoints = self.load()
         if self.endpoints is None:
@@ -139,6 +155,7 @@ class Router:
     # ---- the connection
 
     def run(self):
+        self.load_model()
         while True:
             learned = [address for each in (self.endpoints or {}).get("controllers", []) for address in each["addresses"]]
             for address in random.sample(sorted({*learned, *self.options.nats}), k=len({*learned, *self.options.nats})):
@@ -173,7 +190,7 @@ class Router:
         while True:
             while self.nats.received:
                 found, body = self.nats.received.popleft()
-                if found == subject:
+                if found == subject and not is_stream_ack(body):
                     return json.loads(body)
                 if not found.startswith(self.inbox) and found != "PONG":  # Others are answers that came too late.
                     self.messages.append((found, body))
@@ -226,6 +243,7 @@ class Router:
                 self.tell()
                 self.pause(longest=30)
             else:
+                print("no controller of this cluster accepts the hello:", error.get("message", "no usable answer"), file=sys.stderr)
                 self.pause(longest=5)
             asked, others = None, None
 
@@ -411,11 +429,7 @@ class Router:
             self.hello_at = min(self.hello_at, time.monotonic() + random.uniform(0, 0.5))  # To another: it is no member now.
         if new != self.endpoints:
             self.endpoints = new
-            with open(self.file + ".new", "w", encoding="utf-8") as file:
-                json.dump(new, file)
-                file.flush()
-                os.fsync(file.fileno())
-            os.replace(self.file + ".new", self.file)
+            save(self.file, new)
         return True
 
     def refusal(self, new):
@@ -452,6 +466,21 @@ class Router:
 
     # ---- what it holds
 
+    def load_model(self):
+        """Gives the saved model to the program before connecting, because the controllers may be away."""
+        if self.endpoints is None:
+            return  # Only the list says which cluster the model belongs to.
+        try:
+            with open(self.model_file, encoding="utf-8") as file:
+                saved = json.load(file)
+            self.held, self.model = saved["position"], {(each["kind"], each["id"]): each for each in saved["entities"]}
+        except (OSError, ValueError, KeyError, TypeError) as error:
+            print("no saved model:", error, file=sys.stderr)
+            return
+        for entity in self.model.values():
+            self.offer(entity, None)
+        self.show()
+
     def hash(self):
         sha256 = hashlib.sha256()
         for (kind, name), entity in sorted(self.model.items()):
@@ -459,7 +488,11 @@ class Router:
         return sha256.hexdigest()
 
     def show(self):
-        """Prints the state after a change, and reports it soon, but at most once a second."""
+        """Saves and prints the state after a change, and reports it soon, but at most once a second."""
+        try:
+            save(self.model_file, {"position": self.held, "entities": list(self.model.values())})
+        except OSError as error:
+            print("the model is not saved:", error, file=sys.stderr)
         self.beat_at = min(self.beat_at, max(time.monotonic() + random.uniform(0, 0.05), self.beat_sent_at + 1))
         print("model", self.held["timeline"]["epoch"], self.held["index"], len(self.model), self.hash(), flush=True)
 

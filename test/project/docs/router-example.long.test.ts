@@ -33,7 +33,7 @@ test('the example in docs/guides/routers.md runs, and prints the model and its c
   const file = path.join(temporaryDirectory('example'), 'example.mjs');
   writeFileSync(file, program);
   const running = await startProcess(process.execPath, [file], { name: 'example' });
-  await running.waitForLog('there is web');
+  await running.waitForLog('created service web');
   await running.waitForLog('controllers n1 n2 n3');
   cluster.put('service', 'db');
   cluster.put('policy', 'p1');
@@ -42,6 +42,12 @@ test('the example in docs/guides/routers.md runs, and prints the model and its c
   t.regex(running.stdout(), /created service db\ncreated policy p1\ndeleted service web\n/);
   running.signal('SIGTERM');
   t.deepEqual(await running.waitForExit(), { code: 0, signal: null }, running.logs());
+
+  await cluster.nats?.stop();
+  const restarted = await startProcess(process.execPath, [file], { name: 'example' });
+  await restarted.waitForLog('there is db');
+  await restarted.waitForLog('no NATS server answers');
+  t.like(await restarted.stop(), { code: 0 });
 });
 
 test('the example in docs/guides/routers.md type-checks against the package', async (t) => {

@@ -18,7 +18,7 @@ const flags = /^npx tsc (.*) router\.ts$/m.exec(page)?.[1]?.split(' ') ?? [];
 
 /** Uses of the types that must compile, or must not. */
 const types = `
-import { type Entity, isKnownEntity, type KnownEntity, type ModelView, type RouterClient, typedModel } from 'quorate';
+import { connectRouter, type Entity, isKnownEntity, type KnownEntity, type ModelView, type RouterClient, typedModel } from 'quorate';
 declare const router: RouterClient;
 declare const other: Entity;
 // Released programs.
@@ -28,6 +28,8 @@ found = other;
 router.model.list('router').includes(other);
 router.model.get('router', 'edge')?.spec['cost'] as string;
 found.spec['anything'];
+let replaced: RouterClient = await connectRouter({ cluster: 'c', id: 'r', servers: [], dataDirectory: '.' });
+replaced = router;
 // Typed programs.
 const model = typedModel(mock);
 const cost: number | undefined = model.get('router', 'edge')?.spec.cost;
@@ -62,24 +64,36 @@ test.serial('the tutorial, typed programs and released uses of the model compile
   t.like((await compiled()).result, { stdout: '', code: 0 });
 });
 
-test.serial('the router of the tutorial prints the model and its changes, and ends on SIGTERM', async (t) => {
-  const cluster = await startCluster({ controllers: 1, model: [{ kind: 'service', name: 'web' }] });
-  t.teardown(() => cluster.close());
-  // The test's cluster has other addresses, and needs no credentials.
-  const file = path.join((await compiled()).directory, 'router.js');
-  const options = JSON.stringify(cluster.routerOptions('edge-1'));
-  writeFileSync(
-    file,
-    readFileSync(file, 'utf8').replace(/connectRouter\(\{.*?\n\s*\}\)/s, `connectRouter(${options})`),
-  );
-  t.notRegex(readFileSync(file, 'utf8'), /10\.0\.0/);
-  const program = await startProcess(process.execPath, [file], { name: 'router' });
-  const prints = (text: string) => eventually(() => program.stdout().includes(text), { what: text });
-  await prints('service web uses smartrouting');
-  await cluster.api.request('model.create', { kind: 'service', name: 'db', spec: { roleAttributes: ['a', 'b'] } });
-  await prints('created db: a b');
-  t.like(await program.stop(), { code: 0 });
-});
+test.serial(
+  'the router of the tutorial prints the model and its changes, and serves after a restart in an outage',
+  async (t) => {
+    const cluster = await startCluster({ controllers: 1, model: [{ kind: 'service', name: 'web' }] });
+    t.teardown(() => cluster.close());
+    // The test's cluster has other addresses, and needs no credentials.
+    const file = path.join((await compiled()).directory, 'router.js');
+    const options = JSON.stringify(cluster.routerOptions('edge-1'));
+    writeFileSync(
+      file,
+      readFileSync(file, 'utf8').replace(/connectRouter\(\{.*?log:/s, `connectRouter({ ...${options}, log:`),
+    );
+    t.notRegex(readFileSync(file, 'utf8'), /10\.0\.0/);
+    const program = await startProcess(process.execPath, [file], { name: 'router' });
+    const prints = (text: string) => eventually(() => program.stdout().includes(text), { what: text });
+    await prints('created web');
+    await cluster.api.request('model.create', { kind: 'service', name: 'db', spec: { roleAttributes: ['a', 'b'] } });
+    await prints('created db: a b');
+    t.like(await program.stop(), { code: 0 });
+
+    await cluster.stopNats();
+    const restarted = await startProcess(process.execPath, [file], { name: 'router' });
+    await restarted.waitForLog('service db uses smartrouting');
+    await restarted.waitForLog('no NATS server answers');
+    await cluster.startNats();
+    await cluster.api.request('model.create', { kind: 'service', name: 'later' });
+    await restarted.waitForLog('created later');
+    t.like(await restarted.stop(), { code: 0 });
+  },
+);
 
 test.serial('the test of the tutorial passes', async (t) => {
   t.timeout(120_000);

@@ -103,7 +103,17 @@ import { hasPython, startPythonRouter } from './support/python.js';
         what: 'its goodbye to be heard',
       },
     );
+
+    await create('missed');
+    const returned = await startPythonRouter(cluster, router.directory);
+    await returned.holdsTheModel();
+    await returned.process.stop();
     await cluster.end();
+
+    const { process: inOutage } = await startPythonRouter(cluster, router.directory);
+    await inOutage.waitForLog('Connection refused');
+    t.is(inOutage.stdout().split('\n')[0], returned.process.stdout().split('\n').at(-2), 'the saved model comes first');
+    await inOutage.stop();
   },
 );
 

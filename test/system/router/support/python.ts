@@ -8,13 +8,14 @@ import { temporaryDirectory } from '../../../support/temporary-directory.js';
 
 export const hasPython = spawnSync('python3', ['--version']).status === 0;
 
-export async function startPythonRouter(cluster: TestCluster) {
+export async function startPythonRouter(cluster: TestCluster, directory = temporaryDirectory('python')) {
   const process = await startProcess('python3', [
     ...[path.join(checkoutRoot, 'deploy', 'router.py'), '--cluster', cluster.name, '--id', 'snake'],
-    ...['--nats', cluster.natsUrl, '--data-dir', temporaryDirectory('python')],
+    ...['--nats', cluster.natsUrl, '--data-dir', directory],
   ]);
   return {
     process,
+    directory,
     /** Waits until the router holds the leader's present model. */
     async holdsTheModel(): Promise<void> {
       const { entitiesSha256 } = await cluster.api.request('model.hash', {}, { node: 'leader' });
