@@ -309,7 +309,7 @@ function stopped(
   const isRace = ['version-mismatch', 'already-exists', 'name-taken', 'not-found'].includes(code);
   const first =
     isOpen || isRetryable(cause)
-      ? remedyOfCause(code)
+      ? remedyOfCause(code, cause)
       : `${isRace ? 'The model was changed in the meantime: see `quorate diff`.' : remedy} `;
   const failure = QuorateError.fromWire({
     code,

@@ -52,7 +52,7 @@ function explained(
   const again = `Or repeat the command with \`${shellOption('request-id', given)}\`: each change is made once.`;
   return Object.assign(
     new QuorateError('timeout', failure.message, {
-      remedy: `${remedyOfCause(failure.code)}Check the result: \`${show}\`. ${again}`,
+      remedy: `${remedyOfCause(failure.code, error)}Check the result: \`${show}\`. ${again}`,
       details: failure.details,
       cause: error,
     }),

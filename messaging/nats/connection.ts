@@ -23,12 +23,13 @@ import { learnRenewals } from './authority-renewal.js';
 import { readCreds, readSecret, readSeed, renewable, tlsMaterial } from './credential-files.js';
 import { parseCreds } from './creds.js';
 import { expiriesOf } from './expiry.js';
-import { exceededLimitOf, NoServerAnswers, natsFailureOf } from './failure.js';
+import { exceededLimitOf, isInboxRefused, NoServerAnswers, natsFailureOf, refusedInboxRemedy } from './failure.js';
 import { isHangUp, refusalAfterGreeting } from './hang-up.js';
 import { leaveLameDucks } from './lame-duck.js';
 import { publicKeyOf, signText } from './nkeys.js';
 import type { ConnectionOptions } from './options.js';
 import { explainOutages } from './outage.js';
+import { noteKey } from './private-inbox.js';
 import { withoutUserInfo } from './security.js';
 import { inOrder, ownFirst } from './server-order.js';
 import { watchOver } from './watchdog.js';
@@ -76,6 +77,7 @@ export async function openConnection(options: ConnectionOptions): Promise<NatsCo
   if (report !== undefined) void explainOutages(connecting, { servers, failureAt, isWanted, report });
   try {
     const connection = await connecting;
+    noteKey(connection, options);
     void watchOver(
       connection,
       options.untilNextCheck ?? options.provenEveryMs ?? provenEveryMs,
@@ -407,6 +409,11 @@ export function asRequestError(error: unknown, what: string): QuorateError {
     case 'too-large':
       return new QuorateError('too-large', `${what} is larger than the NATS server accepts`, { cause: error });
     case 'not-permitted':
+      if (isInboxRefused(error))
+        return new QuorateError('nats-refused', `the credentials do not allow receiving the answer to ${what}`, {
+          remedy: refusedInboxRemedy,
+          cause: error,
+        });
       return new QuorateError('nats-refused', `the credentials do not allow ${what}`, { cause: error });
     default: {
       const reason = error instanceof Error ? error.message : String(error);

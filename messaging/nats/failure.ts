@@ -63,5 +63,17 @@ export function denialOf(error: Error): { readonly operation: string; readonly s
   return { operation: String(error.operation), subject: String(error.subject) };
 }
 
+/** Whether a request failed because its reply subject may not be subscribed to. NATS still delivers such a request. */
+export function isInboxRefused(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  // Version 2 of the library describes the denial in `permissionContext`.
+  const denial = 'permissionContext' in error ? error.permissionContext : denialOf(error);
+  if (denial instanceof Object && 'operation' in denial) return denial.operation === 'subscription';
+  return isInboxRefused(error.cause);
+}
+
+export const refusedInboxRemedy =
+  'Use the cluster and the name that the credentials belong to. The inbox prefix of the connection must be quorate.CLUSTER.inbox.ROLE.NAME, and the credentials must allow subscribing below it.';
+
 /** No server has answered at all. Other errors with this code come from a server that hangs up or is not trusted. */
 export class NoServerAnswers extends QuorateError {}

@@ -70,7 +70,10 @@ export interface ConnectionOptions {
    * connection is subscribed.
    */
   readonly noEcho?: boolean;
-  /** Prefix of the subjects on which answers arrive: see `Subjects.inbox`. Default: the shared inbox of NATS. */
+  /**
+   * Prefix of the subjects on which answers arrive: see `Subjects.inbox`. Default: the shared inbox of NATS, except that
+   * the API client uses the private inbox of a key that Quorate has issued.
+   */
   readonly inbox?: string;
   /**
    * Called when the connection has been down for a second, or the initial connection takes that long. It is called once

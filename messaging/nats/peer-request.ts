@@ -3,20 +3,21 @@
 import { parseOrUndefined } from '../util/try-or.js';
 import { QuorateError, validate, wireErrorSchema } from '../wire/errors.js';
 import { asRequestError, type NatsConnection } from './connection.js';
+import { requestAnswer } from './request.js';
 
 /** The first byte of a reply between controllers, which marks it as a success or an error. */
 export const answerOk = 0;
 export const answerRefused = 1;
 
 export async function requestPeer(
-  connection: Pick<NatsConnection, 'request'>,
+  connection: Pick<NatsConnection, 'requestMany'>,
   subject: string,
   body: Uint8Array,
   { what, timeoutMs }: { readonly what: string; readonly timeoutMs: number },
 ): Promise<Uint8Array> {
   let answer: Uint8Array;
   try {
-    answer = (await connection.request(subject, body, { timeout: timeoutMs })).data;
+    answer = (await requestAnswer(connection, subject, body, timeoutMs)).data;
   } catch (error) {
     throw asRequestError(error, what);
   }

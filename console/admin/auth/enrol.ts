@@ -8,6 +8,7 @@ import { laterAuthority, withRenewals } from '../../../messaging/nats/authority-
 import { asRequestError, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import { formatCreds, userClaimsOf, writeSecretFile as write } from '../../../messaging/nats/creds.js';
 import { createKeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
+import { requestAnswer } from '../../../messaging/nats/request.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/wire/errors.js';
@@ -164,7 +165,7 @@ async function submitKey(connection: NatsConnection, token: EnrolmentToken, publ
   const subjects = subjectsOf(token.cluster);
   try {
     const body = JSON.stringify({ v: protocolVersion, publicKey });
-    const answer = await connection.request(subjects.enrolment(token.router), body, { timeout: requestMaxMs });
+    const answer = await requestAnswer(connection, subjects.enrolment(token.router), body, requestMaxMs);
     const reply = validate(enrolmentReplySchema, answer.json(), 'internal', 'the answer is not understood');
     if (!reply.ok) throw QuorateError.fromWire(reply.error);
     return reply;

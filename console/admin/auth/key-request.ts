@@ -13,6 +13,7 @@ import {
 import { readSeed } from '../../../messaging/nats/credential-files.js';
 import { formatCreds, parseCreds, writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair, publicKeyOf, signText } from '../../../messaging/nats/nkeys.js';
+import { requestAnswer } from '../../../messaging/nats/request.js';
 import { retryWhile } from '../../../messaging/util/poll.js';
 import { isRetryable, QuorateError, validate } from '../../../messaging/wire/errors.js';
 import { protocolVersion } from '../../../messaging/wire/protocol.js';
@@ -95,7 +96,7 @@ type Issued = EnrolmentReply & { readonly ok: true };
 async function requestJwt(connection: NatsConnection, subject: string, request: EnrolmentRequest): Promise<Issued> {
   const timeout = attemptMaxMs + attemptRoundTrips * (await connection.rtt().catch(() => 0));
   const attempt = async (): Promise<Issued> => {
-    const answer = await connection.request(subject, JSON.stringify(request), { timeout });
+    const answer = await requestAnswer(connection, subject, JSON.stringify(request), timeout);
     const reply = validate(enrolmentReplySchema, answer.json(), 'internal', 'the answer is not understood');
     if (!reply.ok) throw QuorateError.fromWire(reply.error);
     return reply;

@@ -30,6 +30,8 @@ export interface ServerFacts {
         readonly denied: readonly string[];
         /** Subjects that were not tested, because another client listens there. */
         readonly notTried: readonly string[];
+        /** JetStream streams that record the requests of the role. */
+        readonly streams?: readonly string[];
         readonly limits: Limits;
       }
     | { readonly ok: false; readonly code: string; readonly reason: string; readonly remedy: string }

@@ -23,6 +23,7 @@ import { overRouterLink } from '../auth/key-request.js';
 import type { NatsFacts, Role, RouteFacts, ServerFacts } from './facts.js';
 import { hasLeafPort } from './leaf-port.js';
 import { tryLimits } from './limits.js';
+import { recordingStreams } from './streams.js';
 import { principalOf, subjectsTriedOf, type Tried } from './subjects-tried.js';
 
 export interface GatherOptions {
@@ -96,8 +97,9 @@ async function tryServer(facts: ServerFacts, options: GatherOptions): Promise<Se
     const tried = subjectsTriedOf(options.role, options.cluster, options.name, isOwnScopeKey(connectionOptions));
     const denied = await tryPermissions(connection, tried);
     const roundTripMs = await roundTripOf(connection);
+    const streams = await recordingStreams(connection, tried.publish, roundTripMs);
     const limits = await tryLimits(connection, connectionOptions, options.role);
-    return { ...facts, connection: { ok: true, roundTripMs, denied, notTried: tried.notTried, limits } };
+    return { ...facts, connection: { ok: true, roundTripMs, denied, notTried: tried.notTried, streams, limits } };
   } catch (error) {
     return refused(facts, error);
   } finally {

@@ -33,6 +33,7 @@ export function judgeNats(facts: NatsFacts): readonly Finding[] {
     ...servers.flatMap(payloadFinding),
     ...servers.flatMap((server) => limitFindings(server, facts)),
     ...servers.flatMap((server) => permissionFinding(server, facts)),
+    ...streamFindings(servers),
     ...servers.flatMap((server) => roundTripFinding(server, facts)),
     ...servers.flatMap(tlsFinding),
     ...certificateFindings(facts),
@@ -135,6 +136,17 @@ function gossipFinding(all: readonly { readonly url: string; readonly probe: Ser
         `${listed(alone.map(({ url }) => url))} ${alone.length === 1 ? 'knows' : 'know'} fewer servers than were given`,
         'Put all into one NATS cluster: check `cluster { routes }` of their configurations.',
       );
+}
+
+function streamFindings(servers: readonly ServerFacts[]): readonly Finding[] {
+  const streams = new Set(servers.flatMap(({ connection }) => (connection?.ok ? (connection.streams ?? []) : [])));
+  return [...streams].map((stream) =>
+    warn(
+      'nats-streams',
+      `the JetStream stream ${stream} records Quorate's requests: NATS cannot report an absent controller, which can block a bootstrap, and releases before 0.8.0 take the stream's acknowledgement for the answer`,
+      'Limit the subjects of the stream to quorate.*.events.>, or give Quorate its own NATS account.',
+    ),
+  );
 }
 
 function payloadFinding({ url, probe, connection }: ServerFacts): readonly Finding[] {

@@ -6,6 +6,7 @@
 import { isRetryable, QuorateError, validate, wireErrorSchema } from '../../wire/errors.js';
 import { protocolVersion } from '../../wire/protocol.js';
 import { type ApiBatchResult, type ApiVerb, batchRequestsMax, isBatched } from '../../wire/schemas/api.js';
+import { isUncertain } from './may-be-done.js';
 
 /** One attempt at a request. */
 export interface Attempt {
@@ -74,10 +75,11 @@ export class Batches {
 
   /**
    * Handles the failure of a whole batch. After an error that is not retryable, each request is sent separately,
-   * because older controllers reject every batch as invalid.
+   * because older controllers reject every batch as invalid. If the batch may have been carried out, every caller
+   * must learn that.
    */
   #failed(batch: readonly Gathered[], error: unknown): void {
-    if (isRetryable(error)) {
+    if (isRetryable(error) || (error instanceof QuorateError && isUncertain(error))) {
       for (const { reject } of batch) reject(error);
       return;
     }

@@ -5,7 +5,10 @@
 import { randomUUID } from 'node:crypto';
 import type { z } from 'zod';
 import { asRequestError, NatsEvents } from '../../nats/connection.js';
+import { isInboxRefused } from '../../nats/failure.js';
 import type { Msg, NatsConnection } from '../../nats/legacy-v2-connection.js';
+import { inboxOfKey } from '../../nats/private-inbox.js';
+import { isStreamAck, type Requester, requestAnswer } from '../../nats/request.js';
 import { backoffMs } from '../../util/backoff.js';
 import { tryOr } from '../../util/try-or.js';
 import { isRetryable, QuorateError, toQuorateError, validate } from '../../wire/errors.js';
@@ -25,7 +28,7 @@ import { type OperationView, operationViewSchema } from '../../wire/schemas/oper
 import { type NodeStatus, nodeStatusSchema } from '../../wire/schemas/status.js';
 import { subjectsOf, subjectToken } from '../../wire/subjects.js';
 import { type Attempt, Batches } from './batches.js';
-import { isUncertainAfter, mayBeDone } from './may-be-done.js';
+import { asUncertain, isUncertainAfter, mayBeDone } from './may-be-done.js';
 
 export interface ApiClientOptions {
   readonly connection: NatsConnection;
@@ -160,6 +163,7 @@ export function createApiClient(
 ): ApiClient {
   const { connection, cluster, from } = options;
   const subjects = subjectsOf(cluster);
+  const requester: Requester<string, ForeignMessage> = inboxOfKey(connection, subjects, from) ?? connection;
   let undecodable = 0;
   /** Callbacks that fail the attempts that are waiting for an answer from the leader. */
   const waitingForLeader = new Set<(error: QuorateError) => void>();
@@ -309,22 +313,33 @@ export function createApiClient(
   }
 
   async function attemptOnce({ verb, subject, body, timeoutMs }: Attempt): Promise<unknown> {
-    let message: ForeignMessage;
+    const { to, changes } = apiVerbs[verb];
+    let message: ForeignMessage | undefined;
+    let response: z.output<typeof apiResponseSchema>;
     try {
-      const answer = connection.request(subject, body, { timeout: Math.max(1, timeoutMs) });
-      message = apiVerbs[verb].to === 'leader' ? await unlessItIsLost(answer) : await answer;
+      const answer = send(subject, body, Math.max(1, timeoutMs));
+      message = to === 'leader' ? await unlessItIsLost(answer) : await answer;
+      const json = parseJson(message);
+      if (json === undefined) throw new QuorateError('internal', `the answer to the request ${verb} is not JSON`);
+      response = validate(apiResponseSchema, json, 'internal', 'the answer is not valid');
     } catch (error) {
-      throw asRequestError(error, `the request ${verb}`);
+      const failure = asRequestError(error, `the request ${verb}`);
+      const isForeignAnswer = message !== undefined;
+      throw changes && (isForeignAnswer || isInboxRefused(error)) ? asUncertain(failure) : failure;
     }
-    const json = parseJson(message);
-    if (json === undefined) throw new QuorateError('internal', `the answer to the request ${verb} is not JSON`);
-    const response = validate(apiResponseSchema, json, 'internal', 'the answer is not valid');
     if (!response.ok) throw QuorateError.fromWire(response.error);
     // The result is trusted to match its schema, apart from fields of newer versions, because validating it would cost
     // more than everything else that the client does. Only a status is parsed, because older controllers omit fields
     // for which the schema has defaults.
     const status = verb === 'status.get' ? nodeStatusSchema.safeParse(response.result, readOnce).data : undefined;
     return status ?? response.result;
+  }
+
+  function send(subject: string, body: string, timeout: number): Promise<ForeignMessage> {
+    // A program's stand-in for a connection may answer only through `request`.
+    return 'publish' in connection
+      ? requestAnswer(requester, subject, body, timeout)
+      : connection.request(subject, body, { timeout });
   }
 
   function unlessItIsLost(answer: Promise<ForeignMessage>): Promise<ForeignMessage> {
@@ -356,8 +371,9 @@ export function createApiClient(
     const found = new Map<string, NodeStatus>();
     const body = JSON.stringify({ v: protocolVersion, requestId: randomUUID(), params: {} });
     try {
-      const answers = await connection.requestMany(subjects.api('all', from, 'status.get'), body, { maxWait: waitMs });
+      const answers = await requester.requestMany(subjects.api('all', from, 'status.get'), body, { maxWait: waitMs });
       for await (const message of answers) {
+        if (isStreamAck(message)) continue;
         const response = apiResponseSchema.safeParse(parseJson(message), readOnce);
         const status =
           response.success && response.data.ok ? nodeStatusSchema.safeParse(response.data.result, readOnce) : undefined;

@@ -1,4 +1,6 @@
 /** Decides whether a change that ended with an error may nevertheless have been carried out. */
+
+import { isInboxRefused, refusedInboxRemedy } from '../../nats/failure.js';
 import {
   type ErrorCode,
   errorTable,
@@ -41,6 +43,16 @@ export function isUncertainAfter(wasUncertain: boolean, error: Pick<WireError, '
   return isUncertain(error) || (wasUncertain && isUnserved);
 }
 
+/** Marks the failure of an attempt that was sent, but whose inbox was refused or whose answer was not a controller's. */
+export function asUncertain(error: unknown): QuorateError {
+  const { code, message, remedy, details, cause } = toQuorateError(error);
+  return new QuorateError(isErrorCode(code) ? code : 'internal', message, {
+    remedy,
+    details: { ...details, mayBeDone: true },
+    cause,
+  });
+}
+
 /**
  * Builds the error for a change whose outcome is unknown. It names the request id with which the change can be retried
  * safely.
@@ -49,14 +61,15 @@ export function mayBeDone(error: unknown, requestId: string): QuorateError {
   const { code, message, details } = toQuorateError(error);
   const known = isErrorCode(code) ? code : 'timeout';
   return new QuorateError(known, `${message.replace(/\.$/, '')}; the request may still have been carried out`, {
-    remedy: `${remedyOfCause(code)}Send it again with the same request id, ${requestId}: it is carried out only once.`,
+    remedy: `${remedyOfCause(code, error)}Send it again with the same request id, ${requestId}: it is carried out only once.`,
     details: { ...details, requestId, mayBeDone: true },
     cause: error,
   });
 }
 
 /** The remedy that must come before another attempt, followed by a space. Empty if waiting is enough. */
-export function remedyOfCause(code: string): string {
+export function remedyOfCause(code: string, error: unknown): string {
+  if (isInboxRefused(error)) return `${refusedInboxRemedy} `;
   const mustAct = isErrorCode(code) && (code === 'storage-full' || !errorTable[code].retry);
   return mustAct ? `${errorTable[code].remedy} ` : '';
 }

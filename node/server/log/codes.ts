@@ -31,7 +31,7 @@ export const logCodes = {
   'bootstrap-waiting': {
     meaning: "No cluster can be started yet, because a client subscribes to the leader's subject and does not answer.",
     remedy:
-      'Stop any wildcard subscriber, and start the controller again if it has given up. If a controller of this cluster hangs, restart that one, and join this one to it.',
+      'Stop any wildcard subscriber, limit any JetStream stream to quorate.*.events.>, and start the controller again if it has given up. If a controller of this cluster hangs, restart that one, and join this one to it.',
   },
   insecure: {
     meaning:

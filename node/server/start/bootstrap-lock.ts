@@ -27,7 +27,7 @@ const askAgainMs = 50;
 const patienceMs = 30_000;
 const alarmKey = 'bootstrap-waiting';
 const silentSubscriber =
-  "a client subscribes to the leader's subject and does not answer: a controller of a cluster with this name that hangs, or a wildcard subscriber such as `nats sub '>'`";
+  "a client subscribes to the leader's subject and does not answer: a controller of a cluster with this name that hangs, or a wildcard subscriber such as `nats sub '>'` or a JetStream stream";
 const answerBytesMax = 1024 * 1024;
 
 export class BootstrapLock {

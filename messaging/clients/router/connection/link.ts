@@ -11,6 +11,7 @@ import {
 } from '../../../nats/connection.js';
 import { isOwnScopeKey } from '../../../nats/creds.js';
 import { arrivalsOn } from '../../../nats/received-bytes.js';
+import { requestAnswer } from '../../../nats/request.js';
 import { backoffMs } from '../../../util/backoff.js';
 import { compiled } from '../../../util/compiled-schema.js';
 import { parseOrUndefined } from '../../../util/try-or.js';
@@ -250,7 +251,7 @@ export class RouterLink {
       });
     });
     try {
-      const answer = connection.request(subject, JSON.stringify(body), { timeout: timeoutMs + limits.lateAnswerMaxMs });
+      const answer = requestAnswer(connection, subject, JSON.stringify(body), timeoutMs + limits.lateAnswerMaxMs);
       return (await Promise.race([answer, tooLate]))?.data ?? null;
     } catch {
       // No responders, a timeout and a lost connection are all handled alike: the caller retries.

@@ -1,6 +1,7 @@
 /** Finds out over trial connections whether, and through which NATS server, the router reaches its own cluster. */
 
 import type { NatsConnection } from '../../../nats/connection.js';
+import { requestAnswer } from '../../../nats/request.js';
 import { parseOrUndefined } from '../../../util/try-or.js';
 import type { WireError } from '../../../wire/errors.js';
 import { protocolVersion } from '../../../wire/protocol.js';
@@ -88,7 +89,7 @@ export async function askOver(
   hello?: object,
 ): Promise<Contact> {
   const ask = (verb: 'hello' | 'sync', body: object) =>
-    connection.request(options.subjectOf(verb), JSON.stringify(body), { timeout }).catch(() => null);
+    requestAnswer(connection, options.subjectOf(verb), JSON.stringify(body), timeout).catch(() => null);
   const origin = options.origin();
   const contact = contactIn((await ask('sync', trialRequest(options.router, origin)))?.data ?? null, origin);
   if (contact === 'foreign' && hello !== undefined) await ask('hello', hello);

@@ -19,6 +19,9 @@ interface Message {
   respond(payload: Payload): void;
 }
 
+/** Whether a request waits for further replies after this one. */
+type GoesOn = (reply: Message) => boolean;
+
 interface SubscribeOptions {
   readonly queue?: string;
   readonly max?: number;
@@ -230,22 +233,27 @@ export class BusConnection {
   }
 
   async request(subject: string, payload: Payload, { timeout }: { timeout: number }): Promise<Message> {
-    const [answer] = await this.#ask(subject, payload, timeout, 1);
+    const [answer] = await this.#ask(subject, payload, timeout, () => false);
     if (answer === undefined) throw failure('TimeoutError');
     return answer;
   }
 
-  requestMany(subject: string, payload: Payload, { maxWait }: { maxWait: number }): Promise<readonly Message[]> {
-    return this.#ask(subject, payload, maxWait, Number.POSITIVE_INFINITY);
+  requestMany(
+    subject: string,
+    payload: Payload,
+    { maxWait, strategy = () => true }: { maxWait: number; strategy?: GoesOn },
+  ): Promise<readonly Message[]> {
+    return this.#ask(subject, payload, maxWait, strategy);
   }
 
-  #ask(subject: string, payload: Payload, waitMs: number, answersMax: number): Promise<readonly Message[]> {
+  #ask(subject: string, payload: Payload, waitMs: number, goesOn: GoesOn): Promise<readonly Message[]> {
     const { promise, resolve, reject } = Promise.withResolvers<readonly Message[]>();
     const reply = `${this.#options.inbox}.${this.#bus.random.between(0, 2 ** 40)}`;
     const answers: Message[] = [];
     const subscription = this.subscribe(reply, {
       callback: (_error, message) => {
-        if (answers.push(message) === answersMax) resolve(answers);
+        answers.push(message);
+        if (!goesOn(message)) resolve(answers);
       },
     });
     const cancel = this.#bus.time.after(waitMs, () => resolve(answers));
