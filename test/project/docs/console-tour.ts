@@ -24,6 +24,11 @@ export const parts = Array.from(
   }),
 );
 
+/** The title of a row's frames in the recording. */
+export function titleOf({ step, keys }: (typeof parts)[number]['rows'][number]): string {
+  return keys.length === 0 ? step : `${step} (${keys[0]})`;
+}
+
 /** The points in a row at which a reader would look at the screen. */
 export type Moment = 'command' | 'dialog' | 'verified' | 'result';
 

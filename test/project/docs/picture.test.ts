@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { checkoutRoot } from '../../support/checkout.js';
-import { parts } from './console-tour.js';
+import { parts, titleOf } from './console-tour.js';
 import { documents } from './links.js';
 import { parseScreen } from './screen.js';
 import { renderAnimatedSvg, renderSvg } from './svg.js';
@@ -128,7 +128,6 @@ test("the recording shows every step of the README's tour, and stays small", (t)
   const svg = readFileSync(path.join(checkoutRoot, 'docs', 'pictures', 'tour.svg'), 'utf8');
   const steps = parts.flatMap(({ rows }) => rows).filter(({ shown }) => shown !== '');
   t.true(steps.length >= 8);
-  for (const { step, keys } of steps)
-    t.true(svg.includes(`${step} (${keys[0]})`), `${step}: run \`npm run docs -- --pictures\``);
+  for (const row of steps) t.true(svg.includes(titleOf(row)), `${row.step}: run \`npm run docs -- --pictures\``);
   t.true(svg.length < 500_000, `${svg.length} characters`);
 });

@@ -6,7 +6,7 @@ import { rmSync } from 'node:fs';
 import { quorateMain } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { startTerminal } from '../../support/tmux.js';
-import { type Moment, parts, typeRow, waitMs } from './console-tour.js';
+import { type Moment, parts, titleOf, typeRow, waitMs } from './console-tour.js';
 import { type Frame, renderAnimatedSvg } from './svg.js';
 
 const grid = { columns: 110, rows: 32 };
@@ -41,8 +41,7 @@ async function recordPart({ line, rows }: (typeof parts)[number]): Promise<reado
   try {
     await terminal.waitForText('5 of 5 online, 5 in sync', waitMs);
     await take(line, 'result');
-    for (const { step, keys, shown } of rows)
-      await typeRow(terminal, keys, shown, (moment) => take(keys.length === 0 ? step : `${step} (${keys[0]})`, moment));
+    for (const row of rows) await typeRow(terminal, row.keys, row.shown, (moment) => take(titleOf(row), moment));
     await terminal.waitForExit(waitMs);
   } finally {
     await terminal.kill();
