@@ -49,6 +49,15 @@ async function prepare(release: Release): Promise<string> {
   // Directed delivery has made most of the fetches unnecessary that this test of 0.3.0 counts.
   const parts = path.join(cwd, 'dist/test/system/router/parts.test.js');
   if (release === '0.3.0') writeFileSync(parts, readFileSync(parts, 'utf8').replace(/^ *t\..*\bresyncs\b.*;$/gm, ''));
+  // This test expects a sentence that read as six deletions. All its other assertions still apply.
+  const restore = path.join(cwd, 'dist/test/system/restore/running-cluster.test.js');
+  if (existsSync(restore)) {
+    const corrected = readFileSync(restore, 'utf8').replace(
+      'Restores 1, changes 1, deletes 4 (6 services)',
+      'Restores 1 service; changes 1 service; deletes 4 services',
+    );
+    writeFileSync(restore, corrected);
+  }
   symlinkSync(path.join(checkoutRoot, 'dist/packed'), path.join(cwd, 'dist/packed'));
   for (const name of replaced) {
     const today = moved[name] ?? name;
