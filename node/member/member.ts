@@ -9,6 +9,7 @@
  */
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { supportedVersions, type VersionRange } from '../../messaging/wire/protocol.js';
+import type { Instability } from '../../messaging/wire/schemas/status.js';
 import { refuseGatesBeyond } from '../model/index.js';
 import {
   type ConfChange,
@@ -42,7 +43,9 @@ import type {
   ReplicaListener,
   ReplicaQueues,
 } from './replica.js';
+import { allowanceMsMaxOf, type OutageFacts, silenceAllowanceMs } from './silence-allowance.js';
 import type { SnapshotFetcher } from './snapshot-transfer.js';
+import { StabilityWatch } from './stability-watch.js';
 import { StalledWrites } from './stalled-writes.js';
 import { Ticker } from './ticker.js';
 import { defaultTiming, electionBackoffMsMax, type MemberTiming, proofEveryMs, syncTicksOf } from './timing.js';
@@ -70,8 +73,9 @@ export interface MemberOptions {
   readonly random: () => number;
   readonly listener: MemberListener;
   readonly timing?: MemberTiming;
-  /** The silence of other members that this member's own loss of NATS excuses at present. */
-  readonly graceMs?: () => number;
+  readonly outage?: () => OutageFacts;
+  /** Called when this member has seen a silence that the others should allow for too. */
+  readonly onLongerSilence?: () => void;
   readonly compaction?: CompactionLimits;
   readonly limits?: Partial<RaftLimits>;
   /**
@@ -123,6 +127,10 @@ export class Member implements Replica {
   readonly #background: BackgroundWrites;
   /** Duration of a sync on the slowest of the other voters. */
   #othersSyncMs = 0;
+  #othersSilenceMs = 0;
+  #priorities: ReadonlyMap<NodeId, number> = new Map();
+  readonly #electionTimeoutMs: number;
+  readonly #stability: StabilityWatch;
   readonly #applier: Applier;
   readonly #callers: Callers;
   #turnScheduled = false;
@@ -140,6 +148,14 @@ export class Member implements Replica {
     const protocol = options.protocol ?? supportedVersions;
     refuseGatesBeyond(storage.model, protocol);
     const meta = storage.model.meta();
+    this.#electionTimeoutMs = timing.electionTimeoutTicks * timing.tickMs;
+    this.#stability = new StabilityWatch({
+      nodeId: options.nodeId,
+      clock: options.clock,
+      electionTimeoutMs: this.#electionTimeoutMs,
+      isVoter: (id) => this.core.status().configuration.voters.includes(id),
+      grown: () => options.onLongerSilence?.(),
+    });
     this.#fullDisk = new FullDisk({
       clock: options.clock,
       store: (ready) => this.#storeHeld(ready),
@@ -220,6 +236,7 @@ export class Member implements Replica {
     transport.receive((message) => {
       if (message.from === this.core.leader) this.#heardLeader = heardNow(message, clock, this.#heardLeader);
       ticker.catchUp(() => this.#guard(() => this.core.step(message)));
+      this.#stability.heard(message, this.core.leader);
     });
     this.#stopCommitting = clock.every(commitModelEveryMs, () => this.#attempt(() => this.#applier.commitModel()));
     this.#stalledWrites = new StalledWrites({
@@ -227,7 +244,8 @@ export class Member implements Replica {
       tickMs: timing.tickMs,
       electionTimeoutTicks: timing.electionTimeoutTicks,
       status: () => this.status(),
-      graceMs: this.#options.graceMs,
+      // Stalled writes have their own allowance for slow disks.
+      graceMs: () => this.#allowanceMs(0),
       renew: () => transport.renew?.(),
       yieldTo: (id) => this.#guard(() => this.core.yieldTo(id)),
       changed: (stalled) => this.#options.listener.writesStalled?.(stalled),
@@ -237,9 +255,32 @@ export class Member implements Replica {
   }
 
   #tick(tickMs: number): void {
-    this.core.setSyncTicks(syncTicksOf(Math.max(this.slowSyncMs, this.#othersSyncMs), tickMs));
-    this.core.setGraceTicks(Math.ceil((this.#options.graceMs?.() ?? 0) / tickMs));
+    this.#stability.ticked();
+    if (this.#options.outage?.().isControlLost) this.#stability.disconnected();
+    const syncTicks = syncTicksOf(Math.max(this.slowSyncMs, this.#othersSyncMs), tickMs);
+    const { role, leader = '' } = this.core;
+    // A follower listens only for its leader, whose slow disk is marked by a negative priority.
+    const mayAwaitDisk = role === 'leader' || (this.#priorities.get(leader) ?? 0) < 0;
+    this.core.setSyncTicks(syncTicks);
+    this.core.setGraceTicks(Math.ceil(this.#allowanceMs(mayAwaitDisk ? syncTicks * tickMs : 0) / tickMs));
     this.core.tick();
+  }
+
+  #allowanceMs(slowSyncMs: number): number {
+    return silenceAllowanceMs({
+      isLeader: this.core.role === 'leader',
+      electionTimeoutMs: this.#electionTimeoutMs,
+      slowSyncMs,
+      survivedMs: this.#survivedMs,
+      outage: this.#options.outage?.(),
+    });
+  }
+
+  get #survivedMs(): number {
+    if ((this.#options.timing ?? defaultTiming).adapts !== true) return 0;
+    // A voter with a longer configured timeout reports silences that are beyond this member's bound.
+    const isWithinBound = this.#othersSilenceMs <= allowanceMsMaxOf(this.#electionTimeoutMs);
+    return Math.max(this.#stability.longestSilenceMs, isWithinBound ? this.#othersSilenceMs : 0);
   }
 
   /** Stops immediately. Waiting callers get the error `stopping`. */
@@ -291,6 +332,18 @@ export class Member implements Replica {
     this.#othersSyncMs = syncMs;
   }
 
+  /** Sets the longest silence that the other voters have recently seen. */
+  setOthersSilenceMs(silenceMs: number): void {
+    this.#othersSilenceMs = silenceMs;
+  }
+
+  /** Undefined if everything has been calm. */
+  instability(): Instability | undefined {
+    const seen = { addedMs: this.#survivedMs, ...this.#stability.observations() };
+    const isCalm = Object.values(seen).every((value) => value === 0);
+    return isCalm ? undefined : { electionTimeoutMs: this.#electionTimeoutMs, ...seen };
+  }
+
   progressOf(id: NodeId): ProgressView | undefined {
     return this.core.status().progress.find((each) => each.id === id);
   }
@@ -322,11 +375,13 @@ export class Member implements Replica {
   }
 
   setPriorities(priorities: ReadonlyMap<NodeId, number>): void {
+    this.#priorities = priorities;
     this.core.setPriorities(priorities);
   }
 
   /** Called after a reconnect. Messages in flight were lost, so the leader probes each follower until it replies. */
   connectionRestored(): void {
+    this.#stability.disconnected();
     this.#guard(() => {
       for (const { id } of this.core.status().progress)
         if (id !== this.#options.nodeId) this.core.reportUnreachable(id);
@@ -534,6 +589,7 @@ export class Member implements Replica {
     if (!ready.mustSync) return;
     const durationMs = clock.monotonicMs() - began;
     this.#syncWatch.note(durationMs);
+    this.#stability.blockedBySync(durationMs);
     this.#countSync(durationMs);
   }
 
@@ -604,6 +660,7 @@ export class Member implements Replica {
       this.#lastLeader = leadership.leader;
       this.counters.leaderChanges += 1;
     }
+    this.#stability.leadershipChanged(leadership);
     this.#stalledWrites?.setLeading(leadership.role === 'leader');
     this.#callers.leadershipChanged(leadership);
     this.#options.listener.leadership(leadership);

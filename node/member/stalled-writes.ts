@@ -17,7 +17,7 @@ export interface StalledWritesHooks {
   readonly tickMs: number;
   readonly electionTimeoutTicks: number;
   readonly status: () => RaftStatus;
-  /** A stall up to this length is explained by a loss of NATS, against which no escalation helps. */
+  /** A stall up to this length is explained by a loss of NATS or by a pause, against which no escalation helps. */
   readonly graceMs?: () => number;
   /** Opens a new connection for entries. */
   readonly renew: () => void;

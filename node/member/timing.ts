@@ -6,12 +6,14 @@ export interface MemberTiming {
   readonly heartbeatTicks: number;
   /** The minimum election timeout. The actual timeout is random, up to twice this value. */
   readonly electionTimeoutTicks: number;
+  /** Whether recent silences extend the election timeout; see `silence-allowance.ts`. Default false. */
+  readonly adapts?: boolean;
   /** Maximum number of ticks that the ticker sleeps at a time; see `ticker.ts`. Default 1. */
   readonly sleepTicksMax?: number;
 }
 
 const defaultTickMs = 10;
-export const defaultTiming: MemberTiming = timingOf(200, 50);
+export const defaultTiming: MemberTiming = { ...timingOf(200, 50), adapts: true };
 
 /**
  * Cap on the sync time that extends timeouts. Syncs of up to 2 s are supported. A longer sync must not extend timeouts

@@ -25,8 +25,8 @@ export function tickElection(s: MemberState): void {
   s.electionElapsed++;
   if (s.electionElapsed === s.limits.electionTimeoutTicks) answerHeldPreVote(s);
   const yieldedTicks = s.hasYielded ? yieldedPeriods * s.limits.electionTimeoutTicks : 0;
-  if (s.electionElapsed < s.electionTimeout + extraElectionTicks(s) + yieldedTicks) return;
-  if (s.leader !== undefined && s.electionElapsed < s.electionTimeout + s.graceTicks) return;
+  const graceTicks = s.leader === undefined ? 0 : s.graceTicks;
+  if (s.electionElapsed < s.electionTimeout + extraElectionTicks(s) + yieldedTicks + graceTicks) return;
   s.electionElapsed = 0;
   if (s.electable) campaign(s);
   else if (s.role === 'follower') {
@@ -42,15 +42,12 @@ export function tickElection(s: MemberState): void {
  * An election in progress gets extra time. Otherwise a member would start the next term before slow disks have stored
  * the votes of this term, and no election would ever finish. The backoff covers delays that no member has reported.
  *
- * At other times, only members with a slow disk (marked by a negative priority) cause a delay. A slow member waits so
- * that the others campaign first, and the followers of a slow leader allow it to pause for a checkpoint.
+ * At other times, only a member with a slow disk (marked by a negative priority) waits, so that the others campaign
+ * first.
  */
 function extraElectionTicks(s: MemberState): number {
   const { awaitsElection, leaderlessTerms, syncTicks, limits } = s;
-  if (!awaitsElection) {
-    const isSlow = (id: NodeId | undefined): boolean => id !== undefined && (s.priorities.get(id) ?? 0) < 0;
-    return (isSlow(s.id) ? limits.electionTimeoutTicks : 0) + (isSlow(s.leader) ? s.checkpointTicks : 0);
-  }
+  if (!awaitsElection) return (s.priorities.get(s.id) ?? 0) < 0 ? limits.electionTimeoutTicks : 0;
   const doublings = leaderlessTerms - termsBeforeBackoff;
   const backoffTicks = doublings > 0 ? limits.electionTimeoutTicks * 2 ** doublings : 0;
   return Math.max(syncsPerElection * syncTicks, Math.min(backoffTicks, limits.electionBackoffTicksMax));

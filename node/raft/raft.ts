@@ -263,7 +263,7 @@ export class Raft {
   }
 
   /**
-   * Sets the silence that this member puts down to its own connection. Within it, a leader does not step down, and a
+   * Sets the silence that this member excuses, as its driver decides. Within it, a leader does not step down, and a
    * follower does not campaign against its leader, but still votes for a member that does. Safety does not depend on it.
    */
   setGraceTicks(ticks: number): void {

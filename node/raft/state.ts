@@ -258,14 +258,6 @@ export class MemberState {
     );
   }
 
-  /**
-   * How long a healthy member with a slow disk may be silent: a checkpoint blocks it for three syncs. The value is
-   * capped, so that detecting a dead member does not take much longer than the election that follows.
-   */
-  get checkpointTicks(): number {
-    return Math.min(3 * this.syncTicks, 10 * this.limits.electionTimeoutTicks);
-  }
-
   get otherVoters(): readonly NodeId[] {
     return votersOf(this.configuration).filter((id) => id !== this.id);
   }

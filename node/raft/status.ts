@@ -27,7 +27,7 @@ export function statusOf(s: MemberState): RaftStatus {
     uncommittedBytes: lead?.uncommittedBytes ?? 0,
     stalledTicks: lead?.stalledTicks ?? 0,
     leaderSilentTicks: lead ? 0 : s.electionElapsed,
-    timing: { heartbeatTicks, electionTimeoutTicks, syncTicks },
+    timing: { heartbeatTicks, electionTimeoutTicks, syncTicks, graceTicks: s.graceTicks },
     quorumHasRoom: lead === undefined || quorumHasRoom(s, lead),
     waitsFor: awaitedEnds(s),
     progress: lead ? progressOf(s) : [],

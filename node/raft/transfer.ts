@@ -139,7 +139,7 @@ export function quorumActive(s: MemberState, lead: LeaderState): boolean {
   const active = (id: NodeId) => {
     const progress = lead.progress.get(id);
     if (id === s.id || progress === undefined) return id === s.id;
-    const isExcused = progress.silentTicks < Math.max(s.checkpointTicks, s.graceTicks);
+    const isExcused = progress.silentTicks < s.graceTicks;
     return (progress.recentlyActive || isExcused) && progress.recovery === undefined;
   };
   return jointVote(voters, votersOutgoing, active) === 'won';

@@ -475,8 +475,11 @@ export interface RaftStatus extends Leadership, HardState {
   readonly stalledTicks: number;
   /** Ticks since the last message from the leader. Meaningful only on a follower that knows a leader. */
   readonly leaderSilentTicks: number;
-  /** The configured intervals, and the duration of a slow sync; see `setSyncTicks`. */
-  readonly timing: Pick<RaftLimits, 'heartbeatTicks' | 'electionTimeoutTicks'> & { readonly syncTicks: number };
+  /** The configured intervals, and the values of `setSyncTicks` and `setGraceTicks`. */
+  readonly timing: Pick<RaftLimits, 'heartbeatTicks' | 'electionTimeoutTicks'> & {
+    readonly syncTicks: number;
+    readonly graceTicks?: number;
+  };
   /** Leader only: whether the voters with free disk space form a quorum. */
   readonly quorumHasRoom: boolean;
   /** See `Raft.waitsFor`. */

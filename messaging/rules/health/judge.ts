@@ -11,6 +11,7 @@ import { callBackAdvice } from './call-back.js';
 import { certificateReasons } from './certificates.js';
 import { type RemedyCommands, shellCommands } from './commands.js';
 import { insecureReasons } from './insecurity.js';
+import { instabilityReasons } from './instability.js';
 import { leftoverReasons } from './leftovers.js';
 import type { Level } from './level.js';
 import { commitMsMax, listenMs, silentAfterMs, staleAfterMs } from './limits.js';
@@ -96,6 +97,7 @@ export function judgeHealth(remembered: ClusterFacts, commands = shellCommands):
     ...configurationReasons(known.configuration, rows),
     ...leftoverReasons(facts),
     ...routerReasons(leader, commands),
+    ...instabilityReasons(facts),
   ];
   return leader === null
     ? withoutLeader(facts, known.configuration, rows, reasons, commands)

@@ -28,3 +28,5 @@ export const commitMsMax = 1_000;
 export const clockOffsetMsMax = 15_000;
 /** Certificates of NATS servers, and their authority, are reported this many days before they expire. */
 export const certificateWarnDays = 30;
+/** A member reports its stalls and its unrequested elections for this long. */
+export const instabilityWindowMs = 600_000;

@@ -109,6 +109,22 @@ export const backupStatusSchema = z.object({
 });
 export type BackupStatus = z.infer<typeof backupStatusSchema>;
 
+const instabilitySchema = z.object({
+  /** The configured election timeout. */
+  electionTimeoutMs: z.number(),
+  /** The time that the member adds to it for recent silences. Always 0 if the timeout was set explicitly. */
+  addedMs: z.number(),
+  /** The longest silence that this member has seen in five minutes, of a voter that was alive all along. */
+  silenceMs: z.number(),
+  /** The longest time in ten minutes for which this process stood still, apart from syncs. */
+  processorStallMs: z.number(),
+  /** The longest time in ten minutes for which syncs blocked this process. */
+  diskStallMs: z.number(),
+  /** Number of elections in ten minutes that were not transfers. */
+  elections: z.int(),
+});
+export type Instability = z.infer<typeof instabilitySchema>;
+
 export const nodeStatusSchema = z.object({
   v: messageVersionSchema,
   cluster: z.string(),
@@ -255,6 +271,8 @@ export const nodeStatusSchema = z.object({
     /** Duration of the slowest disk sync among the last three and the one in progress. Absent if it is below 100 ms. */
     slowSyncMs: z.number().optional(),
   }),
+  /** Absent if the member has seen nothing that unsettles the leadership. */
+  instability: instabilitySchema.optional(),
   storage: z
     .object({ raftBytes: z.number(), modelBytes: z.number(), entities: z.record(z.string(), z.int()) })
     .nullable(),

@@ -3,35 +3,14 @@
  * them, so a brief restart of NATS should not cause an election.
  */
 import type { Clock } from '../../member/clock.js';
+import { type OutageFacts, outageAllowanceMs } from '../../member/silence-allowance.js';
 
 /** Connections of a controller to NATS. */
 export const connectionNames = ['control', 'bulk', 'service'] as const;
 export type ConnectionName = (typeof connectionNames)[number];
 
-/** A leader that has been without NATS for longer than this steps down. */
-const outageGraceMs = 5_000;
-/** Time within which the other members reconnect, and within which a busy NATS server passes on a heartbeat. */
-const briefGraceMs = 1_000;
-/** A NATS server is busy for up to this time with each router that returns. */
-const busyMsPerRouter = 3;
-
-interface OutageFacts {
-  readonly lost: ReadonlySet<ConnectionName>;
-  /** The duration of the last loss of `control`, until it or `service` came back, and the time since then. */
-  readonly lastedMs: number;
-  readonly sinceMs: number;
-  /** Number of routers that were online before that loss. */
-  readonly routers: number;
-}
-
-/** The silence that the outage excuses. It is 0 for a controller that has kept its connection for heartbeats. */
-function graceMsOf({ lost, lastedMs, sinceMs, routers }: OutageFacts): number {
-  if (lost.has('control') && lost.has('service')) return outageGraceMs;
-  // A quick move to another server excuses little, because the leader may have failed together with the first one.
-  if (sinceMs < Math.min(briefGraceMs, 4 * lastedMs)) return outageGraceMs;
-  // A leader that clients can reach must not keep them from its successor for long.
-  return lost.has('control') || sinceMs < routers * busyMsPerRouter ? briefGraceMs : 0;
-}
+/** The other members need up to this time to come back after this one. */
+const recentMs = 2_000;
 
 export class NatsOutage {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -61,13 +40,21 @@ export class NatsOutage {
 
   /** When `control` was lost, if it is still down, or has only just come back. */
   get cutOffAtMs(): number | undefined {
-    const isRecent = this.#lost.has('control') || this.#clock.monotonicMs() - this.#restoredAtMs < 2 * briefGraceMs;
+    const isRecent = this.#lost.has('control') || this.#clock.monotonicMs() - this.#restoredAtMs < recentMs;
     return isRecent ? this.#controlLostAtMs : undefined;
   }
 
+  get facts(): OutageFacts {
+    return {
+      isControlLost: this.#lost.has('control'),
+      isServiceLost: this.#lost.has('service'),
+      lastedMs: this.#restoredAtMs - this.#controlLostAtMs,
+      sinceMs: this.#clock.monotonicMs() - this.#restoredAtMs,
+      routers: this.#routers,
+    };
+  }
+
   get graceMs(): number {
-    const lastedMs = this.#restoredAtMs - this.#controlLostAtMs;
-    const sinceMs = this.#clock.monotonicMs() - this.#restoredAtMs;
-    return graceMsOf({ lost: this.#lost, lastedMs, sinceMs, routers: this.#routers });
+    return outageAllowanceMs(this.facts);
   }
 }

@@ -86,6 +86,7 @@ export class Report {
       ...status,
       ...this.#context.hostWatch?.status(),
       clusterId: state.clusterId(),
+      instability: status.raft === null ? undefined : replica.member?.instability(),
       uninstalled: watches.uninstalled.ids,
       untestedLeaves: serverAudit.untestedLeaves(),
       leftovers: this.#deps.leftovers.of(status),

@@ -87,8 +87,8 @@ export function createDeps(context: Context, { begin, pause, resume }: Lifecycle
 }
 
 /**
- * Passes to the member the information that only statuses provide: the priorities, and the speed of the other voters'
- * disks.
+ * Passes to the member the information that only statuses provide: the priorities, the speed of the other voters'
+ * disks, and the silences that they have seen.
  */
 function informMember(
   { nodeId, clock, storage }: Context,
@@ -107,5 +107,6 @@ function informMember(
         node !== nodeId && voters.includes(node) && nowMs - heardAtMs <= silentAfterMs,
     );
     replica.member?.setOthersSyncMs(Math.max(0, ...others.map(({ status }) => status.latency.slowSyncMs ?? 0)));
+    replica.member?.setOthersSilenceMs(Math.max(0, ...others.map(({ status }) => status.instability?.silenceMs ?? 0)));
   });
 }

@@ -84,7 +84,8 @@ export class LocalReplica {
       random: Math.random,
       listener: this.#listener,
       timing: config.timing,
-      graceMs: () => this.#context.outage.graceMs,
+      outage: () => this.#context.outage.facts,
+      onLongerSilence: () => this.#context.signals.emit('statusChanged'),
       compaction: config.compaction,
       protocol,
     });

@@ -3,6 +3,7 @@
  * normal timeout.
  */
 import test from 'ava';
+import { silenceAllowanceMs } from '../../../node/member/silence-allowance.js';
 import { Lone } from './harness/lone.js';
 
 const hint = { commit: 0, commitTerm: 0 };
@@ -13,6 +14,11 @@ function timeoutsUntilPreVote(lone: Lone): number {
   for (; lone.raft.role !== 'preCandidate'; ticks += 1) lone.raft.tick();
   lone.member.work();
   return Math.floor(ticks / 10);
+}
+
+/** With ticks of 1 ms. */
+function graceTicksOf(slowSyncMs: number, isLeader: boolean): number {
+  return silenceAllowanceMs({ isLeader, slowSyncMs, electionTimeoutMs: 10, survivedMs: 0 });
 }
 
 function winPreVote(lone: Lone): void {
@@ -41,8 +47,7 @@ test('a leader that has yielded lets the others campaign first, until a leader i
 test('a follower gives a leader with a slow disk up to ten extra election timeouts for a checkpoint', (t) => {
   const waits = [10, 1_000].map((syncTicks) => {
     const lone = new Lone();
-    lone.raft.setSyncTicks(syncTicks);
-    lone.raft.setPriorities(new Map([['b', -1]]));
+    lone.raft.setGraceTicks(graceTicksOf(syncTicks, false));
     lone.hear({ type: 'heartbeat', term: 1, commit: 0 });
     return timeoutsUntilPreVote(lone);
   });
@@ -51,7 +56,7 @@ test('a follower gives a leader with a slow disk up to ten extra election timeou
 
 test('a leader waits longer for followers with slow disks before it steps down', (t) => {
   const lone = new Lone().lead();
-  lone.raft.setSyncTicks(15);
+  lone.raft.setGraceTicks(graceTicksOf(15, true));
   let ticks = 0;
   for (; lone.raft.role === 'leader'; ticks += 1) lone.raft.tick();
   t.is(ticks, 50);

@@ -683,7 +683,10 @@ export class Checker {
       this.#isQuorum(record, (voter) => voter === directory || (heardAt.get(voter) ?? 0) >= ticks - silentTicks);
     // With slow syncs, a leader tolerates as much silence as a checkpoint takes. The first release reports no timing.
     const checkpointTicks = (): number => Math.min(3 * (member.status().timing?.syncTicks ?? 0), 10 * timeoutTicks);
-    if (hasHeardWithin(timeoutTicks) || hasHeardWithin(checkpointTicks())) record.quorumAt = ticks;
+    // After pauses, it tolerates at most ten timeouts and a margin of one.
+    const graceTicks = (): number => Math.min(member.status().timing?.graceTicks ?? 0, 11 * timeoutTicks);
+    if (hasHeardWithin(timeoutTicks) || hasHeardWithin(Math.max(checkpointTicks(), graceTicks())))
+      record.quorumAt = ticks;
     else if (ticks - record.quorumAt > timeoutTicks)
       this.violate('check-quorum', `${record.id} still leads, a whole election timeout after it lost its quorum`);
   }

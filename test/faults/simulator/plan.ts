@@ -780,7 +780,7 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
 function drawTiming(random: Random, tickMs: number, seed: number): MemberTiming {
   const [heartbeatTicks, electionTimeoutTicks] = [random.between(1, 2), random.between(4, 8)];
   const sleepTicksMax = seed % 7 < 2 ? 1 : Math.min(heartbeatTicks + 1, Math.floor(electionTimeoutTicks / 2));
-  return { tickMs, heartbeatTicks, electionTimeoutTicks, sleepTicksMax };
+  return { tickMs, heartbeatTicks, electionTimeoutTicks, sleepTicksMax, adapts: seed % 3 > 0 };
 }
 
 /** An overwrite comes after all other faults, because it needs a leader and then an undisturbed election. */

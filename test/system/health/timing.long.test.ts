@@ -1,9 +1,11 @@
 /** At short and long election timeouts, health reports neither a false failure nor a false success. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { judgeHealth } from '../../../messaging/rules/health/judge.js';
 import { heard } from '../../../messaging/rules/health/members.js';
 import { type Statuses, startCluster } from '../../support/cluster.js';
 import { untilHealth } from '../../support/health.js';
+import { eventually } from '../../support/wait.js';
 
 /**
  * The number of different seconds in which health is evaluated. It exceeds the interval at which an idle follower
@@ -45,4 +47,29 @@ for (const [timeout, heartbeat] of [
     const { sentence } = await untilHealth(cluster, 'no writes', ({ takesWrites }) => takesWrites === false);
     t.regex(sentence, /^NO QUORUM/);
   });
+}
+
+for (const nodeArguments of [[], ['--election-timeout', '200ms']]) {
+  const adapts = nodeArguments.length === 0;
+  test.serial(
+    `after a pause, ${adapts ? 'the default timeout grows on all members' : 'a set timeout stays'}`,
+    async (t) => {
+      const cluster = await startCluster({ timing: 'shipped', nodeArguments });
+      t.teardown(() => cluster.end());
+      const pauseMs = 500;
+      const reports = () => [...cluster.statuses().values()].map(({ instability }) => instability);
+      // Pauses just after the start teach nothing, so they are repeated.
+      const pause = async (): Promise<boolean> => {
+        cluster.pause('n2');
+        await sleep(pauseMs);
+        cluster.resume('n2');
+        await cluster.agrees();
+        return reports().some((report) => (report?.silenceMs ?? 0) >= pauseMs);
+      };
+      await eventually(pause, { what: 'a recorded silence', timeoutMs: 60_000 });
+      const haveGrown = () => reports().map((report) => (report?.addedMs ?? 0) >= pauseMs);
+      if (adapts) await cluster.waitUntil(() => haveGrown().every(Boolean), 'longer timeouts');
+      t.deepEqual(haveGrown(), [adapts, adapts, adapts]);
+    },
+  );
 }

@@ -39,6 +39,8 @@ import {
 import { defineCommand } from '../../framework/command.js';
 import { runDaemon } from '../../framework/signals.js';
 
+const defaultElectionTimeoutMs = 200;
+
 export const nodeSettings = {
   id: setting({
     ...controllerIdFlag,
@@ -100,8 +102,11 @@ export const nodeSettings = {
   }),
   electionTimeout: setting({
     ...settingNames('election-timeout', 'node.electionTimeout'),
-    describe: 'An election starts after this long without a leader, or up to twice as long; the same on all members',
-    ...timeValue({ min: 50, max: 60_000, byDefault: 200 }),
+    describe:
+      'An election starts after this long without a leader, or up to twice as long; the same on all members. Unless it is set, it grows by up to 2 s while members pause',
+    ...timeValue({ min: 50, max: 60_000, byDefault: defaultElectionTimeoutMs }),
+    // A timeout that was set must differ from the default, even if its value is the same.
+    schema: durationMs(50, 60_000).optional(),
   }),
   heartbeatInterval: setting({
     ...settingNames('heartbeat-interval', 'node.heartbeatInterval'),
@@ -198,7 +203,10 @@ export const nodeCommand = defineCommand({
       const { runController, timingOf } = await import('../../../../node/server/run.js');
       const nats = connectionOptions(given);
       const starting = runController({
-        timing: timingOf(given.electionTimeout, given.heartbeatInterval),
+        timing: {
+          ...timingOf(given.electionTimeout ?? defaultElectionTimeoutMs, given.heartbeatInterval),
+          adapts: given.electionTimeout === undefined,
+        },
         compaction: { everyEntries: given.compactEvery, keepEntries: given.compactKeep },
         priority: given.priority,
         compareEveryMs: given.compareEvery,
@@ -247,10 +255,11 @@ export const nodeCommand = defineCommand({
 
 /** @throws QuorateError if a controller cannot run with these settings, although each is valid by itself. */
 export function refuseUnusable(given: SettingValues<typeof nodeSettings>): void {
-  if (given.heartbeatInterval * 3 > given.electionTimeout) {
+  const { electionTimeout = defaultElectionTimeoutMs } = given;
+  if (given.heartbeatInterval * 3 > electionTimeout) {
     throw new QuorateError(
       'usage',
-      `a heartbeat every ${given.heartbeatInterval} ms is too infrequent for an election timeout of ${given.electionTimeout} ms`,
+      `a heartbeat every ${given.heartbeatInterval} ms is too infrequent for an election timeout of ${electionTimeout} ms`,
       { remedy: 'Set --election-timeout to at least three times --heartbeat-interval.' },
     );
   }

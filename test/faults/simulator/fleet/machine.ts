@@ -190,7 +190,7 @@ export class Machine {
       bootstrap: false,
       restoreFrom: null,
       logLevel: 'info',
-      timing: { tickMs: 100, heartbeatTicks: 2, electionTimeoutTicks: 8, sleepTicksMax: 3 },
+      timing: { tickMs: 100, heartbeatTicks: 2, electionTimeoutTicks: 8, sleepTicksMax: 3, adapts: true },
       backup: { directory: this.backupDirectory, everyMs: 10_000, keep: 2 },
       ...settings,
     };

@@ -8,6 +8,7 @@ import { migration } from './episodes.js';
 import type { Episode } from './fleet.js';
 import { lossHiddenBy, sameCopiesTwice, scopeChanges, slowLeader } from './history-episodes.js';
 import { loseWritesUnnoticed } from './member-episodes.js';
+import { busyMachines } from './pause-episode.js';
 import { restoreDuringLoad, secondSite, unheardRouter } from './remote-episodes.js';
 
 export interface Script {
@@ -67,14 +68,26 @@ function settling(episode: Episode): Episode {
 
 export const scripts: readonly Script[] = [
   {
+    title: 'members that pause keep their leader, also during a join and a restore',
+    play: settling(busyMachines),
+    check: 'needless election',
+    bug: {
+      name: 'a silence teaches nothing',
+      file: 'node/member/stability-watch.js',
+      find: 'this.#silences.add(silentMs, nowMs);',
+      replace: ';',
+      why: 'Every pause of the leader causes an election.',
+    },
+  },
+  {
     title: 'a brief restart of NATS causes no election',
     play: settling(natsRestarts),
     check: 'needless election',
     bug: {
       name: 'a controller blames the others for its own loss of NATS',
       file: 'node/server/replica/local-replica.js',
-      find: 'this.#context.outage.graceMs',
-      replace: '0',
+      find: 'this.#context.outage.facts',
+      replace: 'undefined',
       why: 'A new leader compares all members and routers while the fleet is still returning.',
     },
   },
