@@ -134,7 +134,9 @@ async function runCommand(line: ParsedLine, out: Output, args: readonly string[]
     // A controller prints only its log.
     if (command.path[0] !== 'node') {
       const [{ aimOf }, { commands }] = await Promise.all([import('./config/aim.js'), allCommands()]);
-      out.aim = await aimOf(command, sources, commands);
+      const { warning, ...aim } = await aimOf(command, sources, commands);
+      out.aim = aim;
+      if (warning !== undefined) out.warn(warning);
     }
     const working = command.execute({ out, env, signal: stop.signal, args, target }, sources, words);
     const code =

@@ -174,8 +174,11 @@ function reportReady(
     ['router', `curl http://${proxy?.host}:${demo.fleet.listen}`],
     ['apply', `${quorate} apply -f ${shellWord(fleetFolder)} --stages 1,3 --bake 5s`],
   ];
+  // These variables would take precedence over the demo's config file.
+  const overriding = ['QUORATE_CONTEXT', 'QUORATE_NATS', 'QUORATE_CLUSTER'].filter((name) => env[name]);
+  const unset = overriding.length === 0 ? '' : `unset ${overriding.join(' ')}; `;
   const commands = [
-    ['first', `export QUORATE_CONFIG=${shellWord(directory.configFile)}`],
+    ['first', `${unset}export QUORATE_CONFIG=${shellWord(directory.configFile)}`],
     ['console', `${quorate} console`],
     ['status', `${quorate} status`],
     ...(isAlone(status) ? [['migrate', `${quorate} migrate`]] : []),

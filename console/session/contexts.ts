@@ -11,6 +11,7 @@ import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { firstProblem, plainWords } from '../../messaging/util/schema-problem.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import { withFileLock } from '../local/file-lock.js';
 import { userFolder } from '../local/user-folders.js';
 import { toYaml } from '../model-files/formats/serialize.js';
 import { invisibleCause, parseYaml, yamlError } from '../model-files/yaml/typed-yaml.js';
@@ -87,19 +88,27 @@ export function readContexts(path: string): Contexts {
   throw invisibleCause(text, path) ?? unreadable(path, firstProblem(parsed.error, 'the content'));
 }
 
-export function writeContexts(path: string, { current, byName }: Contexts): void {
+/** Replaces the contexts with the result of `change`, which it returns. Commands that run at the same time lose nothing. */
+export function changeContexts<Changed extends Contexts>(
+  path: string,
+  change: (contexts: Contexts) => Changed,
+): Changed {
   makeDirectory(dirname(path));
-  replaceFileSync(path, toYaml({ current, contexts: byName }), { isShared: true });
+  return withFileLock(path, () => {
+    const changed = change(readContexts(path));
+    replaceFileSync(path, toYaml({ current: changed.current, contexts: changed.byName }), { isShared: true });
+    return changed;
+  });
 }
 
 /**
  * Adds or replaces a context. If no context is in use, this one is selected. Returns the name of the context in use.
  */
 export function storeContext(path: string, name: string, context: Context): string {
-  const contexts = readContexts(path);
-  const current = contexts.current ?? name;
-  writeContexts(path, { current, byName: { ...contexts.byName, [name]: context } });
-  return current;
+  return changeContexts(path, ({ current, byName }) => ({
+    current: current ?? name,
+    byName: { ...byName, [name]: context },
+  })).current;
 }
 
 /**
@@ -114,7 +123,7 @@ export function chooseContext(
   const name = named ?? contexts.current;
   if (name === null) return null;
   const context = contexts.byName[name];
-  if (context !== undefined) return { name, context };
+  if (context !== undefined && Object.hasOwn(contexts.byName, name)) return { name, context };
   const names = Object.keys(contexts.byName);
   throw new QuorateError('invalid-config', `there is no context "${name}" in ${path}`, {
     remedy: didYouMean(name, names) ?? '`quorate context list` lists the contexts, `quorate context add` adds one.',

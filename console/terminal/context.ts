@@ -28,7 +28,7 @@ export interface Target {
   readonly cluster: string;
   readonly servers: readonly string[];
   /**
-   * Source of the cluster's name, e.g. `context prod`, `./quorate.yaml`, `--cluster`. If a context has not supplied the
+   * Source of the cluster's name, e.g. `context prod`, `./quorate.yaml`, `--cluster`. If a context or a file has not supplied the
    * servers, they follow its name.
    */
   readonly from: string;

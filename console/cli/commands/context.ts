@@ -8,12 +8,12 @@ import { QuorateError } from '../../../messaging/wire/errors.js';
 import { type ContextMark, markColors } from '../../presentation/context-mark.js';
 import {
   type Context,
+  changeContexts,
   contextNameSchema,
   contextsPath,
   labelSchema,
   readContexts,
   storeContext,
-  writeContexts,
 } from '../../session/contexts.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
 import { type Column, tableLines } from '../../terminal/table.js';
@@ -97,15 +97,17 @@ const addCommand = defineCommand({
     'With a user whose password is in a file':
       'quorate context add staging --nats tls://10.0.0.9:4222 --cluster staging --user alice --password-file ~/.secrets/staging',
   },
-  async run({ out, env }, values) {
+  async run({ out, env, args = [] }, values) {
     if (values.nats === undefined && values.cluster === undefined)
       throw usageError(
         'a context needs at least --nats or --cluster',
         'Give the address of the NATS server and the name of the cluster.',
       );
+    if (args.some((word) => /^(?:-c|--config)(?:=|$)/.test(word)))
+      out.warn('a context takes nothing from --config; give the servers with --nats, and the credentials as options');
     const path = contextsPath(env);
     const contexts = readContexts(path);
-    if (contexts.byName[values.name] !== undefined && !values.replace)
+    if (Object.hasOwn(contexts.byName, values.name) && !values.replace)
       throw usageError(`there is a context ${values.name} already`, 'Give --replace to replace it.');
     const context = {
       ...contextFrom(values),
@@ -160,7 +162,7 @@ const markCommand = defineCommand({
     const { current, byName } = known(context, name);
     const { label: _label, color: _color, ...connection } = byName[name] ?? {};
     const marked = { ...connection, ...markFrom(mark) };
-    writeContexts(contextsPath(env), { current, byName: { ...byName, [name]: marked } });
+    changeContexts(contextsPath(env), (contexts) => ({ ...contexts, byName: { ...contexts.byName, [name]: marked } }));
     out.result(
       { name, current: current === name, context: marked },
       () => `The console shows context ${name} as ${mark.label ?? text(marked.cluster)}.`,
@@ -175,8 +177,7 @@ const useCommand = defineCommand({
   settings: { yes: yesSetting },
   examples: { 'Use the staging cluster from now on': 'quorate context use staging' },
   async run(context, { name }) {
-    const contexts = known(context, name);
-    writeContexts(contextsPath(context.env), { ...contexts, current: name });
+    changeContexts(contextsPath(context.env), () => ({ ...known(context, name), current: name }));
     context.out.result({ current: name }, () => `Context ${name} is in use.`);
     warnOfConfigFile(context, name);
   },
@@ -201,10 +202,11 @@ const removeCommand = defineCommand({
   settings: { yes: yesSetting },
   examples: { 'A cluster that no longer exists': 'quorate context remove staging' },
   async run(context, { name }) {
-    const contexts = known(context, name);
-    const { [name]: _removed, ...byName } = contexts.byName;
-    const current = contexts.current === name ? null : contexts.current;
-    writeContexts(contextsPath(context.env), { current, byName });
+    const { current } = changeContexts(contextsPath(context.env), () => {
+      const contexts = known(context, name);
+      const { [name]: _removed, ...byName } = contexts.byName;
+      return { current: contexts.current === name ? null : contexts.current, byName };
+    });
     context.out.result(
       { removed: name, current },
       () => `Context ${name} is removed${current === null ? '; no context is in use now' : ''}.`,
@@ -214,7 +216,7 @@ const removeCommand = defineCommand({
 
 function known({ env }: CommandContext, name: string) {
   const contexts = readContexts(contextsPath(env));
-  if (contexts.byName[name] !== undefined) return contexts;
+  if (Object.hasOwn(contexts.byName, name)) return contexts;
   const names = Object.keys(contexts.byName);
   throw new QuorateError('invalid-config', `there is no context "${name}"`, {
     remedy: names.length === 0 ? '`quorate context add` adds one.' : `Known contexts: ${names.join(', ')}.`,

@@ -74,7 +74,7 @@ function hostFileFor(command: Command, sources: Sources): string | undefined {
  * file named by the user. A file found at a default path overrides the context in use if it has connection settings. If
  * those two name different clusters, the operator chooses.
  */
-async function inContext(sources: Sources, isFileNamed: boolean, choose: Choose): Promise<ConfigFile | null> {
+export async function inContext(sources: Sources, isFileNamed: boolean, choose: Choose): Promise<ConfigFile | null> {
   const { file, env, flags } = sources;
   const path = contextsPath(env);
   const { context: named } = resolveSettings({ context: clientSettings.context }, { ...sources, file: null });

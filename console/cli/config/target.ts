@@ -25,15 +25,17 @@ export function targetOf(sources: Sources): Target {
   const { namedFile } = resolveSettings({ namedFile: configSetting }, sources);
   const context = source?.file?.context ?? null;
   const label = source?.label ?? 'no other is configured';
-  const from = context === null || hasOwnServers(sources) ? label : `${label}, at ${nats.join(', ')}`;
+  const from = source?.file === undefined || hasOwnServers(sources) ? label : `${label}, at ${nats.join(', ')}`;
   const flags = connectionOptionsIn(sources).map((option) => ` ${option}`);
   return { cluster, servers: nats, from, context, namedFile, flags: flags.join(''), implied: impliedOption(sources) };
 }
 
-/** Whether the servers are those of the context, or of the nats context that it has recorded. */
+/** Whether the servers are those of the file or the context, or of the nats context that this has recorded. */
 function hasOwnServers(sources: Sources): boolean {
   if (sources.natsContext !== undefined) return sources.natsContext === sources.file?.natsContext;
-  return sourceOf(named.nats, sources)?.file !== undefined;
+  const source = sourceOf(named.nats, sources);
+  // A config file without servers means the default one.
+  return source === undefined ? sources.file?.context === null : source.file !== undefined;
 }
 
 function impliedOption(sources: Sources): string | undefined {
@@ -104,7 +106,9 @@ export async function chooseTarget(
   { byFile, byContext }: Rivals,
   contextName: string,
 ): Promise<'file' | 'context'> {
-  const remedy = `Name one: ${shellOption('context', contextName)} for ${clusterOf(byContext)}, or ${shellOption('cluster', byFile.cluster)} for ${clusterOf(byFile)}.`;
+  // The name alone does not tell two clusters of the same name apart.
+  const forFile = (byFile.cluster === byContext.cluster && byFile.implied) || shellOption('cluster', byFile.cluster);
+  const remedy = `Name one: ${shellOption('context', contextName)} for ${clusterOf(byContext)}, or ${forFile} for ${clusterOf(byFile)}.`;
   if (!out.canAsk)
     throw new QuorateError(
       'not-confirmed',

@@ -7,6 +7,7 @@ import { splitWords } from '../../../console/local/split-words.js';
 import { suggestedCommands } from '../../../console/presentation/suggested-commands.js';
 import { callQuorate, callWorkflow } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
+import { runQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const home = temporaryDirectory('targets');
@@ -97,6 +98,8 @@ test.serial('a write names its servers, unless they are those of its context', a
   const create = async (way: string, name: string) => (await run(`${way} model create service --name ${name}`)).text;
   t.regex(await create('quorate --context recorded', 'a'), /\(context recorded\)/);
   t.true((await create('quorate', 'b')).includes(`(context old, at ${prod.natsUrl})`));
+  const overridden = await create(`QUORATE_NATS=${prod.natsUrl} quorate --config ${home}/staging.yaml`, 'd');
+  t.true(overridden.includes(`staging.yaml, at ${prod.natsUrl})`));
   t.true((await create('NATS_CONTEXT=prod quorate --context recorded', 'c')).includes(`at ${prod.natsUrl})`));
 });
 
@@ -107,4 +110,37 @@ test.serial('a context records the name of a nats context, and never falls back 
   t.like(inConsole.given, { nats: [staging.natsUrl], password: secret });
   rmSync(join(home, 'nats/context/login.json'));
   t.regex((await run('quorate status --context recorded')).text, /login\.json.*\n.*--replace/);
+});
+
+test.serial('contexts that are added at the same time are all kept, and no other name is found', async (t) => {
+  const names = ['a', 'b', 'c', 'd', 'e', 'toString'];
+  const env = { XDG_CONFIG_HOME: home };
+  await Promise.all(names.map((name) => runQuorate(['context', 'add', name, '--nats', staging.natsUrl], { env })));
+  const listed = (await run('quorate context list -o name')).text.split('\n');
+  t.deepEqual(
+    names.filter((name) => !listed.includes(name)),
+    [],
+  );
+  t.is((await run('quorate context use constructor')).code, 2);
+  t.regex((await run(`quorate context add f -c ${home}/staging.yaml --cluster edge`)).text, /nothing from --config/);
+});
+
+test.serial('auth warns if its key folder is not that of the selected cluster', async (t) => {
+  const keys = join(home, 'keys');
+  const port = new URL(staging.natsUrl).port;
+  t.like(await run(`quorate auth init --dir ${keys} --cluster other --nats-host 127.0.0.1 --nats-port ${port}`), {
+    code: 0,
+  });
+  const warning = /acts on cluster other, .* not on edge \(context old\)/;
+  t.regex((await run(`QUORATE_AUTH_DIR=${keys} quorate auth list`)).text, warning);
+  t.notRegex((await run(`QUORATE_AUTH_DIR=${keys} QUORATE_CLUSTER=other quorate auth list`)).text, /acts on/);
+  t.notRegex((await run(`quorate auth list --dir ${keys}`)).text, /acts on/);
+});
+
+test.serial('the instructions of a kept demo set aside a context that a variable selects', async (t) => {
+  const directory = ['--data-dir', join(home, 'demo')];
+  const env = { XDG_CONFIG_HOME: home, QUORATE_CONTEXT: 'staging' };
+  t.teardown(async () => void (await runQuorate(['demo', '--stop', ...directory], { env })));
+  const { stdout } = await runQuorate(['demo', '--keep', '--controllers=1', '--routers=0', ...directory], { env });
+  t.regex(stdout, /unset QUORATE_CONTEXT; export QUORATE_CONFIG=/);
 });
