@@ -30,6 +30,7 @@ import { publicKeyOf, signText } from './nkeys.js';
 import type { ConnectionOptions } from './options.js';
 import { explainOutages } from './outage.js';
 import { noteKey } from './private-inbox.js';
+import { withMonotonicDelay } from './reconnect-delay.js';
 import { withoutUserInfo } from './security.js';
 import { inOrder, ownFirst } from './server-order.js';
 import { watchOver } from './watchdog.js';
@@ -97,7 +98,8 @@ export async function openConnection(options: ConnectionOptions): Promise<NatsCo
   }
 }
 
-export async function connect(options: NatsOptions): Promise<NatsConnection> {
+export async function connect(given: NatsOptions): Promise<NatsConnection> {
+  const options = withMonotonicDelay(given);
   return usesWebSockets([options.servers ?? []].flat()) ? connectWebSocket(options) : connectTcp(options);
 }
 
