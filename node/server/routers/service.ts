@@ -461,7 +461,7 @@ export class RouterService {
   #facts(hello: HelloRequest): HelloFacts {
     return {
       isTwin: this.#presence.isTwin(hello),
-      fleetSize: this.roster.size,
+      fleetSize: this.#presence.recentlyOnline,
       controller: this.#options.nodeId,
       heartbeatMs: this.#heartbeatMs,
       fullHeartbeats: this.#options.fullHeartbeats,

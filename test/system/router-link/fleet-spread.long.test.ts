@@ -4,6 +4,7 @@ import { connectRouterWith } from '../../../messaging/clients/router/client.js';
 import { FleetSpread } from '../../../messaging/clients/router/connection/backoff.js';
 import { type ConnectionOptions, openConnection } from '../../../messaging/nats/connection.js';
 import { startCluster } from '../../support/cluster.js';
+import { createFleet, fleetRouterId } from '../../support/fleet.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
@@ -37,13 +38,16 @@ test('no answer of a controller keeps a router away for long', (t) => {
 });
 
 for (const [routers, isSpread] of [
-  [199, false],
+  [5, false],
   [200, true],
 ] as const)
-  test(`with ${routers} routers in the model, attempts to reconnect are ${isSpread ? '' : 'not '}spread`, async (t) => {
+  test(`with ${routers} of 250 routers recently online, attempts to reconnect are ${isSpread ? '' : 'not '}spread`, async (t) => {
     const cluster = await startCluster({ standalone: true });
-    const ids = Array.from({ length: routers }, (_, number) => `r${number}`);
+    const ids = Array.from({ length: 250 }, (_, number) => fleetRouterId(number));
     await Promise.all(ids.map((id) => cluster.api.request('model.create', { kind: 'router', id, name: id, spec: {} })));
+    const others = createFleet({ cluster: cluster.name, servers: [cluster.natsUrl], routers, scope: 'own' });
+    await others.start(60_000);
+    await others.end();
     const attempts: { readonly hasPaused: boolean; readonly makesTrials: boolean | undefined }[] = [];
     function open(options: ConnectionOptions) {
       function pauseMs(servers: number): number {
@@ -54,7 +58,7 @@ for (const [routers, isSpread] of [
       return openConnection({ ...options, pauseMs });
     }
     const place = { cluster: cluster.name, servers: [cluster.natsUrl], dataDirectory: temporaryDirectory('router') };
-    const router = await connectRouterWith(open, { ...place, id: 'r0' });
+    const router = await connectRouterWith(open, { ...place, id: fleetRouterId(249) });
     for (let outages = 0; outages < 2; outages += 1) {
       await router.whenLive();
       attempts.length = 0;

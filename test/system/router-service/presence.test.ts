@@ -495,3 +495,13 @@ test('a router of another cluster is not stalled, unless it has been adopted and
     ['own', 'adopted'],
   );
 });
+
+test('a router counts as recently online for a day after its last message', (t) => {
+  const hourMs = 3_600_000;
+  const presence = new Presence(options);
+  const known = [1, 23, 25].map((hours) => ({ id: `r${hours}`, version: '1', heardAt: (100 - hours) * hourMs }));
+  presence.recall(known, 0, 100 * hourMs);
+  t.is(presence.recentlyOnline, 2);
+  presence.listened(2 * hourMs);
+  t.is(presence.recentlyOnline, 1);
+});

@@ -37,6 +37,7 @@ export interface HelloFacts {
   readonly endpoints: EndpointList | null;
   /** Whether another process with this id came online first. */
   readonly isTwin?: boolean;
+  /** Number of routers that were recently online, and so would reconnect after a restart of NATS. */
   readonly fleetSize?: number;
 }
 

@@ -88,6 +88,8 @@ export class Presence {
   #model: Position | null = null;
   #generations = 0;
   #storedChanges = 0;
+  /** Number of known routers that are no longer in service. Counted periodically, because every hello needs it. */
+  #longGone = 0;
 
   constructor(options: PresenceOptions) {
     this.#options = options;
@@ -107,6 +109,17 @@ export class Presence {
     let count = 0;
     for (const seen of this.#routers.values()) if (seen.online) count += 1;
     return count;
+  }
+
+  /** Number of routers that are online, or were heard within the last day. */
+  get recentlyOnline(): number {
+    return Math.max(0, this.known - this.#longGone);
+  }
+
+  #countLongGone(nowMs: number): void {
+    this.#longGone = 0;
+    for (const { online, heardAt } of this.#routers.values())
+      if (!isInService({ online, lastContactMs: nowMs - heardAt })) this.#longGone += 1;
   }
 
   /** Counts the routers in each state. */
@@ -296,6 +309,7 @@ export class Presence {
   listened(untilMs: number, model = this.#model): void {
     this.#model = model;
     this.#liveness.advance(untilMs);
+    this.#countLongGone(untilMs);
     for (const seen of this.#routers.values()) {
       seen.isOverdue ||= !this.#liveness.isInTime(seen);
       if (!seen.online) continue;
@@ -505,6 +519,7 @@ export class Presence {
         });
       if (keepaliveMs !== undefined) this.#liveness.census.add(id, 0);
     }
+    this.#countLongGone(nowMs);
   }
 
   /** Returns the `limit` routers with the most recent contact. */

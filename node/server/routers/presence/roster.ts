@@ -32,11 +32,6 @@ export class Roster {
     this.#written = { count: options.presence.known, changes: options.presence.storedChanges, atMs: options.now() };
   }
 
-  /** Number of routers that may connect, as far as this controller knows. */
-  get size(): number {
-    return Math.max(this.#enabled.size, this.#options.presence.known);
-  }
-
   /** The last contact of those of these routers that this controller knows. */
   lastHeard(routers: readonly string[]): readonly KnownRouter[] {
     const ids = new Set(routers);
