@@ -24,6 +24,8 @@ export interface Etcd {
   roamingClient(first: number): RoamingClient;
   /** Resolves to the index of the leader, once all running members agree on it. */
   leader(): Promise<number>;
+  /** The Raft term of the leader. */
+  term(): Promise<number>;
   /** Kills the member with SIGKILL. */
   kill(member: number): Promise<void>;
   /** Restarts the member on its data directory, and waits until all members are healthy. */
@@ -99,6 +101,7 @@ export async function startEtcd(binary: string, more: readonly string[] = []): P
     },
     roamingClient: (place) => roamingClient(places.map((member) => urlOf((place + member) % members))),
     leader,
+    term: async () => (await statusOf(urlOf(await leader()))).term,
     async kill(member) {
       await running[member]?.kill('SIGKILL');
     },
@@ -154,12 +157,13 @@ function roamingClient(urls: readonly string[]): RoamingClient {
   };
 }
 
-async function statusOf(url: string): Promise<{ readonly own: string; readonly leads: string }> {
-  const { header, leader } = JSON.parse(await textOf(`${url}/v3/maintenance/status`, '{}')) as {
+async function statusOf(url: string): Promise<{ readonly own: string; readonly leads: string; readonly term: number }> {
+  const { header, leader, raftTerm } = JSON.parse(await textOf(`${url}/v3/maintenance/status`, '{}')) as {
     header: { member_id: string };
     leader?: string;
+    raftTerm: string;
   };
-  return { own: header.member_id, leads: leader ?? '' };
+  return { own: header.member_id, leads: leader ?? '', term: Number(raftTerm) };
 }
 
 async function textOf(url: string, body?: string): Promise<string> {

@@ -6,6 +6,7 @@ import { createFleet, fleetRouterId } from '../support/fleet.js';
 import { readOptions } from '../support/options.js';
 import { eventually } from '../support/wait.js';
 import { cpuMsOf, forEachInFlight, patienceMs } from './fleet/common.js';
+import { compareTimings } from './idle-timings.js';
 import { measureTroubles } from './troubled.js';
 
 const given = readOptions(
@@ -16,6 +17,7 @@ const given = readOptions(
       ['--keepalive-seconds 60', 'routers on metered links'],
       ['--trouble --keepalive-seconds 300', 'metered routers in trouble'],
       ['--routers 10000 --seconds 60 --no-handler', 'a large fleet'],
+      ['--etcd-timing --seconds 60', 'the CPU time that slower heartbeats save'],
     ],
   },
   {
@@ -23,11 +25,20 @@ const given = readOptions(
     seconds: { type: 'string', number: 'whole', default: '600', describe: 'of the measurement' },
     'keepalive-seconds': { type: 'string', number: 'whole', default: '5', describe: 'that the routers ask for' },
     'no-handler': { type: 'boolean', default: false, describe: 'the routers apply and report nothing' },
+    'etcd-timing': {
+      type: 'boolean',
+      default: false,
+      describe: "compare the default timing with etcd's, without routers",
+    },
     trouble: { type: 'boolean', default: false, describe: 'simulate two hours of one router in each kind of trouble' },
   },
 );
 if (given.trouble) {
   await measureTroubles(1_000 * Number(given['keepalive-seconds']));
+  process.exit(0);
+}
+if (given['etcd-timing']) {
+  await compareTimings(Number(given.seconds));
   process.exit(0);
 }
 const [routers, seconds] = [Number(given.routers), Number(given.seconds)];

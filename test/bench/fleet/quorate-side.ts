@@ -27,7 +27,7 @@ const deliveriesPerSecond = 5_000;
  * A leader compares the members' models half a minute after its election, and the models of new routers at each full
  * minute. Both comparisons then recur only every ten minutes, so idle CPU time is measured after them.
  */
-const membersComparedMs = 33_000;
+export const membersComparedMs = 33_000;
 const minuteMs = 60_000;
 const routersComparedMs = 8_000;
 const nodeArguments = ['--requests-per-second', '10000000'];
@@ -55,7 +55,7 @@ function* modelDrafts({ routers, entities, groups }: Sizes): Generator<EntityDra
     yield draft(number * 2 < entities ? 'service' : 'identity', `entity-${number}`, inGroup(number));
 }
 
-function serversOf(cluster: TestCluster): readonly number[] {
+export function serversOf(cluster: TestCluster): readonly number[] {
   return [...[...cluster.statuses().keys()].map((id) => cluster.node(id).process?.pid ?? 0), cluster.nats.pid];
 }
 
