@@ -33,7 +33,7 @@ import { Controller } from './controller/index.js';
 import { Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
 import { Observer } from './observe/index.js';
-import { returnHome } from './start/preferred-nats-server.js';
+import { returnHome, serversOfPod } from './start/preferred-nats-server.js';
 import { openWhenAccepted } from './start/refused-key.js';
 import { decideStartMode, type StartMode } from './start/start-mode.js';
 import { HostWatch } from './watch/host.js';
@@ -116,7 +116,10 @@ async function lockAndStart(config: ControllerConfig, log: Log, logLevels: LogLe
     // waiting for.
     const observer = await Observer.open({ config, version: softwareVersion, clock: systemClock, log });
     try {
-      return await open({ config, log, logLevels, observer, how, ignoredSettings: ignored }, lock);
+      return await open(
+        { config: withServerOrder(config), log, logLevels, observer, how, ignoredSettings: ignored },
+        lock,
+      );
     } catch (error) {
       await observer.close();
       throw error;
@@ -225,6 +228,11 @@ async function start(
   return { stop: () => (stopping ??= stop()), closed };
 }
 
+function withServerOrder(config: ControllerConfig): ControllerConfig {
+  if (config.place?.platform !== 'kubernetes') return config;
+  return { ...config, nats: { ...config.nats, servers: serversOfPod(config.nodeId, config.nats.servers) } };
+}
+
 /** The server that the controller is connected to stands in for an address that routers cannot use. */
 function withAdvertised(config: ControllerConfig, server: string): ControllerConfig {
   const { addresses, skipped } = advertisedOf(config.advertise, [urlOf(server, config.nats.servers)]);
@@ -248,7 +256,8 @@ function keepHome(config: ControllerConfig, connections: Connections, controller
     connections: { ...connections },
     server,
     probe: async () => await (await openConnection(options)).close(),
-    handOver: () => controller.handOver(),
+    awaitsSuccessor: () => controller.awaitsSettledSuccessor,
+    handOver: () => controller.handOverToSettled(),
     onReturn: (connection) => log.info('returning to the preferred NATS server', { server, connection }),
   });
 }

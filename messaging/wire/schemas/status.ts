@@ -277,7 +277,14 @@ export const nodeStatusSchema = z.object({
     .object({ raftBytes: z.number(), modelBytes: z.number(), entities: z.record(z.string(), z.int()) })
     .nullable(),
   /** The NATS server that the controller is connected to, and the number of servers in its NATS cluster. */
-  nats: z.object({ server: z.string(), servers: z.int() }).optional(),
+  nats: z
+    .object({
+      server: z.string(),
+      /** The name of that server, as in `natsServers`. Absent before 0.8.0. */
+      name: z.string().optional(),
+      servers: z.int(),
+    })
+    .optional(),
   /** The NATS servers that the cluster should have, as this controller finds them. Its preferred server comes first. */
   natsServers: z.array(natsServerStatusSchema).optional(),
   /** The machine of the controller. */

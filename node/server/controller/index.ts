@@ -17,6 +17,7 @@ import { answerPeer } from '../api/peers.js';
 import { type Context, type ControllerOptions, createContext } from '../context/index.js';
 import type { ConnectionName } from '../context/nats-outage.js';
 import type { ControllerState } from '../context/state.js';
+import { settledSuccessor } from '../leader/settled-successor.js';
 import { SenderLimits } from '../limits/senders.js';
 import type { ControllerFacts } from '../observe/index.js';
 import type { StatusPublisher } from '../publish/status.js';
@@ -391,5 +392,20 @@ export class Controller {
    */
   async handOver(): Promise<void> {
     if (this.#state.isLeading) await this.#replica.handOver();
+  }
+
+  /** Like `handOver`, but chooses a voter that is on its preferred NATS server, if there is one. */
+  async handOverToSettled(): Promise<void> {
+    if (this.#state.isLeading) await this.#replica.handOver(this.#settledSuccessor());
+  }
+
+  /** Whether this controller leads other voters, none of which can take over on its preferred NATS server. */
+  get awaitsSettledSuccessor(): boolean {
+    return this.#replica.followingVoters().length > 0 && this.#settledSuccessor() === undefined;
+  }
+
+  #settledSuccessor(): string | undefined {
+    const statuses = this.#watches.board.all().map(({ status }) => status);
+    return settledSuccessor(this.#replica.followingVoters(), statuses);
   }
 }

@@ -115,7 +115,11 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
       entities: { ...storage.model.countsByKind() },
     },
     ...(sources.nats !== undefined && {
-      nats: { server: sources.nats.server_id, servers: serverCountOf(sources.nats, config.nats.servers) },
+      nats: {
+        server: sources.nats.server_id,
+        name: sources.nats.server_name,
+        servers: serverCountOf(sources.nats, config.nats.servers),
+      },
     }),
     backup: sources.backup,
     insecure: lacksOf([...config.nats.servers, ...config.advertise], config.nats),

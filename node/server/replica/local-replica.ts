@@ -11,6 +11,7 @@ import { CurrentReplica, type Replica } from '../../member/replica.js';
 import { SnapshotFetcher } from '../../member/snapshot-transfer.js';
 import { Standalone } from '../../member/standalone.js';
 import { syncAllowanceMsOf } from '../../member/timing.js';
+import type { NodeId, ProgressView } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import type { Watches } from '../watch/index.js';
 import { tellOfStall } from '../watch/stalls.js';
@@ -121,14 +122,19 @@ export class LocalReplica {
     this.#current = undefined;
   }
 
+  /** The progress of the other voters. Empty unless this member leads. */
+  followingVoters(): readonly ProgressView[] {
+    return (this.#member?.status().progress ?? []).filter(({ id, learner }) => id !== this.#context.nodeId && !learner);
+  }
+
   /**
    * Transfers leadership before a planned stop. A transfer pauses writes for a few milliseconds, and avoids waiting for
    * an election timeout.
    */
-  async handOver(): Promise<void> {
+  async handOver(target?: NodeId): Promise<void> {
     const { clock, tickMs } = this.#context;
     const member = this.#member;
-    if (member === undefined || member.transferLeadership() !== null) return;
+    if (member === undefined || member.transferLeadership(target) !== null) return;
     const timeoutMs = handoverMaxMs + syncAllowanceMsOf(member.status(), tickMs);
     await pollUntil(() => member.core.role !== 'leader', { timeoutMs, everyMs: 5, clock });
   }

@@ -6,6 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { addressOf } from '../../../messaging/nats/address.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import { pollUntil } from '../../../messaging/util/poll.js';
 
 export interface HomeServerOptions {
   readonly connections: Readonly<Record<string, NatsConnection>>;
@@ -13,7 +14,9 @@ export interface HomeServerOptions {
   readonly server: string;
   /** Tests a connection to that server. Rejects if it fails. */
   readonly probe: () => Promise<void>;
-  /** Transfers leadership. It is called before a reconnect, which loses the messages in flight on the connection. */
+  /** Whether this controller leads, and every member that could take over has yet to move too. */
+  readonly awaitsSuccessor: () => boolean;
+  /** Transfers leadership. It is called once before the connections move, which loses the messages in flight. */
   readonly handOver: () => Promise<void>;
   readonly onReturn: (name: string) => void;
   readonly lookEveryMs?: number;
@@ -23,6 +26,16 @@ export interface HomeServerOptions {
 const lookEveryMsDefault = 4_000;
 /** Consecutive successful probes required before moving back, because a server that has just started may stop again. */
 const probesNeeded = 2;
+/** After this many probes, a leader no longer waits for the others to move first, because their servers may stay down. */
+const probesMax = 8;
+const moveMaxMs = 5_000;
+const movePollMs = 10;
+
+/** The pods of a StatefulSet share one list of servers. Each begins it at its own ordinal, and so prefers another server. */
+export function serversOfPod(pod: string, servers: readonly string[]): readonly string[] {
+  const first = Number(/-(\d+)$/.exec(pod)?.[1] ?? 0) % servers.length;
+  return [...servers.slice(first), ...servers.slice(0, first)];
+}
 
 /** Keeps moving the connections back to `server`, and resolves once any of them is closed. */
 export async function returnHome(options: HomeServerOptions): Promise<void> {
@@ -31,18 +44,40 @@ export async function returnHome(options: HomeServerOptions): Promise<void> {
   let probes = 0;
   while (Object.values(connections).every((connection) => !connection.isClosed() && !connection.isDraining())) {
     await sleep(lookEveryMs * (1 + Math.random() / 2), undefined, { ref: false });
-    const away = Object.entries(connections).find(([, connection]) => connection.getServer() !== home);
-    probes = away !== undefined && (await isThere(options)) ? probes + 1 : 0;
-    if (away === undefined || probes < probesNeeded) continue;
-    const [name, connection] = away;
+    const away = Object.entries(connections).filter(([, connection]) => connection.getServer() !== home);
+    probes = away.length > 0 && (await isThere(options)) ? probes + 1 : 0;
+    if (probes < probesNeeded || (probes < probesMax && options.awaitsSuccessor())) continue;
+    probes = 0;
     await options.handOver();
-    // Flush first, so that answers already sent are delivered. If the connection is closed or lost meanwhile, skip the
-    // move.
-    await connection.flush().then(
-      () => connection.reconnect().then(() => options.onReturn(name)),
-      () => undefined,
-    );
+    // One at a time, so that the controller is never without a connection.
+    for (const [name, connection] of away) {
+      if (!(await move(connection, home))) break;
+      options.onReturn(name);
+    }
   }
+}
+
+/** Reconnects, and returns whether the connection has arrived at `home`. */
+async function move(connection: NatsConnection, home: string): Promise<boolean> {
+  try {
+    // Flush first, so that answers already sent are delivered.
+    await connection.flush();
+    await connection.reconnect();
+  } catch {
+    // The connection was closed or lost meanwhile.
+    return false;
+  }
+  const hasArrived = async (): Promise<boolean> =>
+    connection.getServer() === home &&
+    (await connection.rtt().then(
+      () => true,
+      () => false,
+    ));
+  await pollUntil(async () => connection.isClosed() || (await hasArrived()), {
+    timeoutMs: moveMaxMs,
+    everyMs: movePollMs,
+  });
+  return await hasArrived();
 }
 
 async function isThere({ probe }: HomeServerOptions): Promise<boolean> {

@@ -1,11 +1,16 @@
 /** A controller's connections return to its own NATS server, one at a time, when that server is back. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { returnHome } from '../../../node/server/start/preferred-nats-server.js';
+import { returnHome, serversOfPod } from '../../../node/server/start/preferred-nats-server.js';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually } from '../../support/wait.js';
 
-test('connections return to the preferred NATS server one at a time, each after a leadership handover', async (t) => {
+test('each pod prefers another server, and keeps the others as fallbacks', (t) => {
+  const orders = [0, 1, 2, 10].map((ordinal) => serversOfPod(`quorate-${ordinal}`, ['a', 'b', 'c']).join(''));
+  t.deepEqual(orders, ['abc', 'bca', 'cab', 'bca']);
+});
+
+test('a leader waits a limited time for a successor, hands over once, and moves all its connections', async (t) => {
   const [own, other] = [await startNatsServer(), await startNatsServer()];
   const servers = [own.url, other.url];
   const connect = () =>
@@ -17,10 +22,12 @@ test('connections return to the preferred NATS server one at a time, each after 
 
   const handedOverWith: number[] = [];
   const returned: string[] = [];
+  let waits = 0;
   void returnHome({
     connections,
     server: own.url,
     probe: async () => await (await openConnection({ servers: [own.url], name: 'probe' })).close(),
+    awaitsSuccessor: () => ++waits > 0,
     handOver: async () => void handedOverWith.push(away()),
     onReturn: (name) => returned.push(name),
     lookEveryMs: 200,
@@ -30,7 +37,8 @@ test('connections return to the preferred NATS server one at a time, each after 
   t.deepEqual(returned, [], 'nobody is there to return to');
   await own.restart();
   await eventually(() => away() === 0 && returned.length === 3, { what: 'all to be back' });
-  t.deepEqual(handedOverWith, [3, 2, 1]);
+  t.deepEqual(handedOverWith, [3]);
+  t.is(waits, 6);
   t.deepEqual(returned, ['control', 'bulk', 'service']);
   for (const connection of Object.values(connections))
     await eventually(async () => (await connection.rtt()) >= 0, { what: 'an answer on the new connection' });
