@@ -2,6 +2,7 @@
 
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { exposedTo, repetitionText } from '../../messaging/rules/rollout-policy/failed-changes.js';
+import { toleratedAmong } from '../../messaging/rules/rollout-policy/settings.js';
 import { formatCount, plural } from '../presentation/format.js';
 import { bakeText } from '../presentation/stages.js';
 import { clean } from '../presentation/text.js';
@@ -9,7 +10,7 @@ import type { StagePlan } from './stage-plan.js';
 
 export function planLines(
   { plan, unstaged, unable, unhealthy, stopped, repeated }: StagePlan,
-  bakeMs: number,
+  { bakeMs, tolerate }: { readonly bakeMs: number; readonly tolerate?: string | undefined },
 ): readonly string[] {
   const sizes = plan.stages.map((routers) => formatCount(routers.length)).join(' + ');
   const routers = plan.stages.flat().length === 1 ? 'router' : 'routers';
@@ -18,6 +19,7 @@ export function planLines(
     listed.length === 0 ? [] : [`${text}: ${namesText(listed, listed.length)}`];
   return [
     `${plural(plan.stages.length, 'stage')} (${sizes} ${routers}), ${bakeText(bakeMs)}`,
+    ...(tolerate === undefined ? [] : [toleranceText(plan.stages, tolerate)]),
     ...(repeated === undefined ? [] : [clean(repetitionText(repeated))]),
     ...note(names, 'not staged, and written for all routers with the last stage'),
     ...note(unable, 'in the last stage, because their programs do not take part in stages'),
@@ -27,4 +29,13 @@ export function planLines(
       'unhealthy or rejecting now; they are no evidence unless they recover',
     ),
   ];
+}
+
+/** A percentage is rounded down, and the last router is never excused, so a small stage may tolerate nothing. */
+function toleranceText(stages: readonly (readonly string[])[], tolerate: string): string {
+  const counts = stages.map((_, at) => {
+    const reached = stages.slice(0, at + 1).flat().length;
+    return formatCount(Math.max(0, Math.min(toleratedAmong(reached, tolerate), reached - 1)));
+  });
+  return `failed routers tolerated up to each stage (${tolerate}): ${counts.join(', ')}`;
 }

@@ -57,7 +57,7 @@ export async function checkedCreations(
 }
 
 export function stageLines({ staged }: WritePlan): readonly string[] {
-  return staged === undefined ? [] : planLines(staged.planned, staged.bakeMs).map((line) => `  ${line}`);
+  return staged === undefined ? [] : planLines(staged.planned, staged).map((line) => `  ${line}`);
 }
 
 /** The keys that a plan adds to the JSON of a dry run. */

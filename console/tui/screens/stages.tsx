@@ -120,11 +120,11 @@ function sentencesOf({ routerName }: Viewport, aim: StagesOverlay['aim'], isDeta
     : 'This console drives the rollout, and undoes it if a stage fails. If you quit, it stands still.';
   if (aim.type === 'start') {
     if (aim.prepared === null) return [];
-    const { planned, bakeMs } = aim.prepared;
+    const { planned } = aim.prepared;
     const stages = planned.plan.stages.map(
       (routers, at) => `stage ${at + 1}: ${namesText(routers.map(routerName), routers.length)}`,
     );
-    return [...planLines(planned, bakeMs), ...stages, drives];
+    return [...planLines(planned, aim.prepared), ...stages, drives];
   }
   const { stage, stages } = aim.rollout;
   const routers = (counts: readonly number[]): string =>

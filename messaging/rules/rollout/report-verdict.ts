@@ -126,6 +126,10 @@ export function stageFailureText({ counts, rejections, lost = [], unhealthy }: R
   return `the health check fails on ${reasonsText(unhealthy.routers, unhealthy.count)}`;
 }
 
+export function cutOffText(silent: readonly string[], timeoutMs: number): string {
+  return `most routers have fallen silent without the change, and did not return within ${formatDuration(timeoutMs)}: ${namesText(silent, silent.length)}`;
+}
+
 export function timeoutText(routers: ReportSummary, timeoutMs: number): string {
   const { counts, pending } = routers;
   const { verdict } = judgeReports(routers);

@@ -90,6 +90,8 @@ export function outcomeText({
   offline,
   lost = [],
   untried,
+  background,
+  silent,
   ...troubled
 }: Omit<ReportSummary, 'position'>): string {
   const causes = lost.map(lossOf);
@@ -103,6 +105,10 @@ export function outcomeText({
     part(counts.lost ?? 0, 'lost', causes.length === 0 ? '' : reasonsText(causes, counts.lost ?? 0)),
     part(counts.pending, 'pending', namesText(pending, counts.pending)),
     asBeforeText(troubled),
+    background
+      ? part(background.count, 'in trouble without the change', reasonsText(background.routers, background.count))
+      : [],
+    silent ? part(silent.count, 'silent without the change', namesText(silent.routers, silent.count)) : [],
     part(counts.disabled ?? 0, 'disabled', ''),
     part(away, 'offline', namesText(offline.slice(0, away), away)),
     part(counts.unconcerned ?? 0, 'not concerned', ''),

@@ -178,6 +178,10 @@ export const rolloutSchema = z.object({
   unrecovered: unhealthyRoutersSchema.optional(),
   /** In a staged rollout: the routers that were rejecting before the change, and still are. Not in `counts`. */
   rejecting: unhealthyRoutersSchema.optional(),
+  /** In a staged rollout: the few routers whose illness began without the change. Not in `counts`. */
+  background: unhealthyRoutersSchema.optional(),
+  /** In a staged rollout: routers outside the stages so far that have fallen silent since it started. */
+  silent: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
   /** In a staged rollout: offline routers of later stages whose new data no online router could test. */
   untried: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
   /** True if the change concerns routers, and none of them is online. */

@@ -148,6 +148,8 @@ export const stagedRolloutSchema = z.object({
   unhealthyAtStage: z.array(z.string()).optional(),
   /** Until the rollout ends: up to 1,000 routers outside its plan that were healthy when it started. */
   healthyElsewhere: z.array(z.string()).optional(),
+  /** Until the rollout ends: up to 1,000 routers that were online when it started. Those lost in a pause are only counted. */
+  onlineAtStart: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
   /** The stalled rollout whose place this one has taken, with the revision of its record at that time. */
   replaced: z.object({ id: z.string(), title: z.string(), revision: z.int(), halted: z.boolean() }).optional(),
   /** Set if a stage has failed, but an undo would take a fix from routers. The rollout then stands still. */

@@ -8,7 +8,7 @@ import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { RolloutPlan, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { contentBefore, type ModelStore } from '../../model/index.js';
-import { wholeChange } from './stage-decision.js';
+import { wholeChange } from './stage-state.js';
 
 export interface Stage {
   readonly rollout: StagedRollout;

@@ -5,6 +5,7 @@ import type { Applied, LostRouter, Rejection } from '../../../messaging/wire/sch
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 import type { RouterVerdict } from './command-changes.js';
+import { watchedAtStart } from './cut-off.js';
 
 /**
  * A router is *troubled* if it was unhealthy or rejecting when the rollout started, and otherwise *ready*. It can recover
@@ -107,7 +108,10 @@ export function conditionsWith(
   { planned, joining }: Readonly<Record<'planned' | 'joining', readonly string[]>>,
   all: readonly Pick<Progress, 'id' | 'presence' | 'applied'>[],
   exposed: readonly string[],
-): Pick<StagedRollout, 'offline' | 'unhealthy' | 'rejecting' | 'unhealthyAtStage' | 'healthyElsewhere'> {
+): Pick<
+  StagedRollout,
+  'offline' | 'unhealthy' | 'rejecting' | 'unhealthyAtStage' | 'healthyElsewhere' | 'onlineAtStart'
+> {
   const ids = new Set(planned);
   const { reports = [], others = [] } = Object.groupBy(all, ({ id }) => (ids.has(id) ? 'reports' : 'others'));
   const online = new Set(reports.flatMap(({ id, presence }) => (presence === 'online' ? id : [])));
@@ -131,6 +135,7 @@ export function conditionsWith(
   );
   return {
     ...atStage,
+    onlineAtStart: watchedAtStart(all),
     ...(unhealthy.length > 0 && { unhealthy }),
     ...(rejecting.length > 0 && { rejecting }),
     ...(healthy.length > 0 && { healthyElsewhere: healthy.slice(0, elsewhereMax) }),

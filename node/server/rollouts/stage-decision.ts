@@ -1,151 +1,155 @@
 /**
- * Decides the current stage of a rollout from the states of its routers. Pure.
- *
- * A *subject* is something that needs a canary of its own: a shared config, the configs of one sort, or the change as a
- * whole. It is *tested* once a router is good with it, and the router's files have changed.
+ * Decides the current stage of a rollout by the rules in docs/reference/rollouts.md. Pure. `router-state.ts` has
+ * already applied rule 1, and has given each router its state.
  */
 import { idsOf } from '../../../messaging/rules/rollout-policy/admission.js';
 import { toleratedAmong } from '../../../messaging/rules/rollout-policy/settings.js';
-import type { Condition, RouterState } from './router-state.js';
+import { backgroundIn } from './background.js';
+import { isCutOff } from './cut-off.js';
+import {
+  type GivenRouter,
+  isAsBefore,
+  isUndecided,
+  isWorse,
+  type LaterRouter,
+  type Router,
+  type StageDecision,
+  type StageFacts,
+  wholeChange,
+} from './stage-state.js';
+import { undoOrHalt } from './undo-decision.js';
 
-/** The subject of all routers that get new data. If there are none, every router has it. */
-export const wholeChange = 'the change';
 /** A fix may fail on a router with a fault of its own. But a change that heals none must not pass through them all. */
 const troubledRoundsMax = 3;
 
-interface Router {
-  readonly id: string;
-  readonly stage: number;
-  readonly condition: Condition;
-  readonly subjects: readonly string[];
-  /** By its last report. Undefined without a health check. */
-  readonly isHealthy: boolean | undefined;
+/** What the routers of the stages so far have shown. */
+interface Evidence {
+  /** The routers that are not excused, and the good ones among them. */
+  readonly judged: readonly GivenRouter[];
+  readonly good: readonly GivenRouter[];
+  readonly untestedOf: (router: Router) => readonly string[];
+  /** The subjects that a good router has rendered to the same files as before. */
+  readonly rendered: ReadonlySet<string>;
+  /** The untested subjects for which the stage needs evidence, and the routers of later stages that will get them. */
+  readonly open: readonly string[];
+  readonly users: readonly LaterRouter[];
 }
 
-/** A router of the stages so far. */
-export interface GivenRouter extends Router {
-  readonly state: RouterState;
-  readonly isExcused: boolean;
-  /** Those of its subjects that it tests if it is good, and those that it has rendered to the same files as before. */
-  readonly tests: readonly string[];
-  readonly renders: readonly string[];
+/** The first rule that returns a decision ends the search. Each failure goes through rule 5, `undoOrHalt`. */
+export function decideStage(all: StageFacts): StageDecision {
+  const facts = withoutBackground(all);
+  const evidence = evidenceIn(facts);
+  return (
+    // Rule 2: each router has one state.
+    chargeWorseRouters(facts, evidence) ??
+    awaitUndecidedRouters(evidence) ??
+    awaitCutOffRouters(facts) ??
+    stopRefutedData(facts, evidence) ??
+    // Rule 3: ready routers go first.
+    addCanaries(facts, evidence) ??
+    // Rule 4: a stage passes on evidence.
+    awaitPossibleCanaries(facts, evidence) ??
+    chargeRefusalsOfUnseenData(facts, evidence) ??
+    requireGoodRouter(facts, evidence) ??
+    limitUntriedRouters(facts, evidence) ??
+    pass(evidence)
+  );
 }
 
-/** A router of a later stage. `able` means that it is online, and can get its data early. */
-export interface LaterRouter extends Router {
-  readonly presence: 'able' | 'online' | 'unknown' | 'offline';
+/** Background routers are like those that are as ill as before: they neither fail a stage nor confirm it. */
+function withoutBackground(facts: StageFacts): StageFacts {
+  const background = new Set(backgroundIn(facts));
+  const state = { type: 'as before', by: 'health' } as const;
+  return { ...facts, given: facts.given.map((each) => (background.has(each) ? { ...each, state } : each)) };
 }
 
-export interface StageFacts {
-  readonly stage: number;
-  readonly given: readonly GivenRouter[];
-  readonly later: readonly LaterRouter[];
-  /** The routers that have joined the stage last. */
-  readonly latest: readonly string[];
-  readonly hasPassed: boolean;
-  /** Whether a router of the stage was revoked, retired or given other configs. */
-  readonly hasLostCanary: boolean;
-  /** Whether the rollout replaces one that stood still, because routers could not return to the earlier data. */
-  readonly followsHalt: boolean;
-  /** Whether the routers have had their time to apply the change. */
-  readonly isOverdue: boolean;
-  readonly tolerate: string | undefined;
-  /** The planned size of the first stage, and the number of routers that may join this stage at a time. */
-  readonly firstSize: number;
-  readonly roundSize: number;
-  /** The number of routers that the rollout policy lets a change reach untried. */
-  readonly untriedMax: number;
-}
-
-export type StageDecision =
-  | { readonly type: 'wait' }
-  /** These routers have failed within the tolerance. The stage is decided again without them. */
-  | { readonly type: 'excuse'; readonly routers: readonly string[] }
-  /** The rollout is undone, unless there are `spared` routers, from which that could take a fix away. */
-  | { readonly type: 'fail'; readonly routers: readonly string[]; readonly spared: readonly string[] }
-  /** These routers try the change next. If routers of the stage have changed, the bake time comes first. */
-  | { readonly type: 'add'; readonly routers: readonly string[]; readonly bakesFirst: boolean }
-  /** The stage passes after the bake time. The `untried` routers are offline, and nobody has tested their data. */
-  | { readonly type: 'pass'; readonly untried: readonly string[] };
-
-/** The first row that applies decides. */
-export function decideStage(facts: StageFacts): StageDecision {
-  const { given, later, isOverdue } = facts;
-  const judged = given.filter(({ isExcused }) => !isExcused);
-  const undecided = judged.filter(isUndecided);
-  const worse = judged.filter((each) => isWorse(each) || (isOverdue && isUndecided(each)));
-  if (worse.length > 0) return excuseOrFail(worse, facts);
-  if (undecided.length > 0) return { type: 'wait' };
-
+function evidenceIn(facts: StageFacts): Evidence {
+  const judged = facts.given.filter(({ isExcused }) => !isExcused);
   const good = judged.filter(({ state }) => state.type === 'good');
   const tested = new Set(good.flatMap(({ tests }) => tests));
-  const untestedOf = ({ subjects }: Router) => subjects.filter((each) => !tested.has(each));
-  // Only routers that have failed have tried something, and further routers would get it.
-  const refuted = given.filter(({ isExcused }) => isExcused).flatMap(untestedOf);
-  if (usersOf(refuted, later).length > 0 || (facts.stage === 1 && refuted.includes(wholeChange)))
-    return fail([], facts);
-
-  const open = openSubjects(facts, untestedOf).filter((each) => !tested.has(each));
-  const users = usersOf(open, later);
-  const canaries = nextCanaries(users, facts);
-  if (canaries.length > 0) return { type: 'add', routers: canaries, bakesFirst: given.some(hasJustChanged(facts)) };
-
-  const missing: StageDecision = isOverdue ? fail([], facts) : { type: 'wait' };
-  if (users.some(({ presence }) => presence === 'unknown')) return missing;
-  // Nobody is left to try the rest. Data that has left a router's files as they were is no reason to stop.
   const rendered = new Set(good.flatMap(({ renders }) => renders));
+  const untestedOf = ({ subjects }: Router) => subjects.filter((each) => !tested.has(each));
+  const open = openSubjects(facts, untestedOf).filter((each) => !tested.has(each));
+  return { judged, good, untestedOf, rendered, open, users: usersOf(open, facts.later) };
+}
+
+function chargeWorseRouters(facts: StageFacts, { judged }: Evidence): StageDecision | undefined {
+  const worse = judged.filter((each) => isWorse(each) || (facts.isOverdue && isUndecided(each)));
+  return worse.length > 0 ? excuseOrFail(worse, facts) : undefined;
+}
+
+function awaitUndecidedRouters({ judged }: Evidence): StageDecision | undefined {
+  return judged.some(isUndecided) ? { type: 'wait' } : undefined;
+}
+
+function awaitCutOffRouters(facts: StageFacts): StageDecision | undefined {
+  return isCutOff(facts) ? waitOrFail(facts) : undefined;
+}
+
+/**
+ * Fails if only excused routers have tried something that further routers would get.
+ *
+ * Example: with a tolerance of 1, `a` rejects the config `web`, and `b` is good, but gets only the config `dns`. The
+ * tolerance excuses `a`. Yet all that is known of `web` is a failure, so it must not reach the next stage.
+ */
+function stopRefutedData(facts: StageFacts, { untestedOf }: Evidence): StageDecision | undefined {
+  const refuted = facts.given.filter(({ isExcused }) => isExcused).flatMap(untestedOf);
+  const isRefuted = usersOf(refuted, facts.later).length > 0 || (facts.stage === 1 && refuted.includes(wholeChange));
+  return isRefuted ? undoOrHalt([], facts) : undefined;
+}
+
+function addCanaries(facts: StageFacts, { users }: Evidence): StageDecision | undefined {
+  const routers = nextCanaries(users, facts);
+  return routers.length > 0 ? { type: 'add', routers, bakesFirst: facts.given.some(hasJustChanged(facts)) } : undefined;
+}
+
+/** A new leader may not have heard yet from a router that could test the rest. */
+function awaitPossibleCanaries(facts: StageFacts, { users }: Evidence): StageDecision | undefined {
+  return users.some(({ presence }) => presence === 'unknown') ? waitOrFail(facts) : undefined;
+}
+
+/** A router that keeps rejecting counts after all if no other router has taken its data, or is left to try it. */
+function chargeRefusalsOfUnseenData(facts: StageFacts, evidence: Evidence): StageDecision | undefined {
+  const { judged, untestedOf, rendered } = evidence;
   const hasUnseenData = (router: Router) => untestedOf(router).some((each) => !rendered.has(each));
   const rejecting = judged.filter((each) => isAsBefore(each, 'rejection') && hasUnseenData(each));
-  if (rejecting.length > 0) return excuseOrFail(rejecting, facts);
-  if (good.length === 0 && given.length + users.length > 0) return missing;
+  return rejecting.length > 0 ? excuseOrFail(rejecting, facts) : undefined;
+}
+
+function requireGoodRouter(facts: StageFacts, { good, users }: Evidence): StageDecision | undefined {
+  return good.length === 0 && facts.given.length + users.length > 0 ? waitOrFail(facts) : undefined;
+}
+
+/** Nobody is left to try the rest. Data that has left a router's files as they were is no reason to stop. */
+function limitUntriedRouters(facts: StageFacts, { open, rendered, users }: Evidence): StageDecision | undefined {
   const unable = usersOf(
     open.filter((each) => !rendered.has(each)),
     users.filter(({ presence, isHealthy }) => presence === 'offline' || isHealthy === false),
   );
-  if (unable.length > facts.untriedMax) return missing;
+  return unable.length > facts.untriedMax ? waitOrFail(facts) : undefined;
+}
+
+function pass({ users }: Evidence): StageDecision {
   return { type: 'pass', untried: idsOf(users.filter(({ presence }) => presence === 'offline')) };
 }
 
-/** A router that was unhealthy before may be restarting for that cause, so its silence gets the whole timeout. */
-function isUndecided({ state, condition, isHealthy }: GivenRouter): boolean {
-  return state.type === 'pending' || (state.type === 'unknown' && condition.wasUnhealthy && isHealthy !== true);
+function waitOrFail(facts: StageFacts): StageDecision {
+  return facts.isOverdue ? undoOrHalt([], facts) : { type: 'wait' };
 }
 
-function isWorse(router: GivenRouter): boolean {
-  return router.state.type === 'harmed' || (router.state.type === 'unknown' && !isUndecided(router));
-}
-
-function isAsBefore({ state }: GivenRouter, by?: 'rejection'): boolean {
-  return state.type === 'as before' && (by === undefined || state.by === by);
-}
-
-/** The last router that could confirm the change is never excused. */
+/**
+ * Applies the tolerance. The last router that could confirm the change is never excused.
+ *
+ * Example: the stages so far have 105 routers, of which 5 were offline, so 2% tolerates two. If one was excused in an
+ * earlier stage, one more failure is excused, and two more fail the stage.
+ */
 function excuseOrFail(failed: readonly GivenRouter[], facts: StageFacts): StageDecision {
   const reached = facts.given.filter(({ state, isExcused }) => isExcused || state.type !== 'offline');
   const count = failed.length + reached.filter(({ isExcused }) => isExcused).length;
   const remaining = reached.filter((each) => !each.isExcused && !isAsBefore(each));
   const isLast = remaining.length === failed.filter((each) => !isAsBefore(each)).length;
   const isTolerated = count <= toleratedAmong(reached.length, facts.tolerate) && !isLast;
-  return isTolerated ? { type: 'excuse', routers: idsOf(failed) } : fail(failed, facts);
-}
-
-function fail(failed: readonly GivenRouter[], { given, later, followsHalt }: StageFacts): StageDecision {
-  // The change may also be what has harmed the routers without it. Then it does not help those that get it.
-  const checked = later.filter(
-    ({ presence, isHealthy, condition }) =>
-      presence !== 'offline' && isHealthy !== undefined && !condition.wasUnhealthy,
-  );
-  const hasEarlierDataFailed =
-    checked.length > 0 &&
-    checked.every(({ isHealthy }) => !isHealthy) &&
-    failed.every((each) => each.isHealthy !== false);
-  const serving = given.filter(
-    ({ state, isHealthy }) => isHealthy && (state.type === 'good' || state.type === 'unknown'),
-  );
-  const healed = serving.filter(({ condition }) => condition.unhealthyAtStage || hasEarlierDataFailed || followsHalt);
-  const isSilent = (each: GivenRouter): boolean => each.state.type === 'unknown' && isUndecided(each);
-  const mayBeHealed = failed.every(isSilent) && !given.some(({ isExcused }) => isExcused) ? failed : [];
-  return { type: 'fail', routers: idsOf(failed), spared: idsOf([...healed, ...mayBeHealed]) };
+  return isTolerated ? { type: 'excuse', routers: idsOf(failed) } : undoOrHalt(failed, facts);
 }
 
 /** The subjects for which the stage needs evidence. */

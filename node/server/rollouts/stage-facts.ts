@@ -5,9 +5,10 @@ import { exposedTo } from '../../../messaging/rules/rollout-policy/failed-change
 import { earlyRouters, hasStagePassed } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 import type { RouterVerdict } from './command-changes.js';
+import { silentWithoutChange } from './cut-off.js';
 import type { Participant, Participants, Stage } from './participants.js';
 import { conditionsIn, type RouterReport, stateOf } from './router-state.js';
-import type { GivenRouter, LaterRouter, StageFacts } from './stage-decision.js';
+import type { GivenRouter, LaterRouter, StageFacts } from './stage-state.js';
 import type { StageWatch } from './stage-watch.js';
 
 export interface Observation {
@@ -62,8 +63,15 @@ export function factsOf(
       report.applied?.unchanged?.includes(type) ? 'same' : 'changed',
     );
     const tested = changed.filter(({ type }) => handlesType(report.applied, type) || !handled.has(type));
+    const hasMissedIt = report.presence === 'offline' && verdict.state === 'pending';
     return {
-      ...{ ...router, report, state: stateOf(condition, report), isExcused: excused.has(id) },
+      ...router,
+      report,
+      state: stateOf(condition, report),
+      isExcused: excused.has(id),
+      isIllWithoutChange: (condition.wasUnhealthy || condition.unhealthyAtStage) && report.hasRecovered !== true,
+      hasTime: report.hasTime,
+      runsChange: !hasMissedIt && (participant.configs.length === 0 ? router.subjects : changed).length > 0,
       tests: participant.configs.length === 0 ? router.subjects : tested.flatMap(({ subjects }) => subjects),
       renders: same.flatMap(({ subjects }) => subjects),
     };
@@ -77,7 +85,15 @@ export function factsOf(
     const condition = { ...conditionOf(id), unhealthyAtStage: true };
     const report: RouterReport = { presence, applied, hasTime, verdict: { state: 'applied' } };
     const router = { id, stage, condition, report, subjects: [], tests: [], renders: [], isHealthy: false };
-    given.push({ ...router, state: stateOf(condition, report), isExcused: excused.has(id), isElsewhere: true });
+    given.push({
+      ...router,
+      state: stateOf(condition, report),
+      isExcused: excused.has(id),
+      isIllWithoutChange: true,
+      hasTime,
+      runsChange: false,
+      isElsewhere: true,
+    });
   }
 
   // If an earlier attempt has taken its canary offline, only routers that had that attempt may replace it.
@@ -91,8 +107,16 @@ export function factsOf(
   };
   const sizeOf = (at: number): number => (plan.stages[at - 1]?.length ?? 0) - earlyRouters(rollout, at).length;
   const untriedMax = reservation?.limit ?? Infinity;
+  const reached = new Set(given.flatMap(({ id, state }) => (state.type === 'offline' ? [] : id)));
+  const othersOnline = [...reports.values()].filter(({ id, presence }) => presence !== 'offline' && !reached.has(id));
   return {
-    ...{ stage, given, untriedMax, tolerate: rollout.tolerate },
+    stage,
+    given,
+    untriedMax,
+    tolerate: rollout.tolerate,
+    fleetSize: reached.size + othersOnline.length,
+    silent: silentWithoutChange(rollout, reports, reached),
+    onlineAtStart: rollout.onlineAtStart?.count ?? 0,
     later: others.map((each) => ({ ...routerOf(each), presence: presenceOf(each) })),
     latest: plan.stages[stage - 1]?.slice(-(rollout.early?.find((each) => each.stage === stage)?.latest ?? 0)) ?? [],
     hasPassed: hasStagePassed(rollout),

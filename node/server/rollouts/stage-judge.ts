@@ -1,9 +1,13 @@
 /** Keeps the watch of the current stage, asks for its decision, and describes its progress. */
 
-import { failureText, timeoutText } from '../../../messaging/rules/rollout/report-verdict.js';
+import { cutOffText, failureText, timeoutText } from '../../../messaging/rules/rollout/report-verdict.js';
 import { healthReasonOf, lossOf } from '../../../messaging/rules/rollout/reports.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/wire/position.js';
-import { type ReportSummary, rolloutListedMax } from '../../../messaging/wire/schemas/rollout.js';
+import {
+  type ReportSummary,
+  rolloutListedMax,
+  type UnhealthyRouters,
+} from '../../../messaging/wire/schemas/rollout.js';
 import { earlyRouters, type RolloutPlan, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
@@ -11,12 +15,14 @@ import type { Replica } from '../../member/replica.js';
 import type { ModelStore } from '../../model/index.js';
 import { lastChangeOf } from '../../model/transition.js';
 import type { RouterReports } from '../routers/index.js';
+import { backgroundIn } from './background.js';
+import { isCutOff } from './cut-off.js';
 import type { JudgedStage } from './next-step.js';
 import { type Participants, participantsOf, type Stage } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
 import { type Outcome, type ReportCounter, summaryOf } from './report-counter.js';
 import { decideStage } from './stage-decision.js';
-import { factsOf, type Observation, type ReportedRouter } from './stage-facts.js';
+import { factsOf, type Observation, type ReportedRouter, type ReportedStage } from './stage-facts.js';
 import { StageWatch } from './stage-watch.js';
 
 export interface JudgeContext {
@@ -106,7 +112,8 @@ export function judgeStage(
   const facts = factsOf(stage, participants, watch, observation);
   const decision = decideStage(facts);
   const excused = watch.excused ?? rollout.excused ?? [];
-  const counted = facts.given.filter(({ isExcused }) => !isExcused);
+  const background = new Set(backgroundIn(facts).map(({ id }) => id));
+  const counted = facts.given.filter(({ id, isExcused }) => !isExcused && !background.has(id));
   const failed = new Set(decision.type === 'fail' || decision.type === 'excuse' ? decision.routers : []);
   if (decision.type === 'excuse') {
     const added = counted.flatMap((each) => (failed.has(each.id) ? { router: each.id, reason: reasonOf(each) } : []));
@@ -119,7 +126,6 @@ export function judgeStage(
   if (!isBaking) watch.wait(nowMs);
   const { leftMs, unheard } = isBaking ? watch.bake(bakeMs, online, nowMs) : { leftMs: bakeMs, unheard: [] };
   const isBaked = leftMs === 0 && unheard.length === 0;
-  const untried = decision.type === 'pass' ? decision.untried : [];
   const progress = {
     state: ({ wait: 'waiting', fail: 'failed', add: 'baking', pass: isBaked ? 'passed' : 'baking' } as const)[
       decision.type
@@ -127,7 +133,7 @@ export function judgeStage(
     bakeLeftMs: leftMs,
     routers: {
       ...stageSummary(counted, failed, { model, position }),
-      ...(untried.length > 0 && { untried: { count: untried.length, routers: untried.slice(0, rolloutListedMax) } }),
+      ...onlyNamed(facts, background, decision.type === 'pass' ? decision.untried : []),
     },
     ...(excused.length > 0 && { excused: [...excused] }),
   };
@@ -138,14 +144,42 @@ export function judgeStage(
       state.type === 'unknown' ||
       (state.type === 'pending' && report.verdict.state === 'rejected'),
   );
-  const late = facts.isOverdue ? timeoutText(progress.routers, rollout.drive?.timeoutMs ?? 0) : undefined;
-  const judged = {
+  const timeoutMs = rollout.drive?.timeoutMs ?? 0;
+  const late = overdueText(facts, progress.routers, timeoutMs);
+  const current = {
     progress,
     failedOn: [...suspects.map(({ id }) => id), ...excused.map(({ router }) => router)].slice(0, rolloutListedMax),
     failure: decision.type === 'fail' ? { reason: failureText(progress, late), spared: decision.spared } : undefined,
     canaries: added.size > 0 ? participants.routers.filter(({ id }) => added.has(id)) : undefined,
   };
+  const judged = watch.settle(current, decision, Math.min(rollout.bakeMs, timeoutMs / 2), nowMs);
   return { judged, unheard, awaited: counted.flatMap(({ id, state }) => (state.type === 'pending' ? id : [])) };
+}
+
+function overdueText(facts: ReportedStage, routers: ReportSummary, timeoutMs: number): string | undefined {
+  if (!facts.isOverdue) return undefined;
+  return isCutOff(facts) ? cutOffText(facts.silent, timeoutMs) : timeoutText(routers, timeoutMs);
+}
+
+/** The routers that are listed beside the counts. */
+function onlyNamed(
+  facts: ReportedStage,
+  background: ReadonlySet<string>,
+  untried: readonly string[],
+): Pick<ReportSummary, 'untried' | 'background' | 'silent'> {
+  const listOf = (ids: readonly string[]) => ({ count: ids.length, routers: ids.slice(0, rolloutListedMax) });
+  const named = new Set([...untried, ...facts.given.map(({ id }) => id)]);
+  const silent = facts.silent.filter((id) => !named.has(id));
+  return {
+    ...(untried.length > 0 && { untried: listOf(untried) }),
+    ...(background.size > 0 && { background: withReasons(facts.given.filter(({ id }) => background.has(id))) }),
+    ...(silent.length > 0 && { silent: listOf(silent) }),
+  };
+}
+
+function withReasons(listed: readonly ReportedRouter[]): UnhealthyRouters {
+  const routers = listed.slice(0, rolloutListedMax).map((each) => ({ router: each.id, reason: reasonOf(each) }));
+  return { count: listed.length, routers };
 }
 
 /** Whether all routers of the stage have passed as canaries of earlier stages, and it changes nothing else. */
@@ -185,18 +219,14 @@ function stageSummary(
     if (state.type !== 'unknown') return verdict;
     return { state: 'lost', cause: state.cause, disabled: model.get('router', id)?.spec['disabled'] === true };
   };
-  const named = (listed: readonly ReportedRouter[]) => ({
-    count: listed.length,
-    routers: listed.slice(0, rolloutListedMax).map((each) => ({ router: each.id, reason: reasonOf(each) })),
-  });
   const unhealthy = counted.filter(({ state }) => state.type === 'harmed' && state.by === 'health');
   const outcomes = counted.flatMap((each) =>
     each.isElsewhere && failed.has(each.id) ? [] : { id: each.id, ...outcomeOf(each) },
   );
   return {
     ...summaryOf(model, position, outcomes),
-    ...(unhealthy.length > 0 && { unhealthy: named(unhealthy) }),
-    ...(unrecovered && { unrecovered: named(unrecovered) }),
-    ...(rejecting && { rejecting: named(rejecting) }),
+    ...(unhealthy.length > 0 && { unhealthy: withReasons(unhealthy) }),
+    ...(unrecovered && { unrecovered: withReasons(unrecovered) }),
+    ...(rejecting && { rejecting: withReasons(rejecting) }),
   };
 }

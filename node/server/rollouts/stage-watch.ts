@@ -9,7 +9,9 @@ import type { Position } from '../../../messaging/wire/position.js';
 import type { ExcusedRouter } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 import type { RouterVerdict } from './command-changes.js';
+import type { JudgedStage } from './next-step.js';
 import type { RouterReport } from './router-state.js';
+import type { StageDecision } from './stage-state.js';
 
 /** A command that has not asked for this long no longer drives its rollout. */
 const drivenForMs = 10_000;
@@ -31,6 +33,7 @@ export class StageWatch {
   readonly #recovered = new Set<string>();
   readonly #rejectingSinceMs = new Map<string, number>();
   #progressedAtMs: number;
+  #provisional: { readonly judged: JudgedStage; readonly sinceMs: number } | undefined;
   #pending = 0;
   #waitingSinceMs: number | undefined;
   #bakingSinceMs: number | undefined;
@@ -76,6 +79,20 @@ export class StageWatch {
       ended: ended.find((session) => !this.#endedBefore.has(session))?.cause,
       hasRecovered: this.#recovered.has(id),
     };
+  }
+
+  /**
+   * Holds a provisional halt back for `forMs`, because reports of the same harm arrive one by one. The stage has failed
+   * in any case, even if the harm passes meanwhile.
+   */
+  settle(current: JudgedStage, decision: StageDecision, forMs: number, nowMs: number): JudgedStage {
+    if (decision.type === 'fail') {
+      const sinceMs = this.#provisional?.sinceMs ?? nowMs;
+      this.#provisional = decision.isProvisional ? { judged: current, sinceMs } : undefined;
+    }
+    if (this.#provisional === undefined) return current;
+    const { judged, sinceMs } = this.#provisional;
+    return nowMs - sinceMs >= forMs ? judged : { ...judged, failure: undefined };
   }
 
   waitedMs(nowMs: number): number {

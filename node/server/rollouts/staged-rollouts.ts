@@ -34,6 +34,7 @@ import type { Clock } from '../../member/clock.js';
 import { isGateRaised, type ModelStore, policyOf, positionOfRow, rolloutKey, writerOf } from '../../model/index.js';
 import { changesBack, firstOf } from '../changes/past-changes.js';
 import type { EventPublisher } from '../publish/events.js';
+import { watchedAfterPause } from './cut-off.js';
 import { hasStalled, type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
 import { earlyWith, newcomersIn, type Stage, withCanaries } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
@@ -153,6 +154,9 @@ export class StagedRollouts {
         rollout = await this.#update(leading, rollout, {
           drivers,
           drive: drive ?? kept,
+          ...(isPaused(rollout) && {
+            onlineAtStart: watchedAfterPause(rollout.onlineAtStart, [...leading.reports.progress()]),
+          }),
           halted: undefined,
           failedOn: undefined,
         });
@@ -305,6 +309,7 @@ export class StagedRollouts {
       endedBy: leading.by,
       halted: undefined,
       healthyElsewhere: undefined,
+      onlineAtStart: undefined,
       failures: failuresAfter(written),
     });
   }
@@ -332,6 +337,7 @@ export class StagedRollouts {
     return this.#update(leading, rollout, {
       state: 'undone',
       healthyElsewhere: undefined,
+      onlineAtStart: undefined,
       position,
       failures,
       ...(kept.length > 0 && { kept: [...kept] }),

@@ -9,7 +9,8 @@ import { exposedTo, failuresWith } from '../../../messaging/rules/rollout-policy
 import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
 import type { FailedChange, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { conditionsIn, conditionsWith, stateOf } from '../../../node/server/rollouts/router-state.js';
-import { decideStage, type StageDecision, wholeChange } from '../../../node/server/rollouts/stage-decision.js';
+import { decideStage } from '../../../node/server/rollouts/stage-decision.js';
+import { type StageDecision, wholeChange } from '../../../node/server/rollouts/stage-state.js';
 import { firstStage, written } from '../../support/reports.js';
 import { able, changeOf, config, reporting, router } from './plan-fixtures.js';
 
@@ -141,6 +142,7 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
           each.status === 'rejecting'
             ? ({ state: 'rejected', rejection, final: true } as const)
             : ({ state: 'applied' } as const);
+        const hasTime = run.time === 'early' && each.stage === stage;
         const state = stateOf(each.condition, {
           presence: presenceOf(each.status),
           applied: appliedBy[each.status],
@@ -148,10 +150,18 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
           isSettled: true,
           ended: undefined,
           hasRecovered: each.status !== 'sick',
-          hasTime: run.time === 'early' && each.stage === stage,
+          hasTime,
         });
         const [tests, renders] = fleet[each.at]?.effect === 'same' ? [[], subjects] : [subjects, []];
-        return Object.assign(each, { state, tests, renders, isExcused: run.excused.includes(each.id) });
+        return Object.assign(each, {
+          state,
+          tests,
+          renders,
+          hasTime,
+          isExcused: run.excused.includes(each.id),
+          isIllWithoutChange: each.condition.unhealthyAtStage && each.status === 'sick',
+          runsChange: tests.length > 0,
+        });
       });
     const later = routers
       .filter((each) => each.stage > stage)
@@ -161,6 +171,11 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
       given,
       later,
       tolerate,
+      fleetSize:
+        given.filter(({ state }) => state.type !== 'offline').length +
+        later.filter(({ presence }) => presence === 'able').length,
+      silent: [],
+      onlineAtStart: 0,
       latest: run.latest,
       isOverdue: run.time === 'overdue',
       firstSize: size,
@@ -243,6 +258,16 @@ function showsHarm(canaries: readonly Kind[]): boolean {
   );
 }
 
+/** The price of the background: among three or more, one router that fell ill before it got the change is only named. */
+function isHarmNoticed(fleet: readonly Kind[], { run, statuses }: End): boolean {
+  const harmed = fleet
+    .flatMap(({ before }, at) => (before !== 'sick' && statuses[at] === 'sick' ? String(at) : []))
+    .filter((id) => !run.excused.includes(id));
+  return (
+    harmed.length <= (fleet.length > 2 ? 1 : 0) && harmed.every((id) => run.rollout.unhealthyAtStage?.includes(id))
+  );
+}
+
 /** Returns the promises that a rollout breaks on this fleet, and counts in `tried` those that it could have broken. */
 function brokenPromises(
   fleet: readonly Kind[],
@@ -255,14 +280,7 @@ function brokenPromises(
   const completed = ends.filter(({ decision }) => decision.type === 'pass');
   const canaries = (plan?.stages[0] ?? []).flatMap((id) => fleet[Number(id)] ?? []);
   const promises: Record<string, boolean | undefined> = {
-    'no unnoticed harm':
-      completed.length === 0
-        ? undefined
-        : completed.every(({ run, statuses }) =>
-            fleet.every(
-              ({ before }, at) => before === 'sick' || statuses[at] !== 'sick' || run.excused.includes(String(at)),
-            ),
-          ),
+    'no unnoticed harm': completed.length === 0 ? undefined : completed.every((end) => isHarmNoticed(fleet, end)),
     'harm stays in the first stage':
       tolerate === '0' && showsHarm(canaries) ? reachedByRepeats(fleet, stages, 3).size <= canaries.length : undefined,
     'a harmless change completes':

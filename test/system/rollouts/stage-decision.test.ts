@@ -1,6 +1,7 @@
 /** What the leader does with a stage, for each state of its routers. */
 import test from 'ava';
 import { outcomeText } from '../../../messaging/rules/rollout/reports.js';
+import { watchedAfterPause, watchedAtStart } from '../../../node/server/rollouts/cut-off.js';
 import { type Fleet, type Given, stageOf, timeoutMs } from './stage-fixtures.js';
 
 /** Lets time pass until the leader takes a step. `late` marks a step that has to wait for a timeout. */
@@ -123,8 +124,11 @@ const table: readonly [title: string, Given, now: Fleet, outcome: string][] = [
     { unverified: 'e', restarted: 'e' },
     'pass',
   ],
-  ['but it does if it refuses the data', { rollout: last, start: { sick: 'e' } }, { rejects: 'e' }, 'undo'],
-  ['or if it had recovered before its stage', { rollout: last, start: { sick: 'e' }, atStage: {} }, {}, 'undo'],
+  ['or refuses data that others have confirmed', { rollout: last, start: { sick: 'e' } }, { rejects: 'e' }, 'pass'],
+  ['or is switched off', { rollout: last, start: { sick: 'e' } }, { offline: 'e' }, 'pass'],
+  ['but two that refuse do', { rollout: last, start: { sick: 'de' } }, { rejects: 'de' }, 'undo'],
+  ['as does one with data of its own', { rollout: last, sites: 'e', start: { sick: 'e' } }, { rejects: 'e' }, 'undo'],
+  ['or one that had recovered before its stage', { rollout: last, start: { sick: 'e' }, atStage: {} }, {}, 'undo'],
   [
     'a router that was rejecting fails a change for a new reason',
     { rollout: last, start: { rejects: 'e' } },
@@ -161,17 +165,77 @@ const table: readonly [title: string, Given, now: Fleet, outcome: string][] = [
     { sick: 'de' },
     'pass',
   ],
-  ['a router outside the rollout must not become unhealthy', { rollout: last }, { sick: 'z' }, 'late undo'],
+  [
+    'one router that fell ill before its stage is background',
+    { rollout: last, atStage: { sick: 'e' } },
+    { sick: 'e' },
+    'late pass',
+  ],
+  ['also if it never reports', { rollout: last, atStage: { sick: 'e' } }, { sick: 'e', pending: 'e' }, 'late pass'],
+  [
+    'it leaves the tolerance to others',
+    { rollout: { ...last, tolerate: '1' }, atStage: { sick: 'e' } },
+    { sick: 'de' },
+    'late pass d',
+  ],
+  ['one that was healthy when it got the change is not', { rollout: last }, { sick: 'e' }, 'undo'],
+  ['one outside the rollout is', { rollout: last }, { sick: 'z' }, 'late pass'],
+  ['two of six are too many', { rollout: last, atStage: { sick: 'e' } }, { sick: 'ez' }, 'late undo'],
+  ['in a fleet of two, the other router must not become unhealthy', { stages: 'a' }, { sick: 'z' }, 'late undo'],
   ['but only by the last stage', { rollout: second }, { sick: 'z' }, 'pass'],
   ['it may have been unhealthy before', { rollout: last, start: { sick: 'z' } }, {}, 'pass'],
   ['or be new', { rollout: last, start: { unheard: 'z' } }, { unheard: '', sick: 'z' }, 'pass'],
   ['or go offline', { rollout: last }, { offline: 'z', sick: 'z' }, 'pass'],
-  ['or be excused', { rollout: { ...last, tolerate: '1' } }, { sick: 'z' }, 'late pass z'],
+  ['or be excused', { stages: 'a', rollout: { tolerate: '1' } }, { sick: 'z' }, 'late pass z'],
+
+  ['a canary that cuts most routers off fails', {}, { silent: 'bcdz' }, 'late undo'],
   [
-    'a fix is not taken from routers that have recovered',
+    'also if they count as offline in their stage',
+    { rollout: last, atStage: { silent: 'cde' }, stages: 'a b cde' },
+    { silent: 'cdez' },
+    'late undo',
+  ],
+  ['even if it has recovered with the change', { start: { sick: 'a' } }, { sick: '', silent: 'bcde' }, 'late undo'],
+  ['half of the routers may fall silent', {}, { silent: 'bcd' }, 'pass'],
+  ['all may say goodbye', {}, { offline: 'bcdez' }, 'pass'],
+  ['or have been silent before', { start: { silent: 'bcdez' } }, {}, 'pass'],
+  ['one silent router is never most', { stages: 'a' }, { silent: 'z' }, 'pass'],
+  [
+    'a pause does not count',
+    { rollout: { passed: 1, drive: { timeoutMs, untilStage: 1 } } },
+    { silent: 'bcde' },
+    'wait',
+  ],
+
+  [
+    'one recovery does not outweigh two unhealthy routers',
+    { rollout: last, atStage: { sick: 'e' } },
+    { sick: 'ab' },
+    'undo',
+  ],
+  [
+    'a router whose files stayed the same has no fix to lose',
+    { rollout: last, atStage: { sick: 'e' } },
+    { same: 'e', rejects: 'a' },
+    'undo',
+  ],
+  [
+    'nor has one that left before it applied the change',
+    { rollout: last, atStage: { sick: 'e' } },
+    { pending: 'e', offline: 'e' },
+    'undo',
+  ],
+  [
+    'nor does it outweigh two that the change has not helped',
     { rollout: last, atStage: { sick: 'de' } },
-    { sick: 'e' },
-    'late halt',
+    { sick: 'ez' },
+    'late undo',
+  ],
+  [
+    'a fix is not taken from as many routers as are unhealthy',
+    { rollout: last, atStage: { sick: 'de' } },
+    { sick: 'ab' },
+    'halt',
   ],
   [
     'nor from a router that was unhealthy at the start',
@@ -286,6 +350,11 @@ test('the progress names the routers that are no evidence', (t) => {
     textOf({ rollout: last, start: { sick: 'c', rejects: 'd', offline: 'e' } }),
     '2 applied, 1 unhealthy as before (c: down), 1 rejecting as before (d: bad at 0), 1 offline (e)',
   );
+  t.is(textOf({}, { silent: 'z' }), '1 applied, 1 silent without the change (z)');
+  t.is(
+    textOf({ rollout: last, start: { sick: 'e' } }, { offline: 'e' }),
+    '4 applied, 1 in trouble without the change (e: went offline)',
+  );
   t.is(textOf({ start: { offline: 'bcde' } }, { same: 'a' }), '1 applied, not tried by b, c, d and 1 more (offline)');
 });
 
@@ -294,6 +363,7 @@ test('a stage that fails at its timeout says what was missing', (t) => {
     [{}, { pending: 'a' }, /^a did not confirm the change within 10 s$/],
     [{ stages: 'a', start: { offline: 'a' } }, {}, /^no router was online to confirm/],
     [{ start: { offline: 'bcde' } }, { unhandled: 'a' }, /^a part of the change is untested/],
+    [{}, { silent: 'bcde' }, /^most routers have fallen silent .* 10 s: b, c, d and 1 more$/],
     [{ start: { sick: 'a' } }, { offline: 'a' }, /^a: went offline; it was not undone/],
   ] as const) {
     const at = stageOf(given);
@@ -301,4 +371,30 @@ test('a stage that fails at its timeout says what was missing', (t) => {
     const { step } = at(timeoutMs, now);
     t.regex('reason' in step ? (step.reason ?? '') : '', reason);
   }
+});
+
+test('a halt waits for further reports of the same harm, and the stage stays failed if the harm passes', (t) => {
+  const stepsWith = (later: Fleet) => {
+    const at = stageOf({ rollout: last, atStage: { sick: 'e' } });
+    return [at(0, { sick: 'a' }), at(500, later), at(1_000, later)].map(({ step }) => step.type).join();
+  };
+  t.deepEqual([stepsWith({ sick: 'ab' }), stepsWith({})], ['wait,undo,undo', 'wait,wait,halt']);
+});
+
+test('a background router that has recovered is judged like any other', (t) => {
+  const at = stageOf({ rollout: last, atStage: { sick: 'e' } });
+  at(0);
+  t.is(at(timeoutMs / 2, { sick: 'e' }).step.type, 'undo');
+});
+
+test('routers that return in time let the stage pass', (t) => {
+  const at = stageOf();
+  t.is(at(0, { silent: 'bcde' }).state, 'waiting');
+  t.is(at(timeoutMs - 1, { silent: 'b' }).state, 'baking');
+});
+
+test('a large fleet is watched through a sample, without the routers that left during a pause', (t) => {
+  const fleet = Array.from({ length: 5_000 }, (_, at) => ({ id: `r${at}`, presence: 'online' }) as const);
+  const watched = watchedAfterPause(watchedAtStart(fleet), [{ id: 'r0', presence: 'offline' }]);
+  t.deepEqual([watched?.count, watched?.routers[0], watched?.routers.at(-1)], [1_000, 'r5', 'r4995']);
 });

@@ -12,13 +12,17 @@ import { firstStage, written } from '../../support/reports.js';
 
 export const timeoutMs = 10_000;
 
-/** The routers that are in each state. `same`: its files stay the same. `retrying`: it does not say if it gives up. */
+/**
+ * The routers that are in each state. `same`: its files stay the same. `retrying`: it does not say if it gives up.
+ * `silent`: it is offline without a goodbye.
+ */
 export type Fleet = Partial<
   Record<
     | 'sick'
     | 'unverified'
     | 'reverts'
     | 'offline'
+    | 'silent'
     | 'unheard'
     | 'pending'
     | 'restarted'
@@ -59,8 +63,13 @@ function reportsOf(ids: readonly string[], fleet: Fleet, sites: string, nowMs = 
       unchanged: is('same') ? [sites === '' ? 'web' : 'site'] : [],
       health: { healthy: !is('sick'), reason: 'down' },
     };
-    const [presence, ended] = [is('offline') ? 'offline' : 'online', is('restarted') ? [restart] : []] as const;
-    return is('unheard') ? [] : { id, position: written, applied, presence, ended, heardAt: is('mute') ? 0 : nowMs };
+    const [presence, ended] = [
+      is('offline') || is('silent') ? 'offline' : 'online',
+      is('restarted') ? [restart] : [],
+    ] as const;
+    return is('unheard')
+      ? []
+      : { id, position: written, applied, presence, isSilent: is('silent'), ended, heardAt: is('mute') ? 0 : nowMs };
   });
 }
 

@@ -80,6 +80,10 @@ export class Liveness {
     return unansweredMs > this.answerMs + (open.mayBeQueued ? slowLinkGraceMs : graceMs);
   }
 
+  isUnheardSinceOutage({ silentSince }: Seen): boolean {
+    return silentSince <= this.#silenceCountsFrom - this.#options.reconnectGraceMs;
+  }
+
   /** The time in which a live router answers a request. */
   get answerMs(): number {
     return this.#options.heartbeatMs * this.#options.heartbeatsMissedMax;

@@ -317,6 +317,7 @@ export class Presence {
         this.#liveness.expectReport(seen, this.#lifted(seen, { position: seen.position }).position, model);
       if (!this.#liveness.isGone(seen)) continue;
       seen.online = false;
+      seen.isLostInOutage = this.#liveness.isUnheardSinceOutage(seen);
       this.#changed(seen);
     }
   }

@@ -47,6 +47,8 @@ export interface Seen {
   entities: number | null;
   refused: WireError | null;
   left: boolean;
+  /** Whether it last went offline without having been heard since this member's own outage. */
+  isLostInOutage: boolean;
   counters: Readonly<Record<string, number>>;
   /**
    * The controller's positions of the model and of the list of controllers at the router's last heartbeat. The router
@@ -141,6 +143,7 @@ export function newRecord(id: string, heardAt: number, silentSince: number): See
     entities: null,
     refused: null,
     left: false,
+    isLostInOutage: false,
     counters: {},
     expected: { model: null, endpoints: null },
     told: null,

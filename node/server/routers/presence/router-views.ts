@@ -23,6 +23,8 @@ export interface Progress extends Pick<RouterView, 'id' | 'position' | 'applied'
   /** Time of the router's last message, on a monotonic clock. */
   readonly heardAt: number;
   readonly presence: PresenceState;
+  /** Set if it is offline, and neither a goodbye, a refusal nor this member's own loss of NATS explains that. */
+  readonly isSilent?: boolean;
   /** Present if the router was online when it was disabled, and has come for its refusal (`isTold`) or still may. */
   readonly disabling?: { readonly position: Position; readonly isTold: boolean } | undefined;
 }
@@ -49,6 +51,7 @@ export function progressOf(
     heardAt,
     position: differs ? null : position,
     ended,
+    ...(presence === 'offline' && !seen.left && seen.refused === null && !seen.isLostInOutage && { isSilent: true }),
     ...(keepaliveMs !== undefined && { keepaliveMs }),
     ...(disabling && (disabling.isTold || liveness.listenedMs - disabling.atMs <= liveness.answerMs) && { disabling }),
     ...(seen.directed && { lift }),

@@ -108,7 +108,11 @@ export class AgentTrial {
     if (code !== 0) return mustSucceed ? site.violate('harmless change fails', output) : undefined;
     this.#checkSuccess();
     const down = harmed().filter((router) => !this.#troubled.has(router));
-    if (down.length > 0) site.violate('success despite harm', `${down.map(({ id }) => id).join(', ')} served before`);
+    // Indirect harm to one router among three or more is only named.
+    const isBackground =
+      down.length === 1 && this.#routers.length > 2 && output.includes(`without the change (${down[0]?.id}`);
+    if (down.length > 0 && !isBackground)
+      site.violate('success despite harm', `${down.map(({ id }) => id).join(', ')} served before`);
   }
 
   async #untilMoved(count: number): Promise<void> {

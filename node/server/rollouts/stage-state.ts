@@ -1,0 +1,97 @@
+/**
+ * The facts from which a stage is decided, and the possible decisions.
+ *
+ * A *subject* is something that needs a canary of its own: a shared config, the configs of one sort, or the change as a
+ * whole. It is *tested* once a router is good with it, and the router's files have changed.
+ */
+import type { Condition, RouterState } from './router-state.js';
+
+/** The subject of all routers that get new data. If there are none, every router has it. */
+export const wholeChange = 'the change';
+
+export interface Router {
+  readonly id: string;
+  readonly stage: number;
+  readonly condition: Condition;
+  readonly subjects: readonly string[];
+  /** By its last report. Undefined without a health check. */
+  readonly isHealthy: boolean | undefined;
+}
+
+/** A router of the stages so far. */
+export interface GivenRouter extends Router {
+  readonly state: RouterState;
+  readonly isExcused: boolean;
+  /** Whether it was unhealthy when it got the change, or is outside the rollout, and has not recovered since. */
+  readonly isIllWithoutChange: boolean;
+  /** Whether a router with a fault still has time to apply the change and to recover. */
+  readonly hasTime: boolean;
+  /** False if the change has not reached its program, or has left its files as they were. */
+  readonly runsChange: boolean;
+  /** Those of its subjects that it tests if it is good, and those that it has rendered to the same files as before. */
+  readonly tests: readonly string[];
+  readonly renders: readonly string[];
+}
+
+/** A router of a later stage. `able` means that it is online, and can get its data early. */
+export interface LaterRouter extends Router {
+  readonly presence: 'able' | 'online' | 'unknown' | 'offline';
+}
+
+export interface StageFacts {
+  readonly stage: number;
+  readonly given: readonly GivenRouter[];
+  readonly later: readonly LaterRouter[];
+  /** The number of routers that are online, or have got the change. */
+  readonly fleetSize: number;
+  /** The watched routers that have fallen silent without the change, and the number of all watched ones. */
+  readonly silent: readonly string[];
+  readonly onlineAtStart: number;
+  /** The routers that have joined the stage last. */
+  readonly latest: readonly string[];
+  readonly hasPassed: boolean;
+  /** Whether a router of the stage was revoked, retired or given other configs. */
+  readonly hasLostCanary: boolean;
+  /** Whether the rollout replaces one that stood still, because routers could not return to the earlier data. */
+  readonly followsHalt: boolean;
+  /** Whether the routers have had their time to apply the change. */
+  readonly isOverdue: boolean;
+  readonly tolerate: string | undefined;
+  /** The planned size of the first stage, and the number of routers that may join this stage at a time. */
+  readonly firstSize: number;
+  readonly roundSize: number;
+  /** The number of routers that the rollout policy lets a change reach untried. */
+  readonly untriedMax: number;
+}
+
+export interface StageFailure {
+  readonly type: 'fail';
+  readonly routers: readonly string[];
+  /** The rollout is undone, unless there are routers from which that could take a fix away. */
+  readonly spared: readonly string[];
+  /** Whether further reports of the same harm would turn the halt into an undo. */
+  readonly isProvisional: boolean;
+}
+
+export type StageDecision =
+  | { readonly type: 'wait' }
+  /** These routers have failed within the tolerance. The stage is decided again without them. */
+  | { readonly type: 'excuse'; readonly routers: readonly string[] }
+  | StageFailure
+  /** These routers try the change next. If routers of the stage have changed, the bake time comes first. */
+  | { readonly type: 'add'; readonly routers: readonly string[]; readonly bakesFirst: boolean }
+  /** The stage passes after the bake time. The `untried` routers are offline, and nobody has tested their data. */
+  | { readonly type: 'pass'; readonly untried: readonly string[] };
+
+/** A router that was unhealthy before may be restarting for that cause, so its silence gets the whole timeout. */
+export function isUndecided({ state, condition, isHealthy }: GivenRouter): boolean {
+  return state.type === 'pending' || (state.type === 'unknown' && condition.wasUnhealthy && isHealthy !== true);
+}
+
+export function isWorse(router: GivenRouter): boolean {
+  return router.state.type === 'harmed' || (router.state.type === 'unknown' && !isUndecided(router));
+}
+
+export function isAsBefore({ state }: GivenRouter, by?: 'rejection'): boolean {
+  return state.type === 'as before' && (by === undefined || state.by === by);
+}
