@@ -99,7 +99,7 @@ export async function applyFiles(context: CommandContext, given: ApplyOptions): 
       retry: given.retry,
       guardsServices: true,
     });
-    if (unfinished && replacement) out.warn(clean(replacementNotice(unfinished)));
+    if (unfinished && replacement) out.warn(clean(replacementNotice(unfinished, writePlan.staged?.planned)));
     const { staged, stopping = [], lostServices: lost } = writePlan;
     // A rerun with stages has nothing to write, and must not succeed while routers reject what the files say.
     const waiting = staging !== null && writes.length === 0 ? { ...given, wait: true } : given;

@@ -3,6 +3,9 @@ import type { StagedRollout, StageProgress } from '../../messaging/wire/schemas/
 import type { ReportPolling } from './poll-reports.js';
 
 export type DriveEvent =
+  /** Routers of a replaced rollout return to the stable data. Those that fail with it join the first stage. */
+  | { readonly type: 'return'; readonly routers: readonly string[] }
+  | { readonly type: 'return-failed'; readonly routers: readonly string[] }
   | { readonly type: 'roll-call' }
   | { readonly type: 'stage'; readonly rollout: StagedRollout }
   | { readonly type: 'progress' | 'passed'; readonly rollout: StagedRollout; readonly progress: StageProgress }

@@ -61,8 +61,9 @@ export async function followLeader(
   const { signal, onEvent, detach, untilStage = Infinity } = options;
   const isOver = (now: StagedRollout): boolean => !isUnfinished(now) || (isPaused(now) && now.stage >= untilStage);
   let known: StagedRollout = { ...begun, passed: begun.stage - 1, drive: undefined };
+  if (begun.stage === 0 && begun.returning) onEvent?.({ type: 'return', routers: begun.returning });
   // The leader may still be finding out which routers of the first stage are alive.
-  onEvent?.(begun.stage === 0 ? { type: 'roll-call' } : { type: 'stage', rollout: begun });
+  else onEvent?.(begun.stage === 0 ? { type: 'roll-call' } : { type: 'stage', rollout: begun });
   while (!isOver(known)) {
     // The pauses start short again after each step, and when the bake time is over.
     let wasBaking = false;
@@ -96,7 +97,8 @@ function eventsBetween(before: StagedRollout, now: StagedRollout): readonly Driv
     const [rollout, routers] = [{ ...now, stage }, now.results?.find((result) => result.stage === stage)?.routers];
     if (stage > before.stage) events.push({ type: 'stage', rollout });
     const added = earlyRouters(now, stage).slice(earlyRouters(before, stage).length);
-    if (added.length > 0) events.push({ type: 'canaries', routers: added });
+    if (added.length > 0)
+      events.push({ type: before.stage === 0 && before.returning ? 'return-failed' : 'canaries', routers: added });
     if (routers !== undefined && stage > (before.passed ?? 0))
       events.push({ type: 'passed', rollout, progress: { state: 'passed', bakeLeftMs: 0, routers } });
   }

@@ -9,18 +9,24 @@ import { clean } from '../presentation/text.js';
 import type { StagePlan } from './stage-plan.js';
 
 export function planLines(
-  { plan, unstaged, unable, unhealthy, stopped, repeated }: StagePlan,
+  { plan, unstaged, unable, unhealthy, stopped, repeated, holders }: StagePlan,
   { bakeMs, tolerate }: { readonly bakeMs: number; readonly tolerate?: string | undefined },
 ): readonly string[] {
   const sizes = plan.stages.map((routers) => formatCount(routers.length)).join(' + ');
   const routers = plan.stages.flat().length === 1 ? 'router' : 'routers';
   const names = unstaged.map(({ kind, entity }) => `${kind} ${clean(entity.name)}`);
+  const { returning = [], untried = [] } = holders ?? {};
   const note = (listed: readonly string[], text: string) =>
     listed.length === 0 ? [] : [`${text}: ${namesText(listed, listed.length)}`];
   return [
     `${plural(plan.stages.length, 'stage')} (${sizes} ${routers}), ${bakeText(bakeMs)}`,
     ...(tolerate === undefined ? [] : [toleranceText(plan.stages, tolerate)]),
     ...(repeated === undefined ? [] : [clean(repetitionText(repeated))]),
+    ...note(returning, 'first returned to the stable data; those that fail with it join the first stage'),
+    ...note(
+      untried,
+      `the first stage gives untried data to ${plural(untried.length, 'router')} of the stalled rollout`,
+    ),
     ...note(names, 'not staged, and written for all routers with the last stage'),
     ...note(unable, 'in the last stage, because their programs do not take part in stages'),
     ...note(stopped, 'disabled, deleted or left without a config; their stage cannot notice if that does harm'),

@@ -28,6 +28,7 @@ import type { Change } from './edit-plan.js';
 import { type LostServices, lossText, lostServices } from './lost-services.js';
 import { atOnceRefusal, impactOf, mayServeByHand, planWithinPolicy, usesStages } from './policy.js';
 import { conflictError, nounOf } from './refusal-text.js';
+import { planWithReturn } from './replace.js';
 import { fleetOf } from './split-stages.js';
 import type { StagePlan } from './stage-plan.js';
 import { requireStages, type UnfinishedRollout, unfinishedRollout } from './start.js';
@@ -124,7 +125,8 @@ export async function planWrite(state: RolloutState, change: Change, options: Wr
     return withLoss(atOnce);
   const failures = replacement?.failures ?? (await readFailures(state));
   try {
-    const planned = planWithinPolicy({ ...input, failures, holders: replacement?.holders });
+    const attempt = { ...input, failures, holders: replacement?.holders };
+    const planned = planWithReturn(attempt) ?? planWithinPolicy(attempt);
     if (planned === null && replacement && state.unfinished) throw conflictError(state.unfinished.rollout);
     if (planned === null) {
       const note = 'No stages: the change concerns no router that has connected and stays in service.';

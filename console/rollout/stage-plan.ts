@@ -41,6 +41,12 @@ export interface Replacement {
   /** The routers that have had the stalled change, and those of them that run its staged data. */
   readonly reached: readonly string[];
   readonly holders: readonly string[];
+  /** The holders that get data which is neither the stalled nor the stable data. */
+  readonly untried: readonly string[];
+  /** The routers that were unhealthy when they got the stalled change. */
+  readonly wereUnhealthy: readonly string[];
+  /** Whether the leader would return holders to the stable data. */
+  readonly allowsReturn: boolean;
   readonly failures: readonly FailedChange[];
 }
 
@@ -51,6 +57,8 @@ export interface StageInput extends FleetChange {
   /** The routers that their own step leaves without any service. */
   readonly cutOff?: readonly string[];
   readonly replacement?: Replacement;
+  /** Whether the holders of a replaced rollout's data keep their stages, instead of all going first. */
+  readonly returnsHolders?: boolean;
   readonly repeated?: RepeatedChange | undefined;
 }
 
@@ -65,6 +73,8 @@ export interface StagePlan {
   readonly repeated?: RepeatedChange | undefined;
   /** Routers in service that the change leaves without a config that they run. No health check can object to that. */
   readonly stopped: readonly string[];
+  /** Of the routers with a replaced rollout's data: those that return to the stable data, and those that get untried data. */
+  readonly holders?: Readonly<Record<'returning' | 'untried', readonly string[]>>;
 }
 
 type Placement =
@@ -130,7 +140,7 @@ export function planStages(given: StageInput): StagePlan | null {
     losers.filter((id) => !effects.has(id)),
     cutOff,
   );
-  const stages = withFirst(new Set(input.replacement?.holders), ordered);
+  const stages = withFirst(new Set(input.returnsHolders ? [] : input.replacement?.holders), ordered);
   const writes = assignStages(placed, stages);
   const plan = { stages, writes };
   refuseLargePlan(plan, withoutStages);
@@ -146,7 +156,13 @@ export function planStages(given: StageInput): StagePlan | null {
     unhealthy,
     stopped,
     repeated: input.repeated,
+    ...(input.replacement && { holders: holdersIn(stages, input.replacement) }),
   };
+}
+
+function holdersIn(stages: RolloutPlan['stages'], { holders, untried }: Replacement) {
+  const [first, later] = [new Set(stages[0]), new Set(stages.slice(1).flat())];
+  return { returning: holders.filter((id) => later.has(id)), untried: untried.filter((id) => first.has(id)) };
 }
 
 /** Orders the routers by how much they can show as canaries, and by how little is lost if they fail. */

@@ -59,6 +59,10 @@ export async function followRollout(
       print(`  ${out.style('bad', '✖')} ${clean(event.reason)}`);
     } else if (event.type === 'roll-call') {
       print(`  ${rollCallText}`);
+    } else if (event.type === 'return') {
+      print(`  returning to the stable data, for one bake time: ${namesText(event.routers, event.routers.length)}`);
+    } else if (event.type === 'return-failed') {
+      print(`  adding the routers that fail with the stable data: ${namesText(event.routers, event.routers.length)}`);
     } else if (event.type === 'stage') {
       const early = new Set(earlyRouters(event.rollout));
       const added = (stages[event.rollout.stage - 1] ?? []).filter((id) => !early.has(id));

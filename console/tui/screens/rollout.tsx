@@ -123,6 +123,7 @@ function stateSpans({ rollout, driven, progress }: RolloutView, nowMs: number): 
       'info',
       `Paused${pausedText(rollout, nowMs)}: the stage has passed${excused}. The palette can continue it.`,
     );
+  if (rollout.returning && rollout.stage === 0) return line('info', 'routers are returning to the stable data');
   if (rollout.stage === 0) return line('info', rollCallText);
   return line('info', progress === null ? 'writing' : stageStateText(progress) + excused);
 }

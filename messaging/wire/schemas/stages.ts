@@ -63,7 +63,8 @@ export const rolloutStartSchema = z.object({
   retry: z.boolean().optional(),
   /**
    * The id of a stalled rollout whose place this one takes. The plan must write each config that has staged data, and
-   * have all routers with such data in its first stage. Needs the feature `rollout-replacement`.
+   * have all routers with such data in its first stage, unless `stalled.allowsReturn` is set. Needs the feature
+   * `rollout-replacement`.
    */
   replaces: z.string().optional(),
   plan: rolloutPlanSchema,
@@ -152,6 +153,8 @@ export const stagedRolloutSchema = z.object({
   onlineAtStart: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
   /** The stalled rollout whose place this one has taken, with the revision of its record at that time. */
   replaced: z.object({ id: z.string(), title: z.string(), revision: z.int(), halted: z.boolean() }).optional(),
+  /** Before the first stage: the routers that are returning from the replaced rollout's data to the stable data. */
+  returning: z.array(z.string()).optional(),
   /** Set if a stage has failed, but an undo would take a fix from routers. The rollout then stands still. */
   halted: z.string().optional(),
   /** The routers that were failing when the undo began, or when the rollout came to stand still. */
@@ -214,7 +217,13 @@ export const rolloutViewSchema = z.object({
   /** The routers of each stage, and the entities that the rollout changes as `KIND/ID`. Only with `details`. */
   details: z.object({ stages: z.array(z.array(z.string())), entities: z.array(z.string()) }).optional(),
   /** Only with `details`: present if a new rollout may replace this one, with the failures that it would take over. */
-  stalled: z.object({ failures: z.array(failedChangeSchema) }).optional(),
+  stalled: z
+    .object({
+      failures: z.array(failedChangeSchema),
+      /** Whether routers with staged data may be in later stages. They then return to the stable data first. */
+      allowsReturn: z.boolean().optional(),
+    })
+    .optional(),
   /** Only with `policy`, and only if the feature `rollout-policy` is enabled. */
   policy: policyViewSchema.optional(),
 });

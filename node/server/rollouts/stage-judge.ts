@@ -20,6 +20,7 @@ import { isCutOff } from './cut-off.js';
 import type { JudgedStage } from './next-step.js';
 import { type Participants, participantsOf, type Stage } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
+import { returnStateOf } from './replacement.js';
 import { type Outcome, type ReportCounter, summaryOf } from './report-counter.js';
 import { decideStage } from './stage-decision.js';
 import { factsOf, type Observation, type ReportedRouter, type ReportedStage } from './stage-facts.js';
@@ -64,15 +65,8 @@ export class StageJudge {
   /** @param drives whether the caller keeps the bake time running */
   async judge(leading: JudgeContext, rollout: StagedRollout, plan: RolloutPlan, drives: boolean): Promise<JudgedStage> {
     const [{ reports, counter, policy }, { model }] = [leading, this.#storage];
-    const isCovered = this.#watch?.key === this.#keyOf(leading, rollout) && this.isDriven;
-    const watch = (isCovered && this.#watch) || this.#newWatch(leading, rollout);
-    if (drives) {
-      this.#watch = watch;
-      this.keepWatching();
-    }
-    // After a migration or a recovery, rejections can no longer be traced to the rollout's writes, so all of them count.
-    const written = rollout.position !== null && comparable(rollout.position, watch.position) ? rollout.position : null;
-    const { position, verdictOf } = await counter.verdicts(written ?? watch.position, written === null);
+    const watch = this.#watchOf(leading, rollout, drives);
+    const { position, verdictOf } = await verdictsOn(rollout, watch, counter);
     const [stage, nowMs] = [{ rollout, plan, model }, this.#clock.monotonicMs()];
     const key = [watch.key, rollout.written, formatPosition(lastChangeOf(requireMeta(model)))].join(' ');
     if (this.#participants?.key !== key)
@@ -90,6 +84,36 @@ export class StageJudge {
     return mustWait ? { ...judged, canaries: undefined } : judged;
   }
 
+  /** Null until the returning routers have had the stable data for the bake time. Then lists those that fail with it. */
+  async judgeReturn(leading: JudgeContext, rollout: StagedRollout): Promise<ReadonlySet<string> | null> {
+    const { reports, counter } = leading;
+    const watch = this.#watchOf(leading, rollout, true);
+    const { verdictOf } = await verdictsOn(rollout, watch, counter);
+    const [returning, nowMs] = [new Set(rollout.returning), this.#clock.monotonicMs()];
+    const seen = [...reports.progress((id) => returning.has(id))];
+    const { failed = [], returned = [] } = Object.groupBy(seen, (each) => returnStateOf(each, verdictOf(each)));
+    const answered = new Set([...failed, ...returned].map(({ id }) => id));
+    const awaited = [...returning].filter((id) => !answered.has(id) && reports.presence.mayBeOnline(id));
+    if (awaited.length > 0 && nowMs - watch.startedAtMs < (rollout.drive?.timeoutMs ?? 0)) {
+      watch.wait(nowMs);
+      if (watch.shouldPrompt(awaited.length, nowMs)) reports.prompt(awaited, 'heartbeat');
+      return null;
+    }
+    const { leftMs, unheard } = watch.bake(rollout.bakeMs, [...failed, ...returned], nowMs);
+    reports.prompt(unheard, 'heartbeat');
+    return leftMs > 0 || unheard.length > 0 ? null : new Set(failed.map(({ id }) => id));
+  }
+
+  #watchOf(leading: JudgeContext, rollout: StagedRollout, drives: boolean): StageWatch {
+    const isCovered = this.#watch?.key === this.#keyOf(leading, rollout) && this.isDriven;
+    const watch = (isCovered && this.#watch) || this.#newWatch(leading, rollout);
+    if (drives) {
+      this.#watch = watch;
+      this.keepWatching();
+    }
+    return watch;
+  }
+
   #newWatch(leading: JudgeContext, rollout: StagedRollout): StageWatch {
     const start = { atMs: this.#clock.monotonicMs(), position: lastChangeOf(requireMeta(this.#storage.model)) };
     return new StageWatch(this.#keyOf(leading, rollout), leading.reports.progress(), start);
@@ -99,6 +123,12 @@ export class StageJudge {
     const { timeline } = requireMeta(this.#storage.model).position;
     return [id, stage, earlyRouters({ early }).length, replica.leadership().term, timeline.id].join(' ');
   }
+}
+
+function verdictsOn(rollout: StagedRollout, watch: StageWatch, counter: ReportCounter) {
+  // After a migration or a recovery, rejections can no longer be traced to the rollout's writes, so all of them count.
+  const written = rollout.position !== null && comparable(rollout.position, watch.position) ? rollout.position : null;
+  return counter.verdicts(written ?? watch.position, written === null);
 }
 
 /** Also returns the routers whose reports are `awaited`, and those that are `unheard` since the bake time ended. */

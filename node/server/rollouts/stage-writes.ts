@@ -5,7 +5,7 @@
 
 import { keyTags, revokedTag } from '../../../messaging/rules/registers/revocation.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { automaticIdSuffix, nthRequestId } from '../../../messaging/wire/identifiers.js';
+import { automaticIdSuffix, nthRequestId, revertIdPrefix } from '../../../messaging/wire/identifiers.js';
 import { configIdsOf, type NextData, nextOfConfig } from '../../../messaging/wire/kinds/config.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { withoutField } from '../../../messaging/wire/kinds/kind.js';
@@ -90,6 +90,22 @@ export class StageWrites {
     }
     await this.#writeAll(batch);
     if (stage < this.#plan.stages.length) await this.#widen();
+  }
+
+  /**
+   * Takes the staged data of the rollout `replaced` from these routers. The writes count as an automatic undo of that
+   * rollout, so a router that fails with the stable data goes back to what worked.
+   */
+  async returnToStable(replaced: string, returning: ReadonlySet<string>): Promise<void> {
+    const undo = revertIdPrefix + replaced;
+    for (const [at, { kind, id }] of this.#plan.writes.entries()) {
+      const next = kind === 'config' ? nextOfConfig(this.#deps.model.get(kind, id) ?? { spec: {} }) : undefined;
+      if (!next?.routers.some((router) => returning.has(router))) continue;
+      const routers = next.routers.filter((router) => !returning.has(router));
+      const command = this.#setNext(id, routers.length > 0 ? { ...next, routers } : null, at);
+      const requestId = nthRequestId(undo + automaticIdSuffix, at + 1);
+      await this.#deps.write({ ...command, requestId, partOf: partOfStamp(requestId, undo) });
+    }
   }
 
   /** Reverts the writes so far. Returns the changes that had to stay, each with the cause. */

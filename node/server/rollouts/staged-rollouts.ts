@@ -15,6 +15,7 @@ import { exposedTo, failuresAfter, failuresWith } from '../../../messaging/rules
 import { boundedCache, cached } from '../../../messaging/util/caches.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { revertIdPrefix } from '../../../messaging/wire/identifiers.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
@@ -36,9 +37,9 @@ import { changesBack, firstOf } from '../changes/past-changes.js';
 import type { EventPublisher } from '../publish/events.js';
 import { watchedAfterPause } from './cut-off.js';
 import { hasStalled, type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
-import { earlyWith, newcomersIn, type Stage, withCanaries } from './participants.js';
+import { earlyWith, newcomersIn, participantsOf, type Stage, withCanaries } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
-import { failuresOfStalled, replacementOf } from './replacement.js';
+import { allowsReturn, failuresOfStalled, laterHoldersIn, replacementOf } from './replacement.js';
 import { RollCall } from './roll-call.js';
 import { conditionsWith } from './router-state.js';
 import { type JudgeContext, StageJudge } from './stage-judge.js';
@@ -147,6 +148,7 @@ export class StagedRollouts {
         throw new QuorateError('invalid-request', `stage ${stage} is not the next stage of the rollout`);
       }
       if (stage > rollout.stage) rollout = await this.#permitted(leading, rollout, stage);
+      if (rollout.stage === 0) rollout = await this.#beginReturn(leading, rollout);
       if (isGateRaised(this.#storage.model, 'rollout-policy')) {
         const drivers = [...new Set([leading.by, ...(rollout.drivers ?? [])])].slice(0, driversMax);
         // A client of 0.4.0 knows no pause, and drives to the end.
@@ -162,6 +164,7 @@ export class StagedRollouts {
         });
       }
       const isLeftToLeader = drive !== undefined && rollout.drive !== undefined && rollout.stage === 0;
+      if (isLeftToLeader && rollout.returning !== undefined) return rollout;
       if (isLeftToLeader && this.#awaitsRollCall(leading, rollout, { type: 'write', stage })) return rollout;
       return stage < rollout.stage ? rollout : this.#writeThrough(leading, rollout, stage);
     });
@@ -198,7 +201,9 @@ export class StagedRollouts {
     const stalled = details ? this.#stalled(leading) : undefined;
     const more = {
       ...(details && { details: { stages, entities: writes.map(entityKey) } }),
-      ...(stalled && { stalled: { failures: this.#failuresOf(stalled, leading) } }),
+      ...(stalled && {
+        stalled: { failures: this.#failuresOf(stalled, leading), allowsReturn: allowsReturn(rollout) },
+      }),
     };
     return { rollout, driven: this.#isDriven(rollout), progress: judged?.progress ?? null, ...more };
   }
@@ -237,6 +242,11 @@ export class StagedRollouts {
   /** Takes all steps that are due. Returns the judgement of the stage at which the rollout then waits. */
   async #drive(leading: LeaderContext, id: string): Promise<JudgedStage | null> {
     for (let rollout = this.#record(); rollout?.id === id && isUnfinished(rollout); rollout = this.#record()) {
+      if (rollout.state === 'running' && rollout.stage === 0 && rollout.returning !== undefined) {
+        const failed = await this.#judge.judgeReturn(leading, rollout);
+        if (failed === null) return null;
+        rollout = await this.#endReturn(leading, rollout, failed);
+      }
       const judged = await this.#judged(leading, rollout, true);
       const step = nextStep(rollout, judged);
       if (step.type === 'wait') return judged;
@@ -251,6 +261,27 @@ export class StagedRollouts {
       });
     }
     return null;
+  }
+
+  /** Rule 7: routers of later stages give up the data of the replaced rollout. */
+  async #beginReturn(leading: LeaderContext, given: StagedRollout): Promise<StagedRollout> {
+    const [{ replaced }, { model }] = [given, this.#storage];
+    if (replaced === undefined) return given;
+    const returning = given.returning ?? laterHoldersIn({ rollout: given, plan: this.#planOf(given), model });
+    if (returning.length === 0) return given;
+    // The record comes first, because the model no longer names these routers after the writes.
+    const rollout = await this.#update(leading, given, { returning });
+    await this.#writesOf(leading, rollout).returnToStable(replaced.id, new Set(returning));
+    return this.#update(leading, rollout, { position: await this.#lastWrite(revertIdPrefix + replaced.id) });
+  }
+
+  /** The routers that have `failed` with the stable data join the first stage. */
+  #endReturn(leading: LeaderContext, rollout: StagedRollout, failed: ReadonlySet<string>): Promise<StagedRollout> {
+    const stage = { rollout, plan: this.#planOf(rollout), model: this.#storage.model };
+    const joining = participantsOf(stage, leading.reports.isInService).routers.filter(({ id }) => failed.has(id));
+    const early = joining.length > 0 ? earlyWith({ ...rollout, stage: 1 }, joining) : undefined;
+    const stages = this.#planOf({ ...rollout, early }).stages.map((ids) => ids.length);
+    return this.#update(leading, rollout, { returning: undefined, early, stages });
   }
 
   #awaitsRollCall({ reports, replica }: LeaderContext, rollout: StagedRollout, step: RolloutStep): boolean {
@@ -331,11 +362,12 @@ export class StagedRollouts {
           })
         : given;
     const kept = await this.#writesOf(leading, rollout).undo();
-    const position = await this.#lastWrite(rollout);
+    const position = await this.#lastWrite(writerOf(rollout));
     const plan = this.#planOf(rollout);
     const failures = failuresWith(rollout, plan, leading.policy.changeOf(plan));
     return this.#update(leading, rollout, {
       state: 'undone',
+      returning: undefined,
       healthyElsewhere: undefined,
       onlineAtStart: undefined,
       position,
@@ -379,12 +411,16 @@ export class StagedRollouts {
     this.#judge.restart(leading, { ...rollout, stage });
     if (stage > rollout.stage) {
       const added = this.#planOf(rollout).stages.slice(rollout.stage, stage).flat();
-      rollout = await this.#update(leading, rollout, { stage, ...this.#conditionsWith(leading, rollout, added) });
+      rollout = await this.#update(leading, rollout, {
+        stage,
+        returning: undefined,
+        ...this.#conditionsWith(leading, rollout, added),
+      });
     }
     if (rollout.written === stage) return rollout;
     await this.#writesOf(leading, rollout).writeStage();
     this.#judge.keepWatching();
-    return this.#update(leading, rollout, { written: stage, position: await this.#lastWrite(rollout) });
+    return this.#update(leading, rollout, { written: stage, position: await this.#lastWrite(writerOf(rollout)) });
   }
 
   #conditionsWith({ reports }: LeaderContext, rollout: StagedRollout, joining: readonly string[]) {
@@ -403,8 +439,8 @@ export class StagedRollouts {
   }
 
   /** Position of the newest write of the rollout or of its undo. The model's newest change may be somebody else's. */
-  async #lastWrite(rollout: StagedRollout): Promise<Position | null> {
-    const row = await firstOf(changesBack(this.#storage.model, { requestText: writerOf(rollout) }));
+  async #lastWrite(writer: string): Promise<Position | null> {
+    const row = await firstOf(changesBack(this.#storage.model, { requestText: writer }));
     return row === undefined ? null : positionOfRow(requireMeta(this.#storage.model), row.index);
   }
 

@@ -34,6 +34,7 @@ test.serial('the routers of a stalled rollout get the corrected data first, and 
   const dry = await quorate(`apply -f ${fleet(82)} --dry-run`);
   t.regex(dry.stderr, /replaces the rollout of config web .* stands still/);
   t.regex(dry.stdout, /2 stages \(2 \+ 1 routers\)/);
+  t.regex(dry.stdout, /untried data to 2 routers/);
   t.truthy((await record())?.halted);
 
   const { code, stderr } = await quorate(`apply -f ${fleet(82)}`);
