@@ -37,8 +37,9 @@ export class StabilityWatch {
   readonly #hooks: StabilityHooks;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #silences = new RecentMaximum(calmAfterMs);
-  readonly #processorStalls = new RecentMaximum(instabilityWindowMs);
-  readonly #diskStalls = new RecentMaximum(instabilityWindowMs);
+  readonly #processorStalls = new RecentMaximum(calmAfterMs);
+  readonly #diskStalls = new RecentMaximum(calmAfterMs);
+  readonly #longStalls = new RecentMaximum(instabilityWindowMs);
   readonly #settledAtMs: number;
   #tickedAtMs = 0;
   /** Time spent in blocking syncs since the last tick. */
@@ -107,9 +108,14 @@ export class StabilityWatch {
     const nowMs = this.#hooks.clock.monotonicMs();
     const gapMs = nowMs - this.#tickedAtMs;
     if (gapMs >= 0.75 * this.#hooks.electionTimeoutMs && this.#tickedAtMs >= this.#settledAtMs)
-      (this.#syncedMs >= gapMs / 2 ? this.#diskStalls : this.#processorStalls).add(gapMs, nowMs);
+      this.#stallsLike(gapMs).add(gapMs, nowMs);
     this.#tickedAtMs = nowMs;
     this.#syncedMs = 0;
+  }
+
+  #stallsLike(gapMs: number): RecentMaximum {
+    if (gapMs > allowanceMsMaxOf(this.#hooks.electionTimeoutMs)) return this.#longStalls;
+    return this.#syncedMs >= gapMs / 2 ? this.#diskStalls : this.#processorStalls;
   }
 
   get longestSilenceMs(): number {
@@ -122,6 +128,7 @@ export class StabilityWatch {
       silenceMs: this.longestSilenceMs,
       processorStallMs: this.#processorStalls.at(nowMs),
       diskStallMs: this.#diskStalls.at(nowMs),
+      longStallMs: this.#longStalls.at(nowMs),
       elections: this.#electedAtMs.filter((atMs) => nowMs - atMs < instabilityWindowMs).length,
     };
   }

@@ -116,10 +116,12 @@ const instabilitySchema = z.object({
   addedMs: z.number(),
   /** The longest silence that this member has seen in five minutes, of a voter that was alive all along. */
   silenceMs: z.number(),
-  /** The longest time in ten minutes for which this process stood still, apart from syncs. */
+  /** The longest time in five minutes for which this process stood still, apart from syncs. */
   processorStallMs: z.number(),
-  /** The longest time in ten minutes for which syncs blocked this process. */
+  /** The longest time in five minutes for which syncs blocked this process. */
   diskStallMs: z.number(),
+  /** The longest stall in ten minutes that exceeded ten election timeouts. The two fields above leave those out. */
+  longStallMs: z.number(),
   /** Number of elections in ten minutes that were not transfers. */
   elections: z.int(),
 });

@@ -21,7 +21,10 @@ export interface SyncWatchHooks {
  */
 const blockingMsMax = 25;
 const backgroundForMs = 60_000;
-/** The disk counts as slow after `slowSyncsMin` consecutive syncs of this length, or after one sync of `verySlowMs`. */
+/**
+ * The disk counts as slow after `slowSyncsMin` consecutive syncs of this length, or after one sync of `verySlowMs`. If
+ * that one blocked the process, a second slow one must confirm it, because a pause of the process looks the same.
+ */
 const slowMs = 100;
 const slowSyncsMin = 3;
 const verySlowMs = 1_000;
@@ -29,10 +32,16 @@ const verySlowMs = 1_000;
 const calmMs = 3_000;
 const lookEveryMs = 250;
 
+interface RunningSync {
+  readonly atMs: number;
+  /** How often the watch has looked since. A process that is paused does not look. */
+  looks: number;
+}
+
 export class SyncWatch {
   readonly #hooks: SyncWatchHooks;
-  /** Start times of the syncs that have not returned yet, oldest first. */
-  readonly #running = new Set<{ readonly atMs: number }>();
+  /** The syncs that have not returned yet, oldest first. */
+  readonly #running = new Set<RunningSync>();
   /** Durations of the last syncs. */
   readonly #recent: number[] = [];
   #backgroundUntilMs = Number.NEGATIVE_INFINITY;
@@ -58,8 +67,14 @@ export class SyncWatch {
 
   /** Duration of the slowest recent sync; 0 if all were fast. */
   get syncMs(): number {
-    const longestMs = Math.max(this.runningMs, ...this.#recent);
+    const longestMs = Math.max(this.#watchedMs(...this.#running), ...this.#recent);
     return longestMs < slowMs ? 0 : Math.round(longestMs);
+  }
+
+  /** The longest time for which one of these syncs has run, without the pauses of the process. */
+  #watchedMs(...syncs: readonly RunningSync[]): number {
+    const nowMs = this.#hooks.clock.monotonicMs();
+    return Math.max(0, ...syncs.map(({ atMs, looks }) => Math.min(nowMs - atMs, (looks + 2) * lookEveryMs)));
   }
 
   /** Records a finished sync. */
@@ -76,12 +91,15 @@ export class SyncWatch {
   /** Measures a sync that runs in the background, and resolves to its duration. */
   async measure(sync: Promise<void>): Promise<number> {
     const { clock } = this.#hooks;
-    const began = { atMs: clock.monotonicMs() };
+    const began = { atMs: clock.monotonicMs(), looks: 0 };
     this.#running.add(began);
     this.#judge();
-    await sync.finally(() => this.#running.delete(began));
+    await sync.finally(() => {
+      this.#judge();
+      this.#running.delete(began);
+    });
     const durationMs = clock.monotonicMs() - began.atMs;
-    this.note(durationMs);
+    this.note(this.#watchedMs(began));
     return durationMs;
   }
 
@@ -98,13 +116,15 @@ export class SyncWatch {
     this.#stopLooking ??= clock.every(lookEveryMs, () => this.#look());
     const slowSyncs = this.#recent.filter((durationMs) => durationMs >= slowMs).length;
     const isCalm = this.syncMs === 0 && clock.monotonicMs() - this.#lastSlowAtMs >= calmMs;
-    const isSlow = this.#isSlow ? !isCalm : slowSyncs >= slowSyncsMin || this.syncMs >= verySlowMs;
+    const isVerySlow = (slowSyncs > 1 ? this.syncMs : this.#watchedMs(...this.#running)) >= verySlowMs;
+    const isSlow = this.#isSlow ? !isCalm : slowSyncs >= slowSyncsMin || isVerySlow;
     if (isSlow === this.#isSlow) return;
     this.#isSlow = isSlow;
     changed(isSlow, this.syncMs);
   }
 
   #look(): void {
+    for (const sync of this.#running) sync.looks += 1;
     this.#judge();
     if (this.#running.size > 0) return;
     if (this.#isSlow || this.syncMs > 0) return void this.#probe();

@@ -15,3 +15,45 @@ test('syncs move off the main thread on a slow disk, but not for occasional slow
   t.true(prefersBackgroundAfter(1, 30, 30, 30));
   t.true(prefersBackgroundAfter(100));
 });
+
+function watchWithTime() {
+  const seen = { nowMs: 0, wasSlow: false, look: (): void => undefined };
+  const every = (_everyMs: number, look: () => void) => {
+    seen.look = look;
+    return () => undefined;
+  };
+  const watch = new SyncWatch({
+    clock: { ...clockAt(() => seen.nowMs), every },
+    probe: undefined,
+    changed: (isSlow) => {
+      seen.wasSlow ||= isSlow;
+    },
+    failed: () => undefined,
+  });
+  return { seen, watch };
+}
+
+test('one long sync that blocked the process may be a pause, until a second slow one confirms it', (t) => {
+  const { seen, watch } = watchWithTime();
+  watch.note(1_800);
+  t.false(seen.wasSlow);
+  watch.note(150);
+  t.true(seen.wasSlow);
+});
+
+for (const [looks, isSlow] of [
+  [1, false],
+  [6, true],
+] as const)
+  test(`a background sync of 1.5 s in which the process ran ${looks} times is ${isSlow ? 'slow' : 'a pause'}`, async (t) => {
+    const { seen, watch } = watchWithTime();
+    const sync = Promise.withResolvers<void>();
+    const measured = watch.measure(sync.promise);
+    for (let look = 0; look < looks; look += 1) {
+      seen.nowMs += 1_500 / looks;
+      seen.look();
+    }
+    sync.resolve();
+    await measured;
+    t.is(seen.wasSlow, isSlow);
+  });
