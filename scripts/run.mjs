@@ -30,6 +30,7 @@ const programs = {
     workflows: { file: 'dist/test/faults/workflow-kills/main.js' },
     simulate: { file: 'dist/test/faults/simulator/main.js' },
     advice: { file: 'dist/test/faults/simulator/advice/main.js' },
+    noise: { file: 'dist/test/faults/simulator/noise/main.js' },
     chaos: { file: 'dist/test/faults/chaos/main.js' },
     kill: { file: 'dist/test/faults/kill/main.js' },
     fuzz: { file: 'dist/test/faults/fuzz/main.js' },

@@ -16,10 +16,10 @@ function backgroundMaxOf(fleetSize: number): number {
  * these four are background. A fifth, which was healthy when it got the change, is harmed. If two more fall ill outside
  * the rollout, the six are no longer background, and seven routers have failed.
  */
-export function backgroundIn({ given, fleetSize }: StageFacts): readonly GivenRouter[] {
+export function backgroundIn({ given, fleetSize, illAhead }: StageFacts): readonly GivenRouter[] {
   const ill = given.filter((each) => each.isIllWithoutChange && (isWorse(each) || isUndecided(each)));
   const failing = ill.filter(({ state, hasTime }) => state.type !== 'pending' || !hasTime);
-  if (failing.length > backgroundMaxOf(fleetSize)) return [];
+  if (failing.length + illAhead > backgroundMaxOf(fleetSize)) return [];
 
   // Other routers must confirm the data that such a router has, or still be trying it.
   const witnesses = given.filter(({ isExcused }) => !isExcused);

@@ -108,6 +108,7 @@ export function factsOf(
   const sizeOf = (at: number): number => (plan.stages[at - 1]?.length ?? 0) - earlyRouters(rollout, at).length;
   const untriedMax = reservation?.limit ?? Infinity;
   const reached = new Set(given.flatMap(({ id, state }) => (state.type === 'offline' ? [] : id)));
+  const ahead = stage < plan.stages.length ? [...others.map(({ id }) => id), ...(rollout.healthyElsewhere ?? [])] : [];
   const othersOnline = [...reports.values()].filter(({ id, presence }) => presence !== 'offline' && !reached.has(id));
   return {
     stage,
@@ -115,6 +116,7 @@ export function factsOf(
     untriedMax,
     tolerate: rollout.tolerate,
     fleetSize: reached.size + othersOnline.length,
+    illAhead: ahead.filter((id) => isOnlineAndIll(reports.get(id)) && !conditionOf(id).wasUnhealthy).length,
     silent: silentWithoutChange(rollout, reports, reached),
     onlineAtStart: rollout.onlineAtStart?.count ?? 0,
     later: others.map((each) => ({ ...routerOf(each), presence: presenceOf(each) })),
@@ -126,6 +128,10 @@ export function factsOf(
     firstSize: sizeOf(1),
     roundSize: Math.min(sizeOf(1), sizeOf(stage), untriedMax),
   };
+}
+
+function isOnlineAndIll(router: Progress | undefined): boolean {
+  return router?.presence === 'online' && router.applied?.health?.healthy === false;
 }
 
 const pending: RouterVerdict = { state: 'pending' };

@@ -180,6 +180,7 @@ const table: readonly [title: string, Given, now: Fleet, outcome: string][] = [
   ],
   ['one that was healthy when it got the change is not', { rollout: last }, { sick: 'e' }, 'undo'],
   ['one outside the rollout is', { rollout: last }, { sick: 'z' }, 'late pass'],
+  ['those of later stages count too', { rollout: second, atStage: { sick: 'cd' } }, { sick: 'cd' }, 'late undo'],
   ['two of six are too many', { rollout: last, atStage: { sick: 'e' } }, { sick: 'ez' }, 'late undo'],
   ['in a fleet of two, the other router must not become unhealthy', { stages: 'a' }, { sick: 'z' }, 'late undo'],
   ['but only by the last stage', { rollout: second }, { sick: 'z' }, 'pass'],

@@ -505,3 +505,18 @@ test('a router counts as recently online for a day after its last message', (t) 
   presence.listened(2 * hourMs);
   t.is(presence.recentlyOnline, 1);
 });
+
+test('a router is silent unless it has said goodbye, or was lost during an outage of this member', (t) => {
+  const { presence } = new Member();
+  presence.listened(0);
+  for (const id of ['lost', 'left', 'silent']) presence.hello(hello(id), null, 0);
+  presence.listenAgain();
+  presence.listened(500);
+  presence.heartbeat(beat('left', { leaving: true }), standing, 500);
+  presence.heartbeat(beat('silent'), standing, 500);
+  for (let nowMs = 1_000; nowMs <= 30_000; nowMs += 500) presence.listened(nowMs);
+  t.deepEqual(
+    [...presence.progress(standing)].flatMap(({ id, isSilent }) => (isSilent ? id : [])),
+    ['silent'],
+  );
+});

@@ -52,7 +52,7 @@ export const rolloutPolicyCommand = defineCommand({
   settings: { ...policySettings, requestId: requestIdSetting, ...clientSettings, yes: yesSetting },
   examples: {
     'One router first, then a quarter, then all':
-      'quorate rollout policy set --stages 1,25%,100% --bake 1m --tolerate 2%',
+      'quorate rollout policy set --stages 1,25%,100% --bake 1m --tolerate 5%',
     'The policy, and who has changed it': 'quorate rollout policy show',
     'Remove the limit': 'quorate rollout policy clear',
   },
