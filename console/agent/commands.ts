@@ -3,13 +3,15 @@ import { promises } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { StepError } from '../../messaging/clients/router/config/config-handler.js';
 import type { RouterLog } from '../../messaging/clients/router/index.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
+import type { ApplyStep } from '../../messaging/wire/schemas/rollout.js';
 import { type FileSet, type FileVersion, sha256Of } from './file-version.js';
 import { checkFileRule, type Owner } from './machine-check.js';
 import type { SavedSet } from './record.js';
 import type { ApplyRule, FileRule } from './rule.js';
-import { runShell, type Shell, type ShellOptions, type ShellResult } from './shell.js';
+import { type Ending, endingText, runShell, type Shell, type ShellOptions, type ShellResult } from './shell.js';
 
 export interface RuleContext {
   readonly name: string;
@@ -34,6 +36,15 @@ const urgentRenderMinMs = 3_000;
 const newFileMode = 0o644;
 /** Leaves room for the words around the output, within the 256 characters of a reason. */
 const saidCharactersMax = 170;
+
+export class CommandError extends StepError {
+  readonly ending: Ending;
+
+  constructor(message: string, ending: Ending, step?: ApplyStep) {
+    super(message, step);
+    this.ending = ending;
+  }
+}
 
 export class RuleCommands {
   readonly paths: readonly string[];
@@ -96,7 +107,7 @@ export class RuleCommands {
       if (call.signal?.aborted) return false;
       this.#lastInput = undefined;
       const result = await this.#shell(render, { ...call, file: path, input: `${JSON.stringify(data)}\n` });
-      if (!result.isOk) return result.ending.startsWith('exit code');
+      if (!result.isOk) return result.ending.type === 'exit';
       if (sha256Of(result.output) !== files[path]?.sha256) return true;
     }
     return false;
@@ -130,25 +141,26 @@ export class RuleCommands {
 
   async health(call: Call): Promise<void> {
     const result = await this.#shell(this.#rule.health ?? 'true', call);
-    if (!result.isOk) throw new Error(endOf(result.said) || result.ending, { cause: result.ending });
+    if (!result.isOk) throw new CommandError(endOf(result.said) || endingText(result.ending), result.ending);
   }
 
   async #renderOne({ path, render }: FileRule, data: unknown, call: Call): Promise<Buffer> {
     if (render === undefined) return Buffer.from(`${JSON.stringify(data, null, 2)}\n`);
     const name = this.paths.length === 1 ? 'render' : `render of ${basename(path)}`;
-    const output = await this.#run(name, render, { ...call, file: path, input: `${JSON.stringify(data)}\n` });
+    const output = await this.#run('render', render, { ...call, file: path, input: `${JSON.stringify(data)}\n` }, name);
     // A pipeline whose first command fails still exits with 0, and most programs accept an empty file.
-    if (output.every((byte) => /\s/.test(String.fromCharCode(byte)))) throw new Error(`${name} printed nothing`);
+    if (output.every((byte) => /\s/.test(String.fromCharCode(byte))))
+      throw new StepError(`${name} printed nothing`, 'render');
     return output;
   }
 
-  async #run(name: string, line: string, call: Call): Promise<Buffer> {
+  async #run(step: ApplyStep, line: string, call: Call, name: string = step): Promise<Buffer> {
     const result = await this.#shell(line, call);
     if (result.isOk) return result.output;
-    const failure = `${name} failed (${result.ending})`;
+    const failure = `${name} failed (${endingText(result.ending)})`;
     this.#context.log('info', failure, { type: this.#context.name, output: result.said });
     const said = endOf(result.said.replaceAll(`${call.directory ?? this.#directory}${sep}`, ''));
-    throw new Error(said === '' ? failure : `${failure}: ${said}`, { cause: result.ending });
+    throw new CommandError(said === '' ? failure : `${failure}: ${said}`, result.ending, step);
   }
 
   #shell(line: string, call: Call): Promise<ShellResult> {
@@ -173,15 +185,15 @@ function endOf(text: string): string {
   return text.length <= saidCharactersMax ? text : `…${text.slice(-saidCharactersMax).toWellFormed()}`;
 }
 
-/** `ok`, or how the command has failed, such as `exit code 7`. */
-export function endingOf(work: Promise<unknown>): Promise<unknown> {
+/** How a command has failed. Null if it has succeeded, and undefined if it could not be run. */
+export function endingOf(work: Promise<unknown>): Promise<Ending | null | undefined> {
   return work.then(
-    () => 'ok',
-    (error: Error) => error.cause,
+    () => null,
+    (error: unknown) => (error instanceof CommandError ? error.ending : undefined),
   );
 }
 
-export const succeeds = async (work: Promise<unknown>): Promise<boolean> => (await endingOf(work)) === 'ok';
+export const succeeds = async (work: Promise<unknown>): Promise<boolean> => (await endingOf(work)) === null;
 
 /** Unlike `AbortSignal.timeout`, this follows simulated time. */
 export function abortAfter(delayMs: number): AbortSignal {

@@ -4,15 +4,16 @@
  * A `render` may write further files, so the last one before a check or a reload has the data that is being loaded.
  */
 import { existsSync, statSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { blame } from '../../messaging/clients/router/config/blame.js';
-import type { ApplyCall } from '../../messaging/clients/router/config/config-handler.js';
+import { type ApplyCall, StepError } from '../../messaging/clients/router/config/config-handler.js';
 import { changedKeysByType, keysByType } from '../../messaging/clients/router/config/data-by-type.js';
 import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
 import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
-import { abortAfter, endingOf, RuleCommands, type RuleContext, succeeds } from './commands.js';
+import { abortAfter, CommandError, endingOf, RuleCommands, type RuleContext, succeeds } from './commands.js';
 import { EditKeeper } from './edit-keeper.js';
 import { effectsOf, effectsOfOneType } from './effects.js';
 import { differingPaths, type FileSet, type FileVersion, hasOtherContents, readSet, sha256Of } from './file-version.js';
@@ -27,8 +28,15 @@ import {
   writeRecord,
 } from './record.js';
 import type { ApplyRule } from './rule.js';
+import type { Ending } from './shell.js';
 
 type Call = ApplyCall & { readonly signal: AbortSignal };
+
+interface Probe {
+  /** Undefined if nothing can show whether the program runs. */
+  readonly wasRunning: boolean | undefined;
+  readonly health?: Ending | null | undefined;
+}
 
 const suspectsMax = 64;
 
@@ -79,11 +87,15 @@ export class ManagedFiles {
   }
 
   retry(): void {
-    this.#isInDoubt = true;
+    this.#isInDoubt = this.#record.loaded !== null;
   }
 
   get hasOriginals(): boolean {
     return Object.values(this.#record.originals).some(Boolean);
+  }
+
+  get hasFiles(): boolean {
+    return this.#commands.paths.some((path) => existsSync(path));
   }
 
   get unchanged(): readonly string[] {
@@ -97,7 +109,7 @@ export class ManagedFiles {
   /** Passes if there is neither a config nor a file, because the program then has nothing to serve. */
   async checkHealth(signal: AbortSignal): Promise<void> {
     await this.open();
-    if (this.#record.loaded === null && !this.#commands.paths.some((path) => existsSync(path))) return;
+    if (this.#record.loaded === null && !this.hasFiles) return;
     this.#isUnhealthy = true;
     await this.#health(signal).catch(async (error: unknown) => {
       if (!this.#isInDoubt || this.#deadProgram || !(await this.#inTurn(() => this.#reloadLoaded(signal)))) throw error;
@@ -152,7 +164,7 @@ export class ManagedFiles {
     if (isNew) await commands.check(first, { signal, revision });
     const effects = await this.#effectsOf({ data, revision, files: first }, isNew, call);
     const hadFiles = Object.values(loaded?.files ?? present).some(Boolean);
-    const { wasRunning, health } = isNew ? await this.#probe(hadFiles, signal) : { wasRunning: false };
+    const { wasRunning, health } = isNew ? await this.#probe(hadFiles, call) : { wasRunning: false };
     const files = commands.hasRenderedLast(data, revision) ? first : await render();
     if (hasOtherContents(files, first)) await commands.check(files, { signal, revision });
     const set = { data, revision, files, ...effects };
@@ -178,36 +190,52 @@ export class ManagedFiles {
       // A reload that only sends a signal succeeds even if the program dies of it, but the next one fails.
       if (wasRunning !== false && hadFiles && this.#isUnhealthy) await this.#health(signal).catch(reload);
     } catch (error) {
-      const ending = error instanceof Error && !signal.aborted ? error.cause : undefined;
+      const ending = error instanceof CommandError && !signal.aborted ? error.ending : undefined;
+      // Without any file, health passes unchecked, and the program may need its first files in order to start.
+      const isSuspected = () =>
+        (call.mayHaveHarmed && hadFiles) || own.some((each) => this.#record.suspects?.includes(each));
+      // The previous files have just failed too. They could kill a program that a supervisor has started meanwhile.
+      if (isNew && wasRunning === false && ending !== undefined && !isSuspected())
+        throw await this.#leaveAsFix(set, error, signal);
       // A program that was down all along gives each command the same exit code every time.
       const isUnknown = wasRunning === undefined && ending !== undefined;
-      const hasReacted = isUnknown && (await endingOf(reload()).then((again) => again !== 'ok' && again !== ending));
+      const hasReacted =
+        isUnknown && (await endingOf(reload()).then((again) => again !== null && !isDeepStrictEqual(again, ending)));
       // If this reload fails too, it stays due, and the next call repeats it.
       const revertHelped = await succeeds(this.#restore(previousKey, previous, signal));
-      const hasDied = hasReacted || (isUnknown && !hadFiles && health !== (await endingOf(this.#health(signal))));
+      const hasDied =
+        hasReacted || (isUnknown && !hadFiles && !isDeepStrictEqual(health, await endingOf(this.#health(signal))));
       if (ending === undefined || signal.aborted) throw error;
       if (hasDied) await this.#saveIfPossible({ ...this.#record, suspects });
-      // Without any file, health passes unchecked, and the program may need its first files in order to start.
-      const wasSuspected =
-        (call.mayHaveHarmed && hadFiles) || own.some((each) => this.#record.suspects?.includes(each));
-      const isFix = blame({ workedBefore: !this.#isUnhealthy, wasSuspected }, revertHelped) === 'none';
+      const isFix = blame({ workedBefore: !this.#isUnhealthy, wasSuspected: isSuspected() }, revertHelped) === 'none';
       throw isFix ? await this.#leaveAsFix(set, error, signal) : error;
     }
   }
 
-  /** Finds out whether the program runs just before a change. `wasRunning` is undefined if nothing can show that. */
-  async #probe(hasFiles: boolean, signal: AbortSignal): Promise<{ wasRunning: boolean | undefined; health?: unknown }> {
+  /** Finds out whether the program runs just before a change. */
+  async #probe(hasFiles: boolean, { signal, revision }: Call): Promise<Probe> {
+    if (!hasFiles) {
+      const health = await endingOf(this.#health(signal));
+      return { wasRunning: health === null ? true : undefined, health };
+    }
+    if (!this.#isUnhealthy) return { wasRunning: true };
+    // A program that has started with the files that were left for it answers with their revision.
+    const wasDown = this.#deadProgram !== undefined;
+    if (wasDown && (await succeeds(this.#commands.health({ signal, revision })))) return { wasRunning: true };
     // Health fails both for a program that is down and for one whose backend is, but only the latter can reload.
-    if (hasFiles) return { wasRunning: !this.#isUnhealthy || (await this.#reloadLoaded(signal)) };
-    const health = await endingOf(this.#health(signal));
-    return { wasRunning: health === 'ok' ? true : undefined, health };
+    const wasRunning = await this.#reloadLoaded(signal);
+    // If the previous files have killed it again, only a second reload shows that.
+    return { wasRunning: wasRunning && wasDown ? await this.#reloadLoaded(signal) : wasRunning };
   }
 
   /** The program was down before the change, so whoever starts it should find the new files. Returns the rejection. */
   async #leaveAsFix(set: SavedSet, error: unknown, signal: AbortSignal): Promise<Error> {
     await this.#commands.repeatRender(set, signal);
     await this.#keeper.write(set.files);
-    this.#deadProgram = new Error(`the program is down, and will start with the new files; ${reasonOf(error)}`);
+    this.#deadProgram = new StepError(
+      `the program is down, and will start with the new files; ${reasonOf(error)}`,
+      'reload',
+    );
     return this.#deadProgram;
   }
 

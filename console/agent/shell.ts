@@ -17,10 +17,17 @@ export interface ShellOptions {
   readonly mayStartDaemon?: boolean;
 }
 
+/** How a command has failed. */
+export type Ending =
+  | { readonly type: 'exit'; readonly code: number | null }
+  | { readonly type: 'signal'; readonly signal: NodeJS.Signals }
+  | { readonly type: 'timeout'; readonly afterMs: number }
+  | { readonly type: 'interrupted' | 'overflow' };
+
 export type ShellResult =
   | { readonly isOk: true; readonly output: Buffer }
-  /** `ending` is a phrase such as `exit code 1`. `said` is the end of the error output, or else of the output. */
-  | { readonly isOk: false; readonly ending: string; readonly said: string };
+  /** `said` is the end of the error output, or else of the output. */
+  | { readonly isOk: false; readonly ending: Ending; readonly said: string };
 
 export type Shell = (line: string, options: ShellOptions) => Promise<ShellResult>;
 
@@ -34,7 +41,7 @@ const drainMaxMs = 250;
 
 export async function runShell(line: string, options: ShellOptions): Promise<ShellResult> {
   const { env, timeoutMs, signal, input, mayStartDaemon = false } = options;
-  if (signal?.aborted === true) return { isOk: false, ending: 'interrupted', said: '' };
+  if (signal?.aborted === true) return { isOk: false, ending: { type: 'interrupted' }, said: '' };
   // Node connects a child through sockets, which cannot be opened as /dev/stdin. `cat` puts a real pipe in between.
   const words = input === undefined ? ['-c', line] : ['-c', 'cat | /bin/sh -c "$1"', 'sh', line];
   // The command gets its own process group, so that its children can be ended with it.
@@ -45,15 +52,15 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
   const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   const closed = new Promise<void>((resolve) => child.once('close', () => resolve()));
   const closedWithin = (waitMs: number) => Promise.race([closed, sleep(waitMs, undefined, { ref: false })]);
-  const stop = Promise.withResolvers<string>();
+  const stop = Promise.withResolvers<Ending>();
   const [errors, output] = [new Tail(tailBytesMax), new Tail(input === undefined ? tailBytesMax : outputBytesMax)];
   child.stderr.on('data', (chunk: Buffer) => errors.add(chunk));
   child.stdout.on('data', (chunk: Buffer) => {
-    if (!output.add(chunk) && input !== undefined) stop.resolve(`more than ${outputMebibytesMax} MiB of output`);
+    if (!output.add(chunk) && input !== undefined) stop.resolve({ type: 'overflow' });
   });
-  const interrupt = (): void => stop.resolve('interrupted');
+  const interrupt = (): void => stop.resolve({ type: 'interrupted' });
   signal?.addEventListener('abort', interrupt);
-  const timer = setTimeout(() => stop.resolve(`timed out after ${timeoutMs / 1000} s`), timeoutMs);
+  const timer = setTimeout(() => stop.resolve({ type: 'timeout', afterMs: timeoutMs }), timeoutMs);
 
   // The result of a command with input is complete only at the end of its output.
   const stoppedFor = await Promise.race([input === undefined ? exited : closed, stop.promise]);
@@ -69,10 +76,26 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
   release(child, keepsChildren);
 
   if (stoppedFor === undefined && child.exitCode === 0) return { isOk: true, output: output.bytes() };
-  const ending =
-    stoppedFor ?? (child.signalCode === null ? `exit code ${child.exitCode}` : `ended by ${child.signalCode}`);
+  const ending: Ending =
+    stoppedFor ??
+    (child.signalCode === null ? { type: 'exit', code: child.exitCode } : { type: 'signal', signal: child.signalCode });
   // The output of a command with input is the file, which may hold secrets.
   return { isOk: false, ending, said: errors.text() || (input === undefined ? output.text() : '') };
+}
+
+export function endingText(ending: Ending): string {
+  switch (ending.type) {
+    case 'exit':
+      return `exit code ${ending.code}`;
+    case 'signal':
+      return `ended by ${ending.signal}`;
+    case 'timeout':
+      return `timed out after ${ending.afterMs / 1000} s`;
+    case 'interrupted':
+      return 'interrupted';
+    case 'overflow':
+      return `more than ${outputMebibytesMax} MiB of output`;
+  }
 }
 
 function signalGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {

@@ -15,6 +15,9 @@ export const rolloutListedMax = 20;
 /** A router that has been pending for longer than this is stuck. */
 export const stuckAfterMs = 60_000;
 
+export const applyStepSchema = z.enum(['render', 'check', 'reload']);
+export type ApplyStep = z.infer<typeof applyStepSchema>;
+
 export const rejectionSchema = z.object({
   kind: entityKindSchema,
   id: entityIdSchema,
@@ -24,6 +27,8 @@ export const rejectionSchema = z.object({
   position: positionSchema.optional(),
   /** The reason for the rejection, for operators. It is truncated to 256 characters. */
   reason: z.string(),
+  /** The command of an agent that has failed. Absent for other causes, and before release 0.8.0. */
+  step: applyStepSchema.optional(),
   /** True if the router had begun to use this version, and went back to its previous config. */
   reverted: z.boolean().optional(),
   /** True if this version is in place, but the health check, which failed before it too, has not passed yet. */

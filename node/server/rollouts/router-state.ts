@@ -65,8 +65,9 @@ function hasEarlierCause(
   isSick: boolean,
 ): boolean {
   const { id, reason, reverted, unverified } = rejection;
+  const step = rejection.step ?? stepOfOlderAgent(rejection, applied);
   // The failing health check keeps it from accepting anything. An agent cannot reload a program that is down.
-  if (isSick && (unverified || reverted || (applied?.ignoresOtherTypes && reason.startsWith('reload ')))) return true;
+  if (isSick && (unverified || reverted || step === 'reload')) return true;
   if (rejectedFor.includes(causeOf(rejection))) return true;
   // Configs that a program takes together are refused together, and the message may then read differently.
   return (
@@ -74,6 +75,11 @@ function hasEarlierCause(
     !reverted &&
     applied?.rejected.some((each) => each.id !== id && each.reason === reason) === true
   );
+}
+
+/** Agents before release 0.8.0 name a failed reload only in the text of the reason. */
+function stepOfOlderAgent({ reason }: Rejection, applied: Applied | undefined): Rejection['step'] {
+  return applied?.ignoresOtherTypes && reason.startsWith('reload ') ? 'reload' : undefined;
 }
 
 /** A short hash of the reason, without the times, process ids and line numbers that differ between attempts. */

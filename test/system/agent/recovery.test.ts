@@ -107,3 +107,24 @@ test('a program that went back while render failed is loaded again once render w
   await health();
   t.is(read('running'), '"one"\n');
 });
+
+test('a fix stays if a supervisor starts the dead program just after its reload has failed', async (t) => {
+  const { start, at, site, writeByHand } = machine({
+    reload: `cd "$HERE"; if test -e up; then grep -q fix "$QUORATE_FILE" || rm up; exit 0; fi
+        echo >>failed; test $(wc -l <failed) -eq 2 && grep -q fix "$QUORATE_FILE" && touch up; exit 1`,
+    health: 'false',
+  });
+  writeByHand('fatal\n');
+  const { apply, health } = start();
+  await t.throwsAsync(health());
+  t.like(await t.throwsAsync(apply('fix')), { step: 'reload' });
+  t.deepEqual([site(), fs.existsSync(at('up'))], ['fix\n', true]);
+  await apply('fix').catch(() => undefined);
+  t.is(site(), 'fix\n');
+});
+
+for (const step of ['render', 'check', 'reload'] as const)
+  test(`a failure of ${step} names its step`, async (t) => {
+    const { apply } = machine({ [step]: 'false' }).start();
+    t.like(await t.throwsAsync(apply('one')), { step, ending: { type: 'exit', code: 1 } });
+  });

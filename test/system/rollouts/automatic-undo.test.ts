@@ -79,6 +79,22 @@ for (const renders of [false, true]) {
     }
   });
 
+  for (const failsAt of ['its start', 'its start without a model', 'a later check'])
+    test(`${who} that restarts after an automatic undo returns if the data fails at ${failsAt}`, async (t) => {
+      const program = await afterSwitchOff(renders);
+      program.sick.clear();
+      await program.want('good');
+      await program.crash();
+      if (failsAt === 'a later check') await program.want('good');
+      program.sick.add('good');
+      if (failsAt === 'its start without a model') await program.pass(10_000);
+      await program.want('good', 120_000);
+      t.deepEqual([runs(program), program.outcomeOf('good')], ['new', kept]);
+      await program.crash();
+      await program.want('good', 120_000);
+      t.is(runs(program), 'new');
+    });
+
   test(`${who} does not return to withdrawn data that was failing`, async (t) => {
     const program = await afterSwitchOff(renders);
     await program.pass(70_000);
@@ -140,6 +156,28 @@ for (const [isUndoAutomatic, hasOriginals, fails, expected] of [
     await program.want('none', 120_000);
     t.deepEqual(program.calls, [expected]);
   });
+
+test('an undo that finds the program down does not bring back data that has never worked', async (t) => {
+  const program = new GuardedProgram({ renders: true, hasOriginals: true });
+  program.sick.add('none');
+  await program.want('none');
+  await program.want('exits');
+  program.calls.length = 0;
+  await program.want('none', 60_000);
+  t.deepEqual([[...new Set(program.calls)], program.outcomeOf('none')], [['none'], null]);
+});
+
+test('hand-written files are reported as unhealthy only if the check has passed with them before', async (t) => {
+  const program = new GuardedProgram({ renders: true, hasOriginals: true });
+  const reports = [];
+  for (const passes of [false, true, false]) {
+    program.sick[passes ? 'delete' : 'add']('none');
+    await program.want('none', 20_000);
+    reports.push(program.guard.health?.healthy);
+    await program.crash();
+  }
+  t.deepEqual(reports, [undefined, true, false]);
+});
 
 const uuid = '01234567-89ab-7def-8123-456789abcdef';
 const [automatic, abort] = [`undo_${uuid}-auto-2`, `undo_${uuid}-2`];

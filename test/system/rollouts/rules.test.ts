@@ -40,6 +40,8 @@ test('a troubled router is harmed only by a rejection that its earlier fault doe
     [[], true, [of('web', 'bad'), of('site', 'bad')], 'harmed'],
     [[], false, [of('web', 'reload failed (exit code 1)')], 'as before'],
     [[], true, [of('web', 'reload failed (exit code 1)')], 'harmed'],
+    [[], false, [of('web', 'no such process', { step: 'reload' })], 'as before'],
+    [[], false, [of('web', 'reload is no directive', { step: 'check' })], 'harmed'],
     [[], false, [of('web', 'check failed (exit code 1)')], 'harmed'],
   ];
   for (const [before, isHealthy, now, expected] of table) {

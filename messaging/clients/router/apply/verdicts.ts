@@ -58,7 +58,10 @@ export class Verdicts {
   }
 
   /** Records a failed attempt. Returns true if the rejection or its reason is new, and should therefore be logged. */
-  rejected(subject: Subject, outcome: Pick<Rejection, 'reason' | 'reverted' | 'final' | 'unverified'>): boolean {
+  rejected(
+    subject: Subject,
+    outcome: Pick<Rejection, 'reason' | 'step' | 'reverted' | 'final' | 'unverified'>,
+  ): boolean {
     const before = this.#rejectionOf(subject);
     if (before === undefined) this.withdrawn(subject);
     const since = before?.sinceVersion ?? this.#firstUnapplied(subject);

@@ -10,6 +10,7 @@ import type { Outcome } from './config-versions.js';
 import { nextTask, plan, retry, type Task, takeResult, want } from './guard-reducer.js';
 import type { CallResult, Demand, GuardContext, GuardState } from './guard-state.js';
 import { initialState, passedContents, reportedHealth, withRecord } from './guard-state.js';
+import { runsOriginals } from './originals.js';
 import { dataKeyOf, revisionOf } from './variants.js';
 import { relapseOf } from './withdrawn.js';
 
@@ -113,18 +114,19 @@ export class ConfigGuard {
     if (!isDeepStrictEqual(known, found)) onChange();
   }
 
-  async #call({ phase, running, wanted, health, rejected }: GuardState): Promise<CallResult> {
+  async #call({ phase, running, wanted, health, originalsHealth, rejected }: GuardState): Promise<CallResult> {
     const { calls, probe } = this.#options;
     switch (phase.name) {
       case 'idle':
         return {};
       case 'checking': {
         const hasConfig = running?.data != null;
+        const isPatient = hasConfig ? health?.healthy !== false : originalsHealth?.healthy === true;
         const [hasContact, found] = await Promise.all([
           // Resumed data has passed the test of contact before, and the program should not wait for the network.
           phase.candidate !== null && !phase.isResumed && probe(rejected.has(phase.candidate.key)),
-          hasConfig || wanted?.data != null
-            ? calls.health(hasConfig && health?.healthy !== false, hasConfig ? revisionOf(running.key) : undefined)
+          hasConfig || wanted?.data != null || runsOriginals(this.#state, this.#context())
+            ? calls.health(isPatient, hasConfig ? revisionOf(running.key) : undefined)
             : undefined,
         ]);
         return { hasContact, health: found };

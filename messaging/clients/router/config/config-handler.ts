@@ -3,7 +3,7 @@
 import { formatDuration } from '../../../util/words.js';
 import { QuorateError } from '../../../wire/errors.js';
 import type { JsonMap } from '../../../wire/kinds/document.js';
-import type { RouterHealth } from '../../../wire/schemas/rollout.js';
+import type { ApplyStep, RouterHealth } from '../../../wire/schemas/rollout.js';
 import { reasonOf } from '../apply/verdicts.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
@@ -70,6 +70,8 @@ export interface RenderingHandler extends ConfigHandler {
     readonly types?: ConfigTypes;
     /** Whether the program had files of its own, to which it returns without a config. */
     readonly hasOriginals?: boolean;
+    /** Whether any of the files exists, whoever has written it. */
+    readonly hasFiles?: boolean;
     /** The types whose running data gives the same files as their data before it. */
     readonly unchanged?: readonly string[];
   };
@@ -87,7 +89,18 @@ type Times = typeof defaultTimes;
 /** Node runs a timer with a longer delay immediately. */
 const timerMaxMs = 2 ** 31 - 1;
 
+/** Thrown by a handler that knows which step of `apply` has failed. */
+export class StepError extends Error {
+  readonly step: ApplyStep | undefined;
+
+  constructor(message: string, step: ApplyStep | undefined) {
+    super(message);
+    this.step = step;
+  }
+}
+
 export interface CallFailure {
+  readonly step?: ApplyStep | undefined;
   readonly reason: string;
   readonly cause: 'threw' | 'timeout';
 }
@@ -98,6 +111,7 @@ export interface HandlerTraits {
   /** The types that are rendered together, if the handler has a list of them. */
   readonly renderedTypes: readonly string[];
   readonly hasOriginals: boolean;
+  readonly hasFiles: boolean;
   readonly keepsRemoved: boolean;
 }
 
@@ -124,10 +138,17 @@ export class HandlerCalls {
   }
 
   get traits(): HandlerTraits {
-    const { types = [], hasOriginals = false } = this.rendering ?? {};
+    const { types = [], hasOriginals = false, hasFiles = false } = this.rendering ?? {};
     const renderedTypes = typeof types === 'string' ? [] : types;
     const keepsRemoved = this.#handler.onRemove === 'keep';
-    return { times: this.times, renders: this.rendering !== undefined, renderedTypes, hasOriginals, keepsRemoved };
+    return {
+      times: this.times,
+      renders: this.rendering !== undefined,
+      renderedTypes,
+      hasOriginals,
+      hasFiles,
+      keepsRemoved,
+    };
   }
 
   get isStopped(): boolean {
@@ -211,7 +232,11 @@ export class HandlerCalls {
     const own = new AbortController();
     const work = (async () => call({ signal: own.signal }))().then(
       () => null,
-      (error: unknown) => ({ reason: reasonOf(error), cause: 'threw' as const }),
+      (error: unknown) => ({
+        reason: reasonOf(error),
+        cause: 'threw' as const,
+        ...(error instanceof StepError && { step: error.step }),
+      }),
     );
     let outcome: CallFailure | null | undefined;
     try {

@@ -12,6 +12,7 @@ import { parseOrUndefined } from '../../../util/try-or.js';
 import { isJsonMap, type JsonMap } from '../../../wire/kinds/document.js';
 import { canonicalJson } from '../../../wire/model/entity-hash.js';
 import { positionSchema } from '../../../wire/position.js';
+import { applyStepSchema } from '../../../wire/schemas/rollout.js';
 import type { NewAlarm } from '../alerts.js';
 import { reasonOf } from '../apply/verdicts.js';
 import type { ConfigTypes } from './effective-config.js';
@@ -31,6 +32,7 @@ const failureSchema = z.object({
   key: z.string(),
   cause: z.enum(['threw', 'timeout', 'unhealthy', 'cut-off', 'died']),
   reason: z.string(),
+  step: applyStepSchema.optional(),
   attempts: z.int(),
   final: z.boolean(),
 });
@@ -41,6 +43,8 @@ const recordSchema = z.object({
   type: z.string(),
   /** Whether the program has ever run a config. */
   hasRun: z.boolean().optional(),
+  /** Whether the health check has ever passed with hand-written files: see originals.ts. */
+  wereOriginalsHealthy: z.boolean().optional(),
   /** The newest data that has passed its probation. */
   good: contentSchema.nullable(),
   /** Newer data that is in place, but is still on probation. */

@@ -18,7 +18,7 @@ import { type ConfigTypes, effectiveConfig, effectiveData } from './effective-co
 import { hasSameData } from './variants.js';
 
 /** Null if the data is applied. Each failed attempt has its own object. */
-export type Outcome = Pick<Rejection, 'reason' | 'reverted' | 'final' | 'unverified'> | null;
+export type Outcome = Pick<Rejection, 'reason' | 'step' | 'reverted' | 'final' | 'unverified'> | null;
 
 /** The config of one type; without one, `entity` is the router. */
 interface Part {

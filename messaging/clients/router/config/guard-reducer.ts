@@ -14,6 +14,7 @@ import type { RouterHealth } from '../../../wire/schemas/rollout.js';
 import { reasonOf } from '../apply/verdicts.js';
 import { routerLimits as limits } from '../limits.js';
 import { blame, type Evidence } from './blame.js';
+import type { CallFailure } from './config-handler.js';
 import type { Content, Failure } from './config-store.js';
 import type { Outcome } from './config-versions.js';
 import { changedKeysByType } from './data-by-type.js';
@@ -39,10 +40,12 @@ import {
   withFailure,
   withGood,
   withoutFailures,
+  withoutUnverifiedWithdrawn,
   withoutWithdrawn,
   withRecord,
   withTriedWhileHealthy,
 } from './guard-state.js';
+import { withOriginalsHealth } from './originals.js';
 import { dataKeyOf, distinctFrom, hasSameData, isVariant, variantOf } from './variants.js';
 import { type Relapse, relapseOf } from './withdrawn.js';
 
@@ -54,6 +57,8 @@ export type Step = readonly [GuardState, ...{ readonly key: string; readonly out
 
 const idle = (state: GuardState): GuardState => ({ ...state, phase: { name: 'idle' } });
 const keepsUndoneText = (reason: string) => reasonOf(`keeps the data of an undone change: ${reason}`);
+const unhealthy = ({ reason }: RouterHealth) =>
+  ({ cause: 'unhealthy', reason: `health check failed (${reason})` }) as const;
 const trialOf = ({ probation }: GuardState, key?: string) => probation.find(({ content }) => content.key === key);
 
 /** An operator's request. Unverified data is tried from the earlier data again, which shows whether that works by now. */
@@ -147,7 +152,9 @@ export function takeResult(given: GuardState, result: CallResult, context: Guard
     case 'idle':
       return [state];
     case 'checking': {
-      const checked = takeCheck(state, health, context);
+      // The routine check of hand-written files is only reported. It gives rejected data no further attempt.
+      const isRoutine = phase.candidate === null && state.running?.data === null;
+      const checked = takeCheck(withOriginalsHealth(state, health, context), isRoutine ? undefined : health, context);
       return [checked.phase.name === 'idle' ? beginTrial(checked, phase, result, context) : checked];
     }
     case 'refreshing': {
@@ -160,9 +167,9 @@ export function takeResult(given: GuardState, result: CallResult, context: Guard
     }
     case 'applying': {
       const { trial } = phase;
-      if (failure !== null) return [goBack(state, trial, failure.cause, failure.reason, context)];
+      if (failure !== null) return [goBack(state, trial, failure, context)];
       if (health?.healthy === false && mustBeHealthy(state, trial, context))
-        return [goBack(state, trial, 'unhealthy', `health check failed (${health.reason})`, context)];
+        return [goBack(state, trial, unhealthy(health), context)];
       return trial.hadContact
         ? [{ ...state, phase: { name: 'testing-contact', trial, health } }]
         : pass(state, trial, health, context);
@@ -170,10 +177,10 @@ export function takeResult(given: GuardState, result: CallResult, context: Guard
     case 'testing-contact': {
       if (hasContact) return pass(state, phase.trial, phase.health, context);
       const reason = `no controller answered over a new connection within ${formatDuration(context.times.contactTimeoutMs)}`;
-      return [goBack(state, phase.trial, 'cut-off', reason, context)];
+      return [goBack(state, phase.trial, { cause: 'cut-off', reason }, context)];
     }
     case 'restoring':
-      if (failure !== null) return failRestore(state, phase, failure.reason, context);
+      if (failure !== null) return failRestore(state, phase, failure, context);
       return endRestore(withRunning(state, phase.base, health, context), phase.revert, context);
     case 'confirming-cut-off':
       return reject(state, phase.revert.failure, blame(phase.revert, hasContact) === 'proven' ? Infinity : undefined);
@@ -200,7 +207,7 @@ function takeCheck(given: GuardState, health: RouterHealth | undefined, context:
     const hasEarlierData = state.probation.length > 1 || state.record.good?.data != null;
     const isSuspect = trial && blame({ workedBefore: trial.wasHealthy, wasSuspected: false }, 'unknown') !== 'none';
     if (isSuspect && hasEarlierData && !isRetryDue && state.probationEndsAtMs < Infinity)
-      return goBack(state, trial, 'unhealthy', `health check failed (${health.reason})`, context);
+      return goBack(state, trial, unhealthy(health), context);
   }
   if (running !== null && context.nowMs >= state.probationEndsAtMs) {
     const deaths = state.record.deaths.filter((key) => key !== running.key);
@@ -238,7 +245,10 @@ function beginTrial(
   const trial = { content, wasHealthy, hadContact: hasContact, isRetry: cause === 'unhealthy', mayHaveHarmed, parts };
   const noted = renders && wasHealthy ? withTriedWhileHealthy(state, trial, true) : state;
   const served = state.running?.data != null && (wasHealthy || trial.isRetry) ? state.running : undefined;
-  return apply(withRecord(noted, { good, withdrawn: served }), content, {
+  // A restart or another rendering continues the newest change, so the way back stays the same.
+  const isContinued = content === state.resumed || hasSameData(state.running, content);
+  const withdrawn = isContinued ? state.record.withdrawn : served;
+  return apply(withRecord(noted, { good, withdrawn }), content, {
     name: 'applying',
     trial,
     reason: isResumed ? 'start' : 'change',
@@ -282,34 +292,38 @@ function withRunning(
   const probationEndsAtMs = context.nowMs + context.times.probationMs;
   const restore = { atMs: 0, attempts: 0, reason: 'revert' } as const;
   const recorded = withRecord(state, { suspect, ...(running.data !== null && { hasRun: true }) });
-  return withNextCheck({ ...recorded, running, health, probationEndsAtMs, restore }, context);
+  return withNextCheck(
+    { ...recorded, running, health, originalsHealth: undefined, probationEndsAtMs, restore },
+    context,
+  );
 }
 
-function withNextCheck(state: GuardState, { nowMs, times }: GuardContext): GuardState {
+function withNextCheck(state: GuardState, context: GuardContext): GuardState {
+  const { nowMs, times } = context;
   const isOnProbation =
     state.probation.length > 0 && state.probationEndsAtMs < Infinity && state.running?.key !== state.record.unverified;
   const pauseMs = Math.min(times.healthIntervalMs, isOnProbation ? limits.probationCheckMs : Infinity);
-  const checkAtMs = state.running?.data == null ? Infinity : Math.min(state.probationEndsAtMs, nowMs + pauseMs);
+  const isChecked = state.running?.data != null || context.hasFiles;
+  const checkAtMs = isChecked ? Math.min(state.probationEndsAtMs, nowMs + pauseMs) : Infinity;
   return { ...state, checkAtMs };
 }
 
 function goBack(
   given: GuardState,
   trial: Trial,
-  cause: Failure['cause'],
-  reason: string,
+  { cause, reason, step }: Pick<Failure, 'cause' | 'reason' | 'step'>,
   context: GuardContext,
 ): GuardState {
   const { key } = trial.content;
   // The data itself has run before, so the operator must look at the router.
   const origin = isVariant(trial.content) ? 'rendered again on the router: ' : '';
-  // Withdrawn data is still better than data that cannot be loaded, or that cuts the router off.
+  // Withdrawn data that has worked is still better than data that cannot be loaded, or that cuts the router off.
   const { state: pruned, keepsUndone } = fallBack(
-    cause === 'unhealthy' ? withoutWithdrawn(given, given.wanted) : given,
+    cause === 'unhealthy' ? withoutWithdrawn(given, given.wanted) : withoutUnverifiedWithdrawn(given),
     trial.content,
   );
   const text = keepsUndone ? keepsUndoneText(origin + reason) : origin + reason;
-  const [state, failure] = withFailure(pruned, { key, cause, reason: text }, context);
+  const [state, failure] = withFailure(pruned, { key, cause, reason: text, step }, context);
   const hasHarmedAgain =
     trial.wasHealthy && trial.mayHaveHarmed && given.running === null && given.restore.error === undefined;
   const noted = context.renders && trial.wasHealthy ? withTriedWhileHealthy(state, trial, true) : state;
@@ -325,7 +339,7 @@ function returnToWithdrawn(state: GuardState, { withdrawn, key, reason }: Relaps
   const others = verifiedTrials(state).filter(({ content }) => content.key !== withdrawn.key);
   const probation = withdrawn.key === state.record.good?.key ? [] : [...others, { content: withdrawn, ...unblamed }];
   const failed = { key, cause: 'unhealthy', reason: keepsUndoneText(reason) } as const;
-  const [next, failure] = withFailure({ ...state, probation }, failed, context);
+  const [next, failure] = withFailure({ ...state, probation, resumed: null }, failed, context);
   return beginRestore(next, context, { failure, workedBefore: true, wasSuspected: true, hasHarmedAgain: false });
 }
 
@@ -343,14 +357,15 @@ function beginRestore(state: GuardState, context: GuardContext, revert: Revert |
 function failRestore(
   state: GuardState,
   { base, reason, revert }: Extract<Phase, { name: 'restoring' }>,
-  error: string,
+  { reason: error, step }: CallFailure,
   context: GuardContext,
 ): Step {
   const { attempts } = state.restore;
   const atMs = context.nowMs + backoffMs(attempts, limits.applyRetryMinMs, limits.applyRetryMaxMs);
   const failed = { ...withRecord(state, { suspect: null }), restore: { atMs, attempts: attempts + 1, reason, error } };
   const [next, ...verdicts] = endRestore(failed, revert, context);
-  const onBase = base.key === state.wanted?.key ? [{ key: base.key, outcome: { reason: error } }] : [];
+  const onBase =
+    base.key === state.wanted?.key ? [{ key: base.key, outcome: { reason: error, ...(step && { step }) } }] : [];
   return [next, ...onBase, ...verdicts];
 }
 

@@ -89,6 +89,8 @@ export interface GuardState {
   /** Set if a call of `apply` has ended long after its time limit, and may have overwritten later data. */
   readonly isOverwritten: boolean;
   readonly health: RouterHealth | undefined;
+  /** The health with hand-written files, until other data runs: see originals.ts. */
+  readonly originalsHealth?: RouterHealth | undefined;
   readonly checkAtMs: number;
   /** Oldest first. Going back takes one step down this list, and finally reaches the last good data. */
   readonly probation: readonly Trial[];
@@ -143,14 +145,20 @@ export function initialState({ latest, ...saved }: ConfigRecord, context: GuardC
   return withRecord(state, { deaths: state.record.deaths.slice(-limits.deathsKeptMax) });
 }
 
-/** Undefined if the program has no health check, runs no config, or is being given data that has made it unhealthy. */
-export function reportedHealth({ restore: { error }, running, health, phase }: GuardState): RouterHealth | undefined {
+/** Undefined if the program has no health check, has nothing to check, or is being given data that has made it unhealthy. */
+export function reportedHealth({
+  restore: { error },
+  running,
+  health,
+  originalsHealth,
+  phase,
+}: GuardState): RouterHealth | undefined {
   const isOutdated =
     'trial' in phase
       ? phase.trial.isRetry && phase.trial.mayHaveHarmed
       : phase.name === 'restoring' && phase.revert?.wasSuspected === true && phase.revert.hasHarmedAgain;
   if (error === undefined && isOutdated && health?.healthy === true) return undefined;
-  if (error === undefined) return running?.data === null ? undefined : health;
+  if (error === undefined) return running?.data === null ? originalsHealth : (health ?? originalsHealth);
   return { healthy: false, reason: reasonOf(`the last good config cannot be applied: ${error}`) };
 }
 
@@ -211,6 +219,12 @@ export function withoutWithdrawn(state: GuardState, wanted: Content | null): Gua
   return isReturn ? { ...state, probation: state.probation.slice(0, earlier + 1) } : state;
 }
 
+/** Like {@link withoutWithdrawn}, but keeps the withdrawn data that has passed a health check. */
+export function withoutUnverifiedWithdrawn(state: GuardState): GuardState {
+  const kept = [...withoutWithdrawn(state, state.wanted).probation, ...verifiedTrials(state)];
+  return { ...state, probation: state.probation.filter((trial) => kept.includes(trial)) };
+}
+
 export function failureOf({ record }: GuardState, key: string | undefined): Failure | undefined {
   return record.failures.find((each) => each.key === key);
 }
@@ -218,13 +232,13 @@ export function failureOf({ record }: GuardState, key: string | undefined): Fail
 /** Counts a failed attempt, and plans the next one. */
 export function withFailure(
   state: GuardState,
-  { key, cause, reason }: Pick<Failure, 'key' | 'cause' | 'reason'>,
+  { key, cause, reason, step }: Pick<Failure, 'key' | 'cause' | 'reason' | 'step'>,
   { nowMs, times }: GuardContext,
 ): readonly [GuardState, Failure] {
   const before = failureOf(state, key);
   const attempts = before?.cause === cause ? before.attempts + 1 : 1;
   const waitMs = retryWaitMs(cause, attempts, times);
-  const failure = { key, cause, reason, attempts, final: waitMs === undefined };
+  const failure = { key, cause, reason, ...(step && { step }), attempts, final: waitMs === undefined };
   const recorded = withRecord(state, {
     failures: [...state.record.failures.filter((each) => each !== before), failure],
     deaths: state.record.deaths.filter((each) => each !== key),
@@ -267,6 +281,11 @@ export function withoutFailures(state: GuardState, only?: string): GuardState {
   return { ...withRecord(state, { failures }), rejected: new Map([...state.rejected].filter(([key]) => stays(key))) };
 }
 
-export function outcomeOf({ cause, reason, final }: Failure, wentBack: boolean): Outcome {
-  return { reason, ...(wentBack && cause !== 'threw' && { reverted: true }), ...(final && { final }) };
+export function outcomeOf({ cause, reason, step, final }: Failure, wentBack: boolean): Outcome {
+  return {
+    reason,
+    ...(step && { step }),
+    ...(wentBack && cause !== 'threw' && { reverted: true }),
+    ...(final && { final }),
+  };
 }

@@ -56,7 +56,9 @@ export class GuardedProgram {
     const fingerprint = async (data: JsonMap) => (this.#render(data) === this.#runs ? undefined : this.#render(data));
     this.#handler = {
       onRemove,
-      rendering: renders ? { types: ['is', 'other'], hasOriginals, fingerprint, drift: async () => [] } : undefined,
+      rendering: renders
+        ? { types: ['is', 'other'], hasOriginals, hasFiles: hasOriginals, fingerprint, drift: async () => [] }
+        : undefined,
     };
     this.guard = this.#start();
   }

@@ -52,12 +52,10 @@ export function randomPlan(random: Random): AgentPlan {
   return {
     stages: random.pick(['1,50%,100%', '1,100%', '2,100%']),
     metered: everyRouter.filter(() => random.chance(0.15)),
-    // A router reports no health before its first config, so the leader cannot tell that another one has harmed it.
     dependents: random
       .shuffle(everyRouter)
       .slice(0, random.pick([1, 2, 5]))
-      .sort()
-      .filter(() => !isTakeover),
+      .sort(),
     isTakeover,
     rounds: [randomRound(random, isTakeover), randomRound(random, false)],
   };

@@ -73,7 +73,7 @@ export class Program {
   async run(line: string, options: ShellOptions): Promise<ShellResult> {
     const { time, random } = this.#site;
     await time.sleep(random.between(1, commandMaxMs));
-    if (options.signal?.aborted) return { isOk: false, ending: 'interrupted', said: '' };
+    if (options.signal?.aborted) return { isOk: false, ending: { type: 'interrupted' }, said: '' };
     const result = this.#perform(line, options);
     await time.sleep(random.between(1, commandMaxMs));
     return result;
@@ -117,4 +117,4 @@ export class Program {
 const has = ({ parts }: ProgramFile, flaw: Flaw): boolean => parts.some((part) => part.flaw === flaw);
 const read = (path: string): ProgramFile => (existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : { parts: [] });
 const success = (output = ''): ShellResult => ({ isOk: true, output: Buffer.from(output) });
-const failure = (said: string): ShellResult => ({ isOk: false, ending: 'exit code 1', said });
+const failure = (said: string): ShellResult => ({ isOk: false, ending: { type: 'exit', code: 1 }, said });

@@ -40,13 +40,32 @@ export const agentScripts: Readonly<Record<string, AgentPlan>> = {
     ...planOf({ change: { shared: 'broken', sites: { quality: 'good', routers: everyRouter } }, runs: 1 }),
     isTakeover: true,
   },
+  'a fatal first config on sick routers': {
+    ...planOf({
+      before: [{ kind: 'sick', routers: everyRouter }],
+      change: { shared: 'good', sites: { quality: 'fatal', routers: everyRouter } },
+      runs: 1,
+    }),
+    isTakeover: true,
+  },
+  'a first config that one router keeps, and that breaks the others': {
+    ...planOf({
+      before: [{ kind: 'backend dies' }],
+      delaySeconds: 30,
+      change: { shared: 'disturbing', sites: { quality: 'good', routers: everyRouter } },
+      runs: 1,
+    }),
+    stages: '1,100%',
+    dependents: [1, 2, 3, 4, 6],
+    isTakeover: true,
+  },
   'a canary that breaks all the others': {
     ...planOf({ change: { shared: 'disturbing' }, runs: 2 }),
     dependents: [2, 3, 4, 5, 6],
   },
   'a site config that breaks a router outside the rollout': {
     ...planOf({ change: { sites: { quality: 'disturbing', routers: [1, 2, 3] } }, runs: 1 }),
-    dependents: [6],
+    dependents: [5, 6],
   },
   'a good change beside standing rejections': planOf({
     before: [{ kind: 'rejecting', routers: [1, 4] }],
