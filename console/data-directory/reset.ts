@@ -22,18 +22,18 @@ export async function confirmAndReset(context: CommandContext, given: Given): Pr
   const isPending = storage.pendingReset(directory) !== undefined;
   const found = storage.contentsOf(first);
   if (given.dryRun || (found.membership === 'blank' && !isPending))
-    return tell(out, directory, found, { reset: false, backup: null });
+    return printResetResult(out, directory, found, { reset: false, backup: null });
   const lock = storage.lockDirectory(directory);
   try {
     if (isPending) {
       const backup = storage.finishReset(lock) ?? null;
-      return tell(out, directory, found, { reset: true, backup });
+      return printResetResult(out, directory, found, { reset: true, backup });
     }
     // Examine the directory again under the lock, so that the confirmation describes its present contents.
     const held = storage.contentsOf(storage.inspectDirectory(directory, { lockedByUs: true }));
     await confirmReset(context, given, directory, held);
     const backup = storage.resetDirectory(lock, { keep: !given.noBackup, now: Date.now() });
-    return tell(out, directory, held, { reset: true, backup });
+    return printResetResult(out, directory, held, { reset: true, backup });
   } finally {
     lock.release();
   }
@@ -68,7 +68,7 @@ function confirmationOf(directory: string, { node }: Contents): string {
   return node ?? basename(directory);
 }
 
-function tell(
+function printResetResult(
   out: Output,
   directory: string,
   found: Contents,

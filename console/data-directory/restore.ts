@@ -44,7 +44,7 @@ export async function restoreFrom(context: CommandContext, given: RestoreOptions
   const restored = given.dryRun
     ? null
     : await out.during(`Writing ${request.directory}`, offline.restoreOffline(request));
-  tell(context, { ...about, restored });
+  printRestoreResult(context, { ...about, restored });
   return 0;
 }
 
@@ -82,7 +82,7 @@ interface Told {
   readonly restored: { readonly clusterId: string; readonly position: Position } | null;
 }
 
-function tell({ out }: CommandContext, { found, restored, ...about }: Told): void {
+function printRestoreResult({ out }: CommandContext, { found, restored, ...about }: Told): void {
   const { path: file, sizeBytes, sha256, manifest } = found;
   const { clusterName, createdAt, createdBy, countByKind, meta } = manifest;
   if (out.json) {

@@ -3,7 +3,7 @@
 import { endOf, seeLog } from '../../messaging/testing/process.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { program } from '../place.js';
+import { program } from '../package-paths.js';
 import type { ManagedProcess, ProcessControl, ProcessRequest } from '../tui/state/processes.js';
 import { type Child, startChild } from './processes.js';
 import { type DemoPlan, type RunningDemo, startRouter } from './start.js';

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { type EntityDraft, entityDraftSchema } from '../../messaging/wire/schemas/model.js';
-import { packageRoot } from '../place.js';
+import { packageRoot } from '../package-paths.js';
 
 const exampleFolder = join(packageRoot, 'deploy', 'tcp-router');
 export const fleetFolder = join(exampleFolder, 'fleet');

@@ -3,10 +3,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endOf } from '../../messaging/testing/process.js';
 import { wallTime } from '../../messaging/util/steady-time.js';
-import { followCluster } from '../admin/cluster-view.js';
 import { eventLine } from '../inspect/events.js';
 import { formatClock } from '../presentation/format.js';
 import { glyphs } from '../presentation/tones.js';
+import { followCluster } from '../session/cluster-view.js';
 import type { Output } from '../terminal/output.js';
 import type { RunningDemo } from './start.js';
 

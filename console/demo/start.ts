@@ -14,7 +14,7 @@ import { eventually } from '../../messaging/testing/wait.js';
 import { retryWhile } from '../../messaging/util/poll.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { program } from '../place.js';
+import { program } from '../package-paths.js';
 import { plural } from '../presentation/format.js';
 import { configDrafts, type DemoFleet, type DemoRouter } from './fleet.js';
 import { createModel, demoDrafts, trickle } from './model-data.js';

@@ -3,8 +3,8 @@
 import { fail, ok } from '../../messaging/rules/operations/finding.js';
 import { parseOrUndefined } from '../../messaging/util/try-or.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
-import { fileNames } from '../admin/auth/nats-config.js';
-import type { PlannedHost } from '../admin/auth/plan-file.js';
+import { fileNames } from '../auth/nats-config.js';
+import type { PlannedHost } from '../auth/plan-file.js';
 import { type Installed, occupiedRemedy, recordSchema } from './host-checks.js';
 import * as at from './layout.js';
 import { changedHostKey, type Login, runSsh, type SshOptions, sshLine } from './ssh.js';

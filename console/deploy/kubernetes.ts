@@ -6,12 +6,12 @@ import { parseAllDocuments, stringify } from 'yaml';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { serversOf } from '../admin/auth/deployment.js';
-import { folderFlags } from '../admin/auth/folder-flags.js';
-import { controllerFiles, type FileText, natsHostFiles } from '../admin/auth/operator/index.js';
-import type { KubernetesPlan } from '../admin/auth/plan-file.js';
-import type { AuthStore } from '../admin/auth/store.js';
-import { packageRoot } from '../place.js';
+import { serversOf } from '../auth/deployment.js';
+import { folderFlags } from '../auth/folder-flags.js';
+import { controllerFiles, type FileText, natsHostFiles } from '../auth/operator/index.js';
+import type { KubernetesPlan } from '../auth/plan-file.js';
+import type { AuthStore } from '../auth/store.js';
+import { packageRoot } from '../package-paths.js';
 import * as at from './layout.js';
 import { ensureKey } from './write-bundles.js';
 

@@ -2,8 +2,8 @@
 
 import { shellOption, shellWord } from '../../messaging/util/shell-word.js';
 import { inOrder, plural } from '../../messaging/util/words.js';
-import { FolderError } from '../admin/auth/folder-flags.js';
-import { type HostsPlan, stayingHosts } from '../admin/auth/plan-file.js';
+import { FolderError } from '../auth/folder-flags.js';
+import { type HostsPlan, stayingHosts } from '../auth/plan-file.js';
 
 /** For each address at which a NATS server of the cluster answers, the address for which that server was installed. */
 export type Answers = ReadonlyMap<string, string>;

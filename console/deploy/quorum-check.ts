@@ -14,7 +14,7 @@ import { inOrder } from '../../messaging/util/words.js';
 import { toQuorateError } from '../../messaging/wire/errors.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import type { ConfigurationView, NodeStatus } from '../../messaging/wire/schemas/status.js';
-import type { ClusterView } from '../admin/cluster-view.js';
+import type { ClusterView } from '../session/cluster-view.js';
 
 const check = 'quorum-without-it';
 export const downtimeAdvice = 'To continue although writes may stop, give --accept-downtime.';

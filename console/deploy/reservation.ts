@@ -17,7 +17,7 @@ import {
   reservationStateSchema,
 } from '../../messaging/wire/schemas/reservation.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
-import { type ClusterView, readCluster } from '../admin/cluster-view.js';
+import { type ClusterView, readCluster } from '../session/cluster-view.js';
 
 export interface HostSession {
   readonly connection: NatsConnection;

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { packageRoot } from '../place.js';
+import { packageRoot } from '../package-paths.js';
 import { unitFolder } from './layout.js';
 
 /** Timeout for a program. It is longer than a unit may take to stop. */

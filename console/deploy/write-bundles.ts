@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../messaging/files/text-file.js';
-import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../admin/auth/deployment.js';
-import { entriesOf, withEntries } from '../admin/auth/key-entries.js';
-import { addIdentity, controllerFiles, natsHostFiles, setHosts } from '../admin/auth/operator/index.js';
+import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../auth/deployment.js';
+import { entriesOf, withEntries } from '../auth/key-entries.js';
+import { addIdentity, controllerFiles, natsHostFiles, setHosts } from '../auth/operator/index.js';
 import {
   bundleFileOf,
   type HostsPlan,
@@ -13,8 +13,8 @@ import {
   type PlannedHost,
   stayingHosts,
   writePlan,
-} from '../admin/auth/plan-file.js';
-import type { AuthStore } from '../admin/auth/store.js';
+} from '../auth/plan-file.js';
+import type { AuthStore } from '../auth/store.js';
 import { encodeBundle } from './bundle.js';
 import { heldOperatorCreds, hostOperatorCreds } from './host-operator.js';
 import { natsFolder, natsLocalFile, natsStateFolder } from './layout.js';

@@ -6,8 +6,8 @@ import { compareModels, type ModelComparison, minorityOf } from '../../messaging
 import { shellOperands, shellOption } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition } from '../../messaging/wire/position.js';
-import { readCluster } from '../admin/cluster-view.js';
 import { listed } from '../presentation/format.js';
+import { readCluster } from '../session/cluster-view.js';
 import type { ClientSettings, Session } from '../session/session.js';
 import type { CommandContext, ExitCode } from '../terminal/context.js';
 

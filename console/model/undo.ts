@@ -5,8 +5,6 @@ import { newRequestId } from '../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import type { ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { UndoObstacle, UndoPlan } from '../../messaging/wire/schemas/changes.js';
-import { refuseReadOnly } from '../admin/read-only.js';
-import { undoDifferences } from '../admin/recheck.js';
 import { formatTime, plural } from '../presentation/format.js';
 import {
   changeText,
@@ -32,6 +30,8 @@ import {
 } from '../rollout/flows/plan.js';
 import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
 import { type RolloutState, readRolloutState, type WritePlan } from '../rollout/plan-write.js';
+import { refuseReadOnly } from '../session/read-only.js';
+import { undoDifferences } from '../session/recheck.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { type ConfirmFlags, confirm, refuseOutdated, replanning } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, followUp, inTarget } from '../terminal/context.js';

@@ -6,7 +6,6 @@ import { toQuorateError } from '../../messaging/wire/errors.js';
 import { nthRequestId } from '../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import type { EntityPatch } from '../../messaging/wire/schemas/model.js';
-import { refuseReadOnly } from '../admin/read-only.js';
 import { editText } from '../local/editor.js';
 import type { PlacedDocument } from '../model-files/apply/entity-files.js';
 import {
@@ -24,6 +23,7 @@ import { checkedCreations, checkedWrites, type StageFlags } from '../rollout/flo
 import { rollOutEdits, stagingOfEdits } from '../rollout/flows/staged-edits.js';
 import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
 import { readRolloutState, type WritePlan } from '../rollout/plan-write.js';
+import { refuseReadOnly } from '../session/read-only.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { confirm } from '../terminal/confirm.js';
 import { type CommandContext, inTarget, usageError } from '../terminal/context.js';

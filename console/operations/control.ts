@@ -3,9 +3,9 @@
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { ConfirmedPlan, OperationView } from '../../messaging/wire/schemas/operations.js';
-import { refuseReadOnly } from '../admin/read-only.js';
-import { recheckForOlderLeader } from '../admin/recheck.js';
 import { isFinished, resumptionSentences, titleOf } from '../presentation/operation.js';
+import { refuseReadOnly } from '../session/read-only.js';
+import { recheckForOlderLeader } from '../session/recheck.js';
 import type { Session } from '../session/session.js';
 import { confirm } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, inTarget } from '../terminal/context.js';

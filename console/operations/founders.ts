@@ -4,9 +4,9 @@ import { dirname } from 'node:path';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { folderFlags } from '../admin/auth/folder-flags.js';
-import { readPlan, stayingHosts } from '../admin/auth/plan-file.js';
-import { AuthStore } from '../admin/auth/store.js';
+import { folderFlags } from '../auth/folder-flags.js';
+import { readPlan, stayingHosts } from '../auth/plan-file.js';
+import { AuthStore } from '../auth/store.js';
 import { listed } from '../presentation/format.js';
 import { isNewer } from '../presentation/versions.js';
 

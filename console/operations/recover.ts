@@ -15,13 +15,13 @@ import { shellOperands, shellOption } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import { isKnown } from '../../messaging/wire/schemas/operations.js';
-import { chooseSurvivor, collectMs, lossesOf, recoveryMaxMs, untilItLeads } from '../admin/leaderless.js';
 import { formatTime, listed, plural } from '../presentation/format.js';
 import { survivorDifferences } from '../presentation/recovery.js';
 import { type ConfirmFlags, confirm, namedInScript, type Question, refuseUnnamed } from '../terminal/confirm.js';
 import { type CommandContext, followUp } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
 import { tableLines } from '../terminal/table.js';
+import { chooseSurvivor, collectMs, lossesOf, recoveryMaxMs, untilItLeads } from './leaderless.js';
 
 export interface RecoverOptions extends ConfirmFlags {
   readonly node: string | undefined;

@@ -13,11 +13,11 @@ import {
   type OperationView,
   type WorkflowParameters,
 } from '../../messaging/wire/schemas/operations.js';
-import { roundTripMaxMs } from '../admin/cluster-view.js';
-import { refuseReadOnly } from '../admin/read-only.js';
-import { recheckForOlderLeader } from '../admin/recheck.js';
 import { isFinished, laterWritesTexts, resumptionSentences, titleOf } from '../presentation/operation.js';
 import { operationTitle } from '../presentation/workflow-names.js';
+import { roundTripMaxMs } from '../session/cluster-view.js';
+import { refuseReadOnly } from '../session/read-only.js';
+import { recheckForOlderLeader } from '../session/recheck.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import {
   type CheckFlags,

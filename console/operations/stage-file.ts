@@ -2,12 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { askAgainMs, type RestoreParameters, readLocal, upload } from '../admin/snapshot-upload.js';
 import { formatBytes } from '../presentation/format.js';
 import { stagingOf, takeParams } from '../presentation/snapshots.js';
 import { harmless } from '../presentation/text.js';
 import type { CommandContext } from '../terminal/context.js';
 import { ProgressLine } from '../terminal/progress.js';
+import { askAgainMs, type RestoreParameters, readLocal, upload } from './snapshot-upload.js';
 
 /** Time limit for a controller to read and hash one of its snapshots, on a busy machine. */
 const takeMaxMs = 15 * 60_000;

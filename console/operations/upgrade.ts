@@ -3,9 +3,9 @@
 import { softwareVersion } from '../../messaging/version.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { supportedVersions } from '../../messaging/wire/protocol.js';
-import { type ClusterView, readCluster } from '../admin/cluster-view.js';
 import { inOrder } from '../presentation/format.js';
 import { isNewer } from '../presentation/versions.js';
+import { type ClusterView, readCluster } from '../session/cluster-view.js';
 import { withSession } from '../session/session.js';
 import { type CommandContext, type ExitCode, usageError } from '../terminal/context.js';
 import { type OperationSettings, runOperation } from './run.js';

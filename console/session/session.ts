@@ -12,11 +12,11 @@ import { withClusterName } from '../../messaging/rules/remedy-placeholders.js';
 import { listed } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
-import { folderFlags } from '../admin/auth/folder-flags.js';
-import { refuseReadOnly } from '../admin/read-only.js';
+import { folderFlags } from '../auth/folder-flags.js';
 import { originOf } from '../local/user.js';
 import { refuseWrongName } from '../terminal/confirm.js';
 import type { CommandContext } from '../terminal/context.js';
+import { refuseReadOnly } from './read-only.js';
 
 export interface Session {
   readonly client: ApiClient;

@@ -4,7 +4,7 @@
  * includes its start-up, and as a call within this process.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { addIdentity } from '../../console/admin/auth/operator/index.js';
+import { addIdentity } from '../../console/auth/operator/index.js';
 import { openConnection } from '../../messaging/nats/connection.js';
 import { callQuorate } from '../support/cli.js';
 import { startOperatorServers } from '../support/operator-mode.js';

@@ -3,7 +3,7 @@
  * `quorate status`.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { factsOf } from '../../console/admin/cluster-view.js';
+import { factsOf } from '../../console/session/cluster-view.js';
 import { takeStatus } from '../../console/tui/state/data/store.js';
 import type { NodeStatus } from '../../messaging/index.js';
 import { type Health, judgeHealth } from '../../messaging/rules/health/judge.js';

@@ -1,8 +1,8 @@
 import path from 'node:path';
-import { serversOf } from '../../console/admin/auth/deployment.js';
-import { createOperatorDeployment, natsHostFiles } from '../../console/admin/auth/operator/index.js';
-import { writeFiles } from '../../console/admin/auth/operator/server-files.js';
-import { AuthStore } from '../../console/admin/auth/store.js';
+import { serversOf } from '../../console/auth/deployment.js';
+import { createOperatorDeployment, natsHostFiles } from '../../console/auth/operator/index.js';
+import { writeFiles } from '../../console/auth/operator/server-files.js';
+import { AuthStore } from '../../console/auth/store.js';
 import { toolPath } from './checkout.js';
 import { reservePort } from './ports.js';
 import { type RunningProcess, startProcess } from './process.js';

@@ -5,7 +5,7 @@ import { shellWord } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { DemoDirectory } from '../../demo/record.js';
 import { defaultControllers, runDemo, stopDemo } from '../../demo/run.js';
-import { packageRoot } from '../../place.js';
+import { packageRoot } from '../../package-paths.js';
 import { type CommandContext, type ExitCode, usageError } from '../../terminal/context.js';
 import { directorySetting, setting, switchSetting, yesSetting } from '../config/common.js';
 import { localCluster } from '../config/own-cluster.js';

@@ -5,7 +5,7 @@
 
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
-import { readCluster } from '../../admin/cluster-view.js';
+import { readCluster } from '../../session/cluster-view.js';
 import { contextsPath, readContexts } from '../../session/contexts.js';
 import { type ClientSettings, withSession } from '../../session/session.js';
 import type { CommandContext, Target } from '../../terminal/context.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
-import { findConflict, type Spelling, spellingsIn, startsWith, valueAt, writtenKeys } from '../../admin/config-keys.js';
+import { findConflict, type Spelling, spellingsIn, startsWith, valueAt, writtenKeys } from '../../local/config-keys.js';
 import { userFolder } from '../../local/user-folders.js';
 import { singleYaml, yamlError } from '../../model-files/yaml/typed-yaml.js';
 import { didYouMean } from '../../presentation/suggest.js';

@@ -2,8 +2,8 @@
 import { resolve } from 'node:path';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
-import { serversOf } from '../../admin/auth/deployment.js';
-import { AuthStore } from '../../admin/auth/store.js';
+import { serversOf } from '../../auth/deployment.js';
+import { AuthStore } from '../../auth/store.js';
 import { contextsPath, readContexts } from '../../session/contexts.js';
 import { folderSetting, reachSetting } from '../flags/deployment.js';
 import { clientSettings } from './common.js';

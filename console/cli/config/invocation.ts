@@ -4,7 +4,7 @@
  */
 import { devNull, homedir } from 'node:os';
 import { dirname } from 'node:path';
-import { AuthStore } from '../../admin/auth/store.js';
+import { AuthStore } from '../../auth/store.js';
 import { splitWords } from '../../local/split-words.js';
 import { usageError } from '../../terminal/context.js';
 import type { Invocation } from '../../tui/state/clusters.js';

@@ -6,8 +6,8 @@ import * as z from 'zod';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { entityIdSchema } from '../../../messaging/wire/schemas/model.js';
-import type { EnrolmentToken } from '../../admin/auth/token.js';
 import type { ApplyRules } from '../../agent/rule.js';
+import type { EnrolmentToken } from '../../auth/token.js';
 import type { AgentInstallation } from '../../deploy/agent-unit.js';
 import { hostConfigPaths } from '../../deploy/layout.js';
 import { readGiven } from '../../local/given-file.js';
@@ -165,6 +165,6 @@ export async function givenToken({ token, tokenFrom }: SettingValues<typeof toke
       'exactly one of --token and --token-from is needed',
       'Give the token that `quorate auth enrol` printed.',
     );
-  const { decodeToken } = await import('../../admin/auth/token.js');
+  const { decodeToken } = await import('../../auth/token.js');
   return decodeToken(token ?? (await readGiven(tokenFrom ?? '')));
 }

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { type MemberRow, membersOf } from '../../../messaging/rules/health/members.js';
 import type { OperationView } from '../../../messaging/wire/schemas/operations.js';
-import { factsOf } from '../../admin/cluster-view.js';
+import { factsOf } from '../../session/cluster-view.js';
 import { contextsPath, readContexts } from '../../session/contexts.js';
 import { withSession } from '../../session/session.js';
 import { type Io, Output } from '../../terminal/output.js';

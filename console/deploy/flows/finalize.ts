@@ -3,9 +3,9 @@
 import { worseFindings } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { fail, ok } from '../../../messaging/rules/operations/finding.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
-import { isConfirmed, testedSentence } from '../../admin/auth/effect.js';
-import { folderFlags } from '../../admin/auth/folder-flags.js';
-import { openKeys } from '../../admin/auth/keys.js';
+import { isConfirmed, testedSentence } from '../../auth/effect.js';
+import { folderFlags } from '../../auth/folder-flags.js';
+import { openKeys } from '../../auth/keys.js';
 import { confirm } from '../../terminal/confirm.js';
 import { type CommandContext, inTarget } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';

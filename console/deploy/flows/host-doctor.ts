@@ -12,7 +12,7 @@ import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { NatsServerStatus } from '../../../messaging/wire/schemas/hosts.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
-import { readCluster } from '../../admin/cluster-view.js';
+import { readCluster } from '../../session/cluster-view.js';
 import { type ClientSettings, withSession } from '../../session/session.js';
 import type { CommandContext } from '../../terminal/context.js';
 import { authorityFile, unitFolder, units } from '../layout.js';

@@ -8,7 +8,7 @@ import { pollLast } from '../../../messaging/util/poll.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
-import { readCluster } from '../../admin/cluster-view.js';
+import { readCluster } from '../../session/cluster-view.js';
 import { type ClientSettings, type Session, withSession } from '../../session/session.js';
 import type { CommandContext } from '../../terminal/context.js';
 import type { Change } from '../changes.js';

@@ -3,9 +3,9 @@
 import { existsSync } from 'node:fs';
 import { fail } from '../../../messaging/rules/operations/finding.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
-import { enrol } from '../../admin/auth/enrol.js';
-import { configuredRouter } from '../../admin/auth/router-config.js';
-import type { EnrolmentToken } from '../../admin/auth/token.js';
+import { enrol } from '../../auth/enrol.js';
+import { configuredRouter } from '../../auth/router-config.js';
+import type { EnrolmentToken } from '../../auth/token.js';
 import type { CheckFlags } from '../../terminal/confirm.js';
 import type { CommandContext } from '../../terminal/context.js';
 import { type AgentInstallation, agentFindings } from '../agent-unit.js';

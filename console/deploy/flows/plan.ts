@@ -8,10 +8,10 @@ import {
 } from '../../../messaging/rules/operations/server-versions.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../../admin/auth/deployment.js';
-import { accessOf, type FolderOptions } from '../../admin/auth/flows/outcome.js';
-import { folderFlags } from '../../admin/auth/folder-flags.js';
-import { mergeIfReachable, operatorMode } from '../../admin/auth/keys.js';
+import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../../auth/deployment.js';
+import { accessOf, type FolderOptions } from '../../auth/flows/outcome.js';
+import { folderFlags } from '../../auth/folder-flags.js';
+import { mergeIfReachable, operatorMode } from '../../auth/keys.js';
 import {
   bundleFileOf,
   type HostsPlan,
@@ -21,8 +21,8 @@ import {
   stayingHosts,
   votersMax,
   writePlan,
-} from '../../admin/auth/plan-file.js';
-import { AuthStore } from '../../admin/auth/store.js';
+} from '../../auth/plan-file.js';
+import { AuthStore } from '../../auth/store.js';
 import { plural } from '../../presentation/format.js';
 import { type ConfirmFlags, namedInScript } from '../../terminal/confirm.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
@@ -199,7 +199,7 @@ const defaultPort = 4222;
  * that an interrupted run can be repeated.
  */
 async function createKeys(store: AuthStore, cluster: string, plan: Plan, hosts: readonly string[]): Promise<void> {
-  const { addIdentity, createOperatorDeployment } = await import('../../admin/auth/operator/index.js');
+  const { addIdentity, createOperatorDeployment } = await import('../../auth/operator/index.js');
   const now = Date.now();
   writePlan(store, plan);
   if (!store.exists()) await createOperatorDeployment(store, { cluster, hosts, port: defaultPort, now });

@@ -3,12 +3,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { probeServer } from '../../../messaging/nats/server-probe.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
-import type { Access } from '../../admin/auth/access.js';
-import { serversOf } from '../../admin/auth/deployment.js';
-import { folderFlags } from '../../admin/auth/folder-flags.js';
-import { answeringServers } from '../../admin/auth/keys.js';
-import { bundleFileOf, type HostsPlan, type PlannedHost, stayingHosts } from '../../admin/auth/plan-file.js';
-import type { AuthStore } from '../../admin/auth/store.js';
+import type { Access } from '../../auth/access.js';
+import { serversOf } from '../../auth/deployment.js';
+import { folderFlags } from '../../auth/folder-flags.js';
+import { answeringServers } from '../../auth/keys.js';
+import { bundleFileOf, type HostsPlan, type PlannedHost, stayingHosts } from '../../auth/plan-file.js';
+import type { AuthStore } from '../../auth/store.js';
 import { listed } from '../../presentation/format.js';
 import { type ConfirmFlags, confirm, refuseWrongName } from '../../terminal/confirm.js';
 import type { CommandContext } from '../../terminal/context.js';
@@ -38,7 +38,7 @@ const answerMaxMs = 2_000;
 
 /** Reads only the greetings, because the certificate of a moved server is not valid at its new address. */
 async function answersAt({ deployment, tlsFirst }: Access, addresses: readonly string[]): Promise<Answers> {
-  const { accountName } = await import('../../admin/auth/operator/account.js');
+  const { accountName } = await import('../../auth/operator/account.js');
   const probes = addresses.map(async (address) => {
     const [url = ''] = serversOf({ ...deployment, hosts: [address] });
     const probe = await probeServer(url, { handshakeFirst: tlsFirst }, answerMaxMs).catch(() => null);

@@ -4,13 +4,13 @@ import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
-import { accessTo, flagsOf } from '../../admin/auth/access.js';
-import { serversOf } from '../../admin/auth/deployment.js';
-import { isConfirmed, testedSentence } from '../../admin/auth/effect.js';
-import { planRevocation, takeKey } from '../../admin/auth/flows/key-workflow.js';
-import { adviceLines, type FolderOptions, remainingAccess } from '../../admin/auth/flows/outcome.js';
-import { folderFlags } from '../../admin/auth/folder-flags.js';
-import { answeringServers, operatorMode, revokeKeys } from '../../admin/auth/keys.js';
+import { accessTo, flagsOf } from '../../auth/access.js';
+import { serversOf } from '../../auth/deployment.js';
+import { isConfirmed, testedSentence } from '../../auth/effect.js';
+import { planRevocation, takeKey } from '../../auth/flows/key-workflow.js';
+import { adviceLines, type FolderOptions, remainingAccess } from '../../auth/flows/outcome.js';
+import { folderFlags } from '../../auth/folder-flags.js';
+import { answeringServers, operatorMode, revokeKeys } from '../../auth/keys.js';
 import {
   type HostsPlan,
   hasHostOperator,
@@ -18,8 +18,8 @@ import {
   type PlannedHost,
   readHostsPlan,
   writePlan,
-} from '../../admin/auth/plan-file.js';
-import { AuthStore } from '../../admin/auth/store.js';
+} from '../../auth/plan-file.js';
+import { AuthStore } from '../../auth/store.js';
 import { runOperation } from '../../operations/run.js';
 import { type ClientSettings, withSession } from '../../session/session.js';
 import { type CheckFlags, confirm, replanning } from '../../terminal/confirm.js';

@@ -5,7 +5,7 @@ import { inOrder } from '../../../messaging/util/words.js';
 import { ignoring, QuorateError } from '../../../messaging/wire/errors.js';
 import { featureGateNames, understandsGate } from '../../../messaging/wire/feature-gates.js';
 import { newRequestId } from '../../../messaging/wire/identifiers.js';
-import { readCluster } from '../../admin/cluster-view.js';
+import { readCluster } from '../../session/cluster-view.js';
 import type { RemoteHost } from '../remote-host.js';
 import { type ClusterSession, type Members, readMembers } from './restart.js';
 import { idsOf } from './run.js';

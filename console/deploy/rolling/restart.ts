@@ -14,10 +14,10 @@ import { newRequestId } from '../../../messaging/wire/identifiers.js';
 import type { OperationPlan, OperationView } from '../../../messaging/wire/schemas/operations.js';
 import { reservationPrefixes, reservationRenewalMs } from '../../../messaging/wire/schemas/reservation.js';
 import type { ConfigurationView, NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import { plainHost } from '../../admin/auth/host.js';
-import type { PlannedHost } from '../../admin/auth/plan-file.js';
-import { type ClusterView, readCluster } from '../../admin/cluster-view.js';
+import { plainHost } from '../../auth/host.js';
+import type { PlannedHost } from '../../auth/plan-file.js';
 import { isFinished } from '../../presentation/operation.js';
+import { type ClusterView, readCluster } from '../../session/cluster-view.js';
 
 export interface ClusterSession {
   readonly client: ApiClient;

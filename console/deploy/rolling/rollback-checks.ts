@@ -9,7 +9,7 @@ import { inOrder } from '../../../messaging/util/words.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { reservationPrefixes } from '../../../messaging/wire/schemas/reservation.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import { type HostsPlan, withKnownHosts } from '../../admin/auth/plan-file.js';
+import { type HostsPlan, withKnownHosts } from '../../auth/plan-file.js';
 import { downtimeAdvice, quorumFinding, unknownFinding, withAcceptedDowntime } from '../quorum-check.js';
 import type { Previous } from '../remote-host.js';
 import type { Members } from './restart.js';

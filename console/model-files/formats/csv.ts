@@ -74,7 +74,7 @@ const formulaOfText = /^="(.*)"$/su;
 
 /** The text of a cell; undefined if it is empty. */
 export function textIn(cell: string | undefined): string | undefined {
-  if (cell?.startsWith("'") === true && isMistaken(cell.slice(1))) return cell.slice(1);
+  if (cell?.startsWith("'") === true && needsSpreadsheetEscape(cell.slice(1))) return cell.slice(1);
   const text = cell?.trim() ?? '';
   return formulaOfText.exec(text)?.[1]?.replaceAll('""', '"') ?? (text === '' ? undefined : text);
 }
@@ -85,7 +85,7 @@ export function writeRow(cells: readonly string[]): string {
 
 /** A cell that every spreadsheet shows as this text. */
 export function textCell(text: string): string {
-  return isMistaken(text) ? `'${text}` : text;
+  return needsSpreadsheetEscape(text) ? `'${text}` : text;
 }
 
 /**
@@ -98,7 +98,7 @@ const months =
   /^(?:jan|feb|m[aä]r|apr|avr|abr|ma[iy]|ju[iln]|aug|ago|ao[uû]|sep|o[ck]t|nov|de[cz]|d[eé]c)\p{L}*[\s./-]*\d/iu;
 
 /** Whether a spreadsheet would change or lose the text. This includes texts that begin with an apostrophe themselves. */
-function isMistaken(given: string): boolean {
+function needsSpreadsheetEscape(given: string): boolean {
   const text = given.replace(/^'+/, '');
   return (
     text === '' ||

@@ -16,7 +16,6 @@ import {
   type RolloutView,
   type StagedRollout,
 } from '../../../messaging/wire/schemas/stages.js';
-import { refuseReadOnly } from '../../admin/read-only.js';
 import { plural } from '../../presentation/format.js';
 import {
   bakeText,
@@ -28,6 +27,7 @@ import {
   undoneText,
 } from '../../presentation/stages.js';
 import { clean } from '../../presentation/text.js';
+import { refuseReadOnly } from '../../session/read-only.js';
 import type { ClientSettings, Session } from '../../session/session.js';
 import { type ConfirmFlags, confirm, refuseWrongName } from '../../terminal/confirm.js';
 import { type CommandContext, type ExitCode, inTarget } from '../../terminal/context.js';

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
-import { program } from '../../place.js';
+import { program } from '../../package-paths.js';
 import type { OwnCluster } from '../state/clusters.js';
 import { discardInput, waitForEnter } from './terminal-modes.js';
 

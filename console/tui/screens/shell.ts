@@ -10,12 +10,12 @@ import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connect
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
-import { loginRefusalOf } from '../../admin/cluster-view.js';
-import { isReadOnly } from '../../admin/read-only.js';
-import { readLocal, upload } from '../../admin/snapshot-upload.js';
+import { readLocal, upload } from '../../operations/snapshot-upload.js';
 import { checkWrite, prepareEdit } from '../../rollout/check-write.js';
 import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../../rollout/drive.js';
 import { startRollout } from '../../rollout/start.js';
+import { loginRefusalOf } from '../../session/cluster-view.js';
+import { isReadOnly } from '../../session/read-only.js';
 import type { Clusters, OwnCluster } from '../state/clusters.js';
 import { preparingOf } from '../state/data/snapshots.js';
 import { eventsMax, tickMs } from '../state/limits.js';

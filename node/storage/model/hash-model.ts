@@ -50,7 +50,7 @@ export type HashMessage =
 /** Starts the hashing thread, and resolves when it has opened the model. */
 export function prepareInThread(modelPath: string): Promise<PreparedHash> {
   const shared = new Int32Array(new SharedArrayBuffer(8));
-  const abandon = (): void => tell(shared, 'abandon');
+  const abandon = (): void => signalWorker(shared, 'abandon');
   const job: HashJob = { modelPath, shared };
   const worker = new Worker(new URL('./hash-model-thread.js', import.meta.url), { workerData: job });
   return new Promise((resolve, reject) => {
@@ -68,15 +68,15 @@ export function prepareInThread(modelPath: string): Promise<PreparedHash> {
   });
 }
 
-function tell(shared: Int32Array, what: keyof typeof command): void {
+function signalWorker(shared: Int32Array, what: keyof typeof command): void {
   Atomics.store(shared, cell.command, command[what]);
   Atomics.notify(shared, cell.command);
 }
 
 function begin(shared: Int32Array): boolean {
-  tell(shared, 'begin');
+  signalWorker(shared, 'begin');
   const hasBegun = Atomics.wait(shared, cell.begun, 0, beginMaxMs) !== 'timed-out';
   // If the thread did not confirm in time, the position of its transaction is unknown, so abandon the hash.
-  if (!hasBegun) tell(shared, 'abandon');
+  if (!hasBegun) signalWorker(shared, 'abandon');
   return hasBegun;
 }

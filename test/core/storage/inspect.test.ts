@@ -4,7 +4,7 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync, truncateSync, write
 import { join } from 'node:path';
 import ava from 'ava';
 import Database from 'better-sqlite3';
-import { readLocal } from '../../../console/admin/snapshot-upload.js';
+import { readLocal } from '../../../console/operations/snapshot-upload.js';
 import { type ErrorCode, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { examineDirectory } from '../../../node/storage/directory/doctor.js';
 import { pendingReset, resetNoteName } from '../../../node/storage/directory/reset.js';

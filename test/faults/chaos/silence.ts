@@ -4,7 +4,7 @@
  * "Healthy" although no write succeeded, or "no writes" although writes succeeded.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { followCluster } from '../../../console/admin/cluster-view.js';
+import { followCluster } from '../../../console/session/cluster-view.js';
 import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 

@@ -39,8 +39,21 @@ const belowServer = ['messaging', 'node/raft', 'node/storage', 'node/model', 'no
 
 /** The folders of `console` below the command line, from the lowest layer up. Each may import those before it. */
 const consoleRooms = [
-  ...['place', 'local', 'presentation', 'model-files', 'terminal', 'admin', 'session', 'rollout', 'model'],
-  ...['operations', 'inspect', 'deploy', 'agent', 'tui', 'demo'],
+  'package-paths',
+  'local',
+  'presentation',
+  'model-files',
+  'terminal',
+  'auth',
+  'session',
+  'rollout',
+  'model',
+  'operations',
+  'inspect',
+  'deploy',
+  'agent',
+  'tui',
+  'demo',
 ].map((room) => `console/${room}`);
 
 /** The files that load the code of a controller, and SQLite with it, when their command runs. */

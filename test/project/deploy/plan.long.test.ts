@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, renameSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { readAccount } from '../../../console/admin/auth/operator/account.js';
+import { readAccount } from '../../../console/auth/operator/account.js';
 import { commands } from '../../../console/cli/commands/index.js';
 import { decodeBundle } from '../../../console/deploy/bundle.js';
 import { removeSetting } from '../../../console/deploy/changes.js';

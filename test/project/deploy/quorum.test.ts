@@ -1,7 +1,7 @@
 /** Whether a controller may be stopped, also if the cluster cannot be asked. */
 import test from 'ava';
-import { factsOf } from '../../../console/admin/cluster-view.js';
 import { answeredFinding, unansweredFinding } from '../../../console/deploy/quorum-check.js';
+import { factsOf } from '../../../console/session/cluster-view.js';
 import { judgeHealth } from '../../../messaging/rules/health/judge.js';
 import { membersOf } from '../../../messaging/rules/health/members.js';
 import { spareVotersWithout } from '../../../messaging/rules/health/voters.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { factsOf } from '../../../console/admin/cluster-view.js';
+import { factsOf } from '../../../console/session/cluster-view.js';
 import { quickFixesOf } from '../../../console/tui/state/actions/quick-fixes.js';
 import { takeStatus } from '../../../console/tui/state/data/store.js';
 import type { NodeStatus } from '../../../messaging/index.js';

@@ -9,8 +9,8 @@ import {
   extendAuthority,
   makeAuthority,
   makeServerCertificate,
-} from '../../../console/admin/auth/certificate.js';
-import { AuthStore } from '../../../console/admin/auth/store.js';
+} from '../../../console/auth/certificate.js';
+import { AuthStore } from '../../../console/auth/store.js';
 import { connectRouter } from '../../../messaging/clients/router/client.js';
 import { isRenewalOf } from '../../../messaging/nats/authority-renewal.js';
 import { expiryOf } from '../../../messaging/nats/certificates.js';

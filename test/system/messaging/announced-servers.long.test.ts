@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { makeAuthority, makeServerCertificate } from '../../../console/admin/auth/certificate.js';
+import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificate.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { startNatsServer } from '../../support/nats.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

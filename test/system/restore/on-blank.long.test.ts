@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { readLocal, upload } from '../../../console/admin/snapshot-upload.js';
+import { readLocal, upload } from '../../../console/operations/snapshot-upload.js';
 import { editModelFile } from '../../../node/storage/model-swap/edit-file.js';
 import { inspectSnapshot, writeManifest } from '../../../node/storage/snapshots/inspect.js';
 import { callQuorate } from '../../support/cli.js';

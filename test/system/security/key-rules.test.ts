@@ -3,8 +3,8 @@ import { X509Certificate } from 'node:crypto';
 import test from 'ava';
 import { nkeys } from 'nats';
 import { parse } from 'yaml';
-import { makeAuthority, makeServerCertificate } from '../../../console/admin/auth/certificate.js';
-import { hostSchema } from '../../../console/admin/auth/host.js';
+import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificate.js';
+import { hostSchema } from '../../../console/auth/host.js';
 import {
   limitWarning,
   mergeRevocations,
@@ -12,8 +12,8 @@ import {
   revocationsMax,
   revocationsReserve,
   untilExpiry,
-} from '../../../console/admin/auth/operator/revocations.js';
-import { routerConfig } from '../../../console/admin/auth/router-config.js';
+} from '../../../console/auth/operator/revocations.js';
+import { routerConfig } from '../../../console/auth/router-config.js';
 import { createKeyPair, isSignedBy, publicKeyOf, signText } from '../../../messaging/nats/nkeys.js';
 import { permissionsOf, templateOf } from '../../../messaging/nats/permissions.js';
 import {

@@ -3,7 +3,7 @@
  * pairs are listed here by hand; all else must be refused.
  */
 import test from 'ava';
-import { signingSeed } from '../../../console/admin/auth/operator/signing-keys.js';
+import { signingSeed } from '../../../console/auth/operator/signing-keys.js';
 import { type NatsConnection, NatsEvents, openConnection } from '../../../messaging/nats/connection.js';
 import { formatCreds } from '../../../messaging/nats/creds.js';
 import { denialOf } from '../../../messaging/nats/failure.js';

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { readAccount } from '../../../console/admin/auth/operator/account.js';
+import { readAccount } from '../../../console/auth/operator/account.js';
 import { decodeBundle } from '../../../console/deploy/bundle.js';
 import { userClaimsOf } from '../../../messaging/nats/creds.js';
 import { callQuorate } from '../../support/cli.js';

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import path from 'node:path';
 import ava from 'ava';
-import type { AppliedJson } from '../../../console/admin/auth/effect.js';
+import type { AppliedJson } from '../../../console/auth/effect.js';
 import { callQuorate } from '../../support/cli.js';
 import { hasLoopbackHosts, startFromFolder, startOperatorServers } from '../../support/operator-mode.js';
 import { reservePort } from '../../support/ports.js';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
-import { readCluster } from '../../../console/admin/cluster-view.js';
+import { readCluster } from '../../../console/session/cluster-view.js';
 import { withPatience } from '../../../console/session/patience.js';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';

@@ -1,7 +1,7 @@
 /** Tests that ages survive a step of the system clock, and that times of day follow it. */
 import test, { type ExecutionContext } from 'ava';
-import { followCluster } from '../../../console/admin/cluster-view.js';
 import { formatClock } from '../../../console/presentation/format.js';
+import { followCluster } from '../../../console/session/cluster-view.js';
 import { startShell } from '../../../console/tui/screens/shell.js';
 import { judgeHealth } from '../../../messaging/rules/health/judge.js';
 import { currentMoment, wallTime } from '../../../messaging/util/steady-time.js';

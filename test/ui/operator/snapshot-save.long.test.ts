@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { addIdentity } from '../../../console/admin/auth/operator/index.js';
+import { addIdentity } from '../../../console/auth/operator/index.js';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectPatternsOf } from '../../../messaging/wire/subjects.js';

@@ -2,7 +2,7 @@
 
 import { holderOfCreds } from '../../../../messaging/nats/creds.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
-import { checkedRoles, type Role } from '../../../admin/nats-check/facts.js';
+import { checkedRoles, type Role } from '../../../inspect/nats-check/facts.js';
 import { plural } from '../../../presentation/format.js';
 import { connectionOptions } from '../../../session/session.js';
 import { checkLines } from '../../../terminal/operation-lines.js';
@@ -109,8 +109,8 @@ export const checkNatsCommand = defineCommand({
   },
   async run({ out, target }, given) {
     const [{ gatherNats }, { judgeNats }] = await Promise.all([
-      import('../../../admin/nats-check/gather.js'),
-      import('../../../admin/nats-check/judge.js'),
+      import('../../../inspect/nats-check/gather.js'),
+      import('../../../inspect/nats-check/judge.js'),
     ]);
     const { role, name } = holderOf(given, (target?.context ?? null) !== null);
     const connection = connectionOptions(given);

@@ -1,8 +1,8 @@
 /** `quorate status` and `quorate verify`: whether the cluster is healthy, and its members agree. */
 
-import { followCluster, readCluster } from '../../../admin/cluster-view.js';
 import { askLeader, shownStatus } from '../../../inspect/status.js';
 import { verifyModels } from '../../../inspect/verify.js';
+import { followCluster, readCluster } from '../../../session/cluster-view.js';
 import { watch } from '../../../terminal/watch.js';
 import {
   clientSettings,

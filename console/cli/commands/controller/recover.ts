@@ -2,9 +2,9 @@
 
 import { resolve } from 'node:path';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
-import { refuseReadOnly } from '../../../admin/read-only.js';
 import { beginEmpty, recoverFrom } from '../../../operations/bootstrap.js';
 import { recoverOnline } from '../../../operations/recover.js';
+import { refuseReadOnly } from '../../../session/read-only.js';
 import { withSession } from '../../../session/session.js';
 import { replanning } from '../../../terminal/confirm.js';
 import { usageError } from '../../../terminal/context.js';

@@ -1,7 +1,7 @@
 /** `quorate deploy add` and `quorate deploy remove`: change the hosts of a planned cluster. */
 
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
-import { hostSchema } from '../../../admin/auth/host.js';
+import { hostSchema } from '../../../auth/host.js';
 import { clientSettings, dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
 import { text } from '../../config/setting.js';
 import { acceptUntestedSetting, folderSetting, hostTimeoutSetting, sshUserSchema } from '../../flags/deployment.js';

@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
-import { type KubernetesPlan, type Plan, votersMax } from '../../../admin/auth/plan-file.js';
+import { type KubernetesPlan, type Plan, votersMax } from '../../../auth/plan-file.js';
 import { refuseUnreachable } from '../../../deploy/flows/folder.js';
 import { checkedHosts, defaultNatsImage, planDeployment, replacesHosts } from '../../../deploy/flows/plan.js';
 import { firstPlan } from '../../../deploy/plan.js';

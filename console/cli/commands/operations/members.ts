@@ -3,11 +3,11 @@
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
-import { type ClusterView, followCluster, readCluster } from '../../../admin/cluster-view.js';
 import { memberLines } from '../../../inspect/status.js';
 import { runOperation } from '../../../operations/run.js';
 import { memberStanding } from '../../../presentation/columns/members.js';
 import { listed } from '../../../presentation/format.js';
+import { type ClusterView, followCluster, readCluster } from '../../../session/cluster-view.js';
 import type { Session } from '../../../session/session.js';
 import type { Output } from '../../../terminal/output.js';
 import { type Shown, watch } from '../../../terminal/watch.js';

@@ -8,9 +8,9 @@ import { shellWord } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { toIdentifier } from '../../../../messaging/wire/identifiers.js';
 import { subjectsOf } from '../../../../messaging/wire/subjects.js';
-import { enrol } from '../../../admin/auth/enrol.js';
-import { obtainCreds, overRouterLink } from '../../../admin/auth/key-request.js';
-import { currentServers } from '../../../admin/auth/router-config.js';
+import { enrol } from '../../../auth/enrol.js';
+import { obtainCreds, overRouterLink } from '../../../auth/key-request.js';
+import { currentServers } from '../../../auth/router-config.js';
 import { connectionOptions } from '../../../session/session.js';
 import {
   connectionSettings,

@@ -6,7 +6,7 @@
 
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { begin, planBeginning } from '../../../../console/admin/leaderless.js';
+import { begin, planBeginning } from '../../../../console/operations/leaderless.js';
 import { offersOf, successorHost } from '../../../../console/tui/state/actions/offers.js';
 import { quickFixesOf } from '../../../../console/tui/state/actions/quick-fixes.js';
 import { takeStatus } from '../../../../console/tui/state/data/store.js';

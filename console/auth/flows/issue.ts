@@ -1,0 +1,94 @@
+/** Gives out a key, or a token with which a router enrols its own. */
+
+import { readFileSync } from 'node:fs';
+import type { OperatorAccess } from '../../../messaging/nats/permissions.js';
+import { type CommandContext, usageError } from '../../terminal/context.js';
+import { done } from '../../terminal/output.js';
+import { keyPathOf, withControllers } from '../access.js';
+import { known, type ManagedRole, nameSchemaOf, serversOf } from '../deployment.js';
+import { appliedJson } from '../effect.js';
+import type { Who } from '../key-manager.js';
+import { modeOf } from '../mode.js';
+import { markEnrolled, notEnabled } from '../model-mark.js';
+import { isCopiedByHand, reloadCommandRemedy } from '../reload.js';
+import { encodeToken } from '../token.js';
+import { appliedLines, connectionFlags, type FolderOptions, openFolder, refuseWithoutEffect } from './outcome.js';
+
+type AddOptions = FolderOptions & Who & { readonly publicKey?: string };
+
+export async function addKey({ out }: CommandContext, given: AddOptions): Promise<void> {
+  const { role, name } = given;
+  checkName(role, name);
+  if (given.access !== undefined && role !== 'operator')
+    throw usageError('--access is for operators', `Leave out --access: the role of a ${role} decides what it may do.`);
+  const access: OperatorAccess | undefined = role === 'operator' ? (given.access ?? 'read-only') : undefined;
+  const { keys, access: folder } = await openFolder(out, given, 'use');
+  const applied = await keys.add(folder, { role, name, access }, given.publicKey, Date.now());
+  refuseWithoutEffect(folder, applied, `${role} ${name} cannot connect yet`);
+  // If the router was revoked earlier, mark it as enrolled again. Otherwise the controllers would keep refusing it.
+  if (role === 'router' && folder.deployment.revoked.some((each) => each.role === role && each.name === name)) {
+    const failure = await withControllers(folder, (client) => markEnrolled(client, name));
+    if (failure !== undefined) out.warn(notEnabled(name, failure));
+  }
+  const seedFile = given.publicKey === undefined ? keyPathOf(folder, given) : null;
+  const { signsKeys } = modeOf(folder);
+  const jwtFile = signsKeys && seedFile === null ? folder.store.jwtFile(given) : undefined;
+  const { publicKey } = known(folder.store.read(), role, name);
+
+  const who = `${role} ${name}${access === undefined ? '' : ` (${access})`}`;
+  const outcome = { done: `${who} may connect`, pending: `${who} may connect to the servers that have the change` };
+  const json = { role, name, access: access ?? null, publicKey, seedFile, jwtFile, ...appliedJson(applied) };
+  out.result(json, () => [
+    ...(signsKeys
+      ? [done(out, `${who} has a key; ${applied.reload.sentence}`)]
+      : appliedLines(out, folder, applied, outcome)),
+    ...(seedFile === null ? [] : [`  ${connectionFlags(folder, given)}`]),
+    ...(jwtFile === undefined ? [] : [`  its JWT, for a creds file with its own seed: ${jwtFile}`]),
+  ]);
+}
+
+/** @throws QuorateError `usage` */
+function checkName(role: ManagedRole, name: string): void {
+  const checked = nameSchemaOf(role).safeParse(name);
+  if (!checked.success)
+    throw usageError(`NAME: "${name}" ${checked.error.issues[0]?.message ?? 'is not valid'}`, 'Choose another name.');
+}
+
+export interface TokenOptions extends FolderOptions {
+  readonly name: string;
+  /** How long the token is valid, in milliseconds. */
+  readonly valid: number;
+  readonly scope?: 'whole' | 'own';
+  readonly routerServers?: readonly string[];
+}
+
+export async function issueToken({ out }: CommandContext, given: TokenOptions): Promise<void> {
+  const { keys, access } = await openFolder(out, given, 'use');
+  const { store, deployment } = access;
+  const expiresAt = Date.now() + given.valid;
+  const issuing = keys.issueToken(access, { router: given.name, expiresAt, scope: given.scope }, Date.now());
+  const { router, told, scope, ...key } = await out.during('Recording the token', issuing);
+  const leaves = (deployment.leaves ?? []).filter(({ routers }) => routers.includes(router));
+  const ofLeaves = leaves.flatMap(({ host, port }) => serversOf({ hosts: [host], port }));
+  const servers = [...(given.routerServers ?? (ofLeaves.length > 0 ? ofLeaves : access.servers))];
+  const token = encodeToken({
+    cluster: deployment.cluster,
+    router,
+    servers,
+    // A leaf node with a generated configuration sends its greeting before the TLS handshake, so `tlsFirst` does not
+    // apply to it.
+    tlsFirst: (given.tlsFirst && (given.routerServers !== undefined || ofLeaves.length === 0)) || undefined,
+    ...key,
+    authority: readFileSync(store.authorityFile, 'utf8'),
+    expiresAt,
+  });
+  out.result({ router, token, expiresAt, reload: told }, () => token);
+  out.note(`It works once, until ${new Date(expiresAt).toISOString()}; ${told.sentence}.`);
+  if (scope === 'own') out.note('Its key will be able to read only its own part of the model.');
+  if (router !== given.name) out.note(`The router ${given.name} has the id ${router}, under which it will connect.`);
+  out.note(`The router will connect to ${servers.join(', ')}. To use other addresses, give --router-nats.`);
+  if (isCopiedByHand(access))
+    out.warn(`the accounts must be copied now, and again when the router has sent its key. ${reloadCommandRemedy}`);
+  out.note('On the router: quorate router enrol --token TOKEN --data-dir DIR');
+  out.note('Or, to run it there as a service: quorate deploy router --token TOKEN');
+}

@@ -1,0 +1,44 @@
+/** The signing keys in the folder `signing/`. Each key can create users of its own role only. */
+import { join } from 'node:path';
+import { readTextFile } from '../../../messaging/files/text-file.js';
+import { createKeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
+import { ownScopeSigningSeed } from '../../../messaging/nats/own-scope.js';
+import type { Speaker } from '../../../messaging/nats/permissions.js';
+import { witnessOf } from '../../../messaging/rules/registers/revocation-level.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { AuthStore } from '../store.js';
+
+/** The roles whose signing keys are stored. That of `own-router` is derived. */
+export const speakers = [
+  'controller',
+  'router',
+  'admin',
+  'read-only',
+  'registrar',
+  'enrolment',
+] as const satisfies readonly Speaker[];
+
+/** `operator` signs accounts, `system` the users of the system account, and `leaf` the links of leaf nodes. */
+export type SigningKeyName = Speaker | 'operator' | 'system' | 'leaf';
+
+export function signingKeyFile(store: AuthStore, name: SigningKeyName): string {
+  return join(store.directory, 'signing', `${name}.seed`);
+}
+
+/** Creates and stores a signing key, and returns its public key. */
+export function createSigningKey(store: AuthStore, name: SigningKeyName): string {
+  const { seed, publicKey } = createKeyPair(name === 'operator' ? 'operator' : 'account');
+  store.write(signingKeyFile(store, name), `${seed}\n`);
+  return publicKey;
+}
+
+/** @throws QuorateError `invalid-config` */
+export function signingSeed(store: AuthStore, name: SigningKeyName): string {
+  if (name === 'own-router') return ownScopeSigningSeed(signingSeed(store, 'router'));
+  const remedy = `Restore it from a backup of ${store.directory}.`;
+  const seed = readTextFile(signingKeyFile(store, name), { what: 'the signing key', remedy }).trim();
+  if (/^S[AO]/.test(seed) && publicKeyOf(seed) !== null) return seed;
+  throw new QuorateError('invalid-config', `there is no signing key in ${signingKeyFile(store, name)}`, { remedy });
+}
+
+export const witnessKey = (store: AuthStore): string => witnessOf(signingSeed(store, 'router')).publicKey;

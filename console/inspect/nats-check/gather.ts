@@ -1,0 +1,272 @@
+/**
+ * Tests each NATS server: its INFO line, login, permissions, round-trip time, and whether messages reach the other
+ * servers.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import * as z from 'zod';
+import { readTextFile } from '../../../messaging/files/text-file.js';
+import {
+  type ConnectionOptions,
+  type NatsConnection,
+  NatsEvents,
+  openConnection,
+} from '../../../messaging/nats/connection.js';
+import { isOwnScopeKey } from '../../../messaging/nats/creds.js';
+import { expiriesOf } from '../../../messaging/nats/expiry.js';
+import { denialOf } from '../../../messaging/nats/failure.js';
+import { isLoopback } from '../../../messaging/nats/security.js';
+import { type Certificate, probeServer, type TlsGiven } from '../../../messaging/nats/server-probe.js';
+import { hasLeafPortFault } from '../../../messaging/rules/operations/server-versions.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
+import { overRouterLink } from '../../auth/key-request.js';
+import type { NatsFacts, Role, RouteFacts, ServerFacts } from './facts.js';
+import { hasLeafPort } from './leaf-port.js';
+import { tryLimits } from './limits.js';
+import { recordingStreams } from './streams.js';
+import { principalOf, subjectsTriedOf, type Tried } from './subjects-tried.js';
+
+export interface GatherOptions {
+  readonly connection: Omit<ConnectionOptions, 'name'>;
+  readonly cluster: string;
+  readonly role: Role;
+  readonly name: string;
+  /** Time limit for each server. */
+  readonly timeoutMs: number;
+}
+
+const roundTrips = 5;
+
+interface Entered {
+  readonly url: string;
+  readonly connection: NatsConnection;
+}
+
+export async function gatherNats(options: GatherOptions): Promise<NatsFacts> {
+  const { role, name } = options;
+  const given = readGiven(options.connection);
+  const entered: Entered[] = [];
+  try {
+    const logins = await Promise.all(options.connection.servers.map((url) => logIn(url, options, given.tls, entered)));
+    const routes = await tryRoutes(entered, options);
+    await Promise.allSettled(entered.map(({ connection }) => connection.close()));
+    // Test one server at a time, with no other connection open, because an account's connection limit applies to all
+    // servers together.
+    const servers: ServerFacts[] = [];
+    for (const login of logins) servers.push(login.isAccepted ? await tryServer(login.facts, options) : login.facts);
+    return { now: Date.now(), role, name, servers, routes, ownCertificates: given.certificates };
+  } finally {
+    await Promise.allSettled(entered.map(({ connection }) => connection.close()));
+  }
+}
+
+async function logIn(
+  url: string,
+  options: GatherOptions,
+  tls: TlsGiven | undefined,
+  entered: Entered[],
+): Promise<{ readonly facts: ServerFacts; readonly isAccepted: boolean }> {
+  const probe = await probeServer(url, tls, options.timeoutMs).then(
+    (value) => ({ ok: true, value }) as const,
+    (error: unknown) =>
+      ({
+        ok: false,
+        reason: reasonOf(error),
+        remedy: error instanceof QuorateError ? error.remedy : undefined,
+      }) as const,
+  );
+  const isLeafPortOpen =
+    probe.ok &&
+    hasLeafPortFault(probe.value.info.version) &&
+    (await hasLeafPort(url, options.connection.credsFile, options.timeoutMs));
+  const facts: ServerFacts = { url, isLoopback: isLoopback(url), probe, isLeafPortOpen, connection: null };
+  if (!probe.ok) return { facts, isAccepted: false };
+  try {
+    entered.push({ url, connection: await openConnection(connectionTo(url, options)) });
+    return { facts, isAccepted: true };
+  } catch (error) {
+    return { facts: refused(facts, error), isAccepted: false };
+  }
+}
+
+async function tryServer(facts: ServerFacts, options: GatherOptions): Promise<ServerFacts> {
+  const connectionOptions = connectionTo(facts.url, options);
+  let connection: NatsConnection | undefined;
+  try {
+    connection = await openConnection(connectionOptions);
+    const tried = subjectsTriedOf(options.role, options.cluster, options.name, isOwnScopeKey(connectionOptions));
+    const denied = await tryPermissions(connection, tried);
+    const roundTripMs = await roundTripOf(connection);
+    const streams = await recordingStreams(connection, tried.publish, roundTripMs);
+    const limits = await tryLimits(connection, connectionOptions, options.role);
+    return { ...facts, connection: { ok: true, roundTripMs, denied, notTried: tried.notTried, streams, limits } };
+  } catch (error) {
+    return refused(facts, error);
+  } finally {
+    await connection?.close();
+  }
+}
+
+function refused(facts: ServerFacts, error: unknown): ServerFacts {
+  const { code, message, remedy } = toQuorateError(error);
+  return { ...facts, connection: { ok: false, code, reason: message, remedy } };
+}
+
+function connectionTo(url: string, options: GatherOptions): ConnectionOptions {
+  return {
+    ...(options.role === 'router' ? overRouterLink : {}),
+    ...options.connection,
+    servers: [url],
+    inbox: ownInbox(options),
+    name: 'quorate check nats',
+    connectTimeoutMs: options.timeoutMs,
+  };
+}
+
+const ownInbox = ({ cluster, role, name }: GatherOptions): string =>
+  subjectsOf(cluster).inbox(principalOf(role, name).role, name);
+
+async function roundTripOf(connection: NatsConnection): Promise<number> {
+  const took: number[] = [];
+  for (let count = 0; count < roundTrips; count += 1) {
+    const began = performance.now();
+    await connection.flush();
+    took.push(performance.now() - began);
+  }
+  return took.sort((one, other) => one - other)[Math.floor(took.length / 2)] ?? 0;
+}
+
+/**
+ * Tests publishing and subscribing, and returns the refused subjects. The server reports refusals on the connection's event
+ * stream, before it answers the ping that follows.
+ */
+async function tryPermissions(connection: NatsConnection, { publish, subscribe }: Tried): Promise<readonly string[]> {
+  const denied = new Set<string>();
+  watchRefusals(connection, (operation, subject) => denied.add(`${operation} ${subject}`));
+  for (const subject of publish) connection.publish(subject);
+  // Unsubscribe immediately, so that messages meant for a controller are not delivered to this connection.
+  for (const { subject, queue } of subscribe)
+    connection.subscribe(subject, { queue, callback: () => undefined }).unsubscribe();
+  await connection.flush();
+  // The event stream is processed in its own turn of the event loop.
+  await nextTurn();
+  return [...denied];
+}
+
+function watchRefusals(connection: NatsConnection, refused: (operation: string, subject: string) => void): void {
+  const watch = async (): Promise<void> => {
+    for await (const status of connection.status()) {
+      const denied = status.type === NatsEvents.Error ? denialOf(status.error) : undefined;
+      if (denied !== undefined) refused(denied.operation, denied.subject);
+    }
+  };
+  void watch().catch(() => undefined);
+}
+
+/**
+ * Tests the routes between the servers, using the first subject on which the credentials allow both publishing and
+ * subscribing. Returns null if there is no such subject.
+ */
+async function tryRoutes(entered: readonly Entered[], options: GatherOptions): Promise<readonly RouteFacts[] | null> {
+  if (entered.length < 2) return [];
+  const token = `check-${Math.random().toString(36).slice(2)}`;
+  const candidates = [`${ownInbox(options)}.${token}`, subjectsOf(options.cluster).event(`quorate-check.${token}`)];
+  // A server that has failed meanwhile is reported by the tests that follow.
+  const roundTripMs = Math.max(
+    ...(await Promise.all(entered.map(({ connection }) => connection.rtt().catch(() => 0)))),
+  );
+  for (const subject of candidates) {
+    const heard = await exchange(entered, subject, options.timeoutMs, roundTripMs);
+    if (heard !== null) return heard;
+  }
+  return null;
+}
+
+/**
+ * Publishes a message on each server, and checks that all other servers deliver it. Returns null if the subject is not
+ * allowed.
+ */
+async function exchange(
+  entered: readonly Entered[],
+  subject: string,
+  timeoutMs: number,
+  roundTripMs: number,
+): Promise<readonly RouteFacts[] | null> {
+  const pairs = entered.flatMap(({ url: from }) =>
+    entered.flatMap(({ url: to }) => (from === to ? [] : [{ from, to }])),
+  );
+  const heard = new Map<string, number>();
+  let isRefused = false;
+  const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+  const subscriptions = entered.map(({ url: to, connection }) => {
+    watchRefusals(connection, (_operation, refused) => {
+      if (refused !== subject) return;
+      isRefused = true;
+      end();
+    });
+    return connection.subscribe(subject, {
+      callback: (error, message) => {
+        if (error !== null) return;
+        const { from, at } = routeMessageSchema.parse(message.json());
+        if (from !== to && !heard.has(`${from} ${to}`)) heard.set(`${from} ${to}`, performance.now() - at);
+        if (heard.size === pairs.length) end();
+      },
+    });
+  });
+  // Servers need a moment to learn of a new subscription elsewhere, so repeat the message.
+  const send = (): void => {
+    for (const { url, connection } of entered)
+      connection.publish(subject, JSON.stringify({ from: url, at: performance.now() }));
+  };
+  const again = setInterval(send, routeAgainMs + roundTripMs);
+  const timer = setTimeout(end, Math.min(timeoutMs, routeWaitMaxMs + roundTrips * roundTripMs));
+  send();
+  await ended;
+  clearInterval(again);
+  clearTimeout(timer);
+  for (const subscription of subscriptions) subscription.unsubscribe();
+  return isRefused ? null : pairs.map(({ from, to }) => ({ from, to, ms: heard.get(`${from} ${to}`) ?? null }));
+}
+
+const routeMessageSchema = z.object({ from: z.string(), at: z.number() });
+const routeAgainMs = 200;
+const routeWaitMaxMs = 3_000;
+
+/** The contents of the TLS files that the operator gave, and the expiry dates of the certificates and credentials. */
+interface Given {
+  readonly tls: TlsGiven | undefined;
+  readonly certificates: readonly Certificate[];
+}
+
+/** @throws QuorateError `invalid-config` if one of the files cannot be read. */
+function readGiven({ tls, credsFile }: GatherOptions['connection']): Given {
+  // Read the creds file now, so that a missing file is reported before any server is tested.
+  fileGiven(credsFile);
+  return {
+    tls: tls && {
+      ca: fileGiven(tls.caFile),
+      cert: fileGiven(tls.certFile),
+      key: fileGiven(tls.keyFile),
+      handshakeFirst: tls.handshakeFirst,
+    },
+    certificates: expiriesOf({ credsFile, tls }),
+  };
+}
+
+function fileGiven(file: string | undefined): string | undefined {
+  return file === undefined ? undefined : readTextFile(file);
+}
+
+const reasonsByCode = new Map([
+  ['ECONNREFUSED', 'nothing listens there'],
+  ['ENOTFOUND', 'there is no such host'],
+  ['EAI_AGAIN', 'there is no such host'],
+  ['ENOENT', 'there is no such file'],
+  ['EHOSTUNREACH', 'the host is unreachable'],
+  ['ENETUNREACH', 'the host is unreachable'],
+]);
+
+function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return reasonsByCode.get('code' in error ? String(error.code) : '') ?? error.message;
+}
