@@ -28,7 +28,8 @@ export function checkFileRule(rule: string, { path: file, owner = '' }: FileRule
     throw invalid('owner', `this machine has no ${what} "${name}"`, `Create the ${what}, or give its number.`);
   };
   const [user, group] = owner.split(':');
-  const [uid, gid] = [numberOf('passwd', user), numberOf('group', group)];
+  const uid = numberOf('passwd', user);
+  const gid = numberOf('group', group);
   const permitted = permittedOwner(uid ?? -1, gid ?? -1);
   if (permitted.uid !== (uid ?? -1) || permitted.gid !== (gid ?? -1))
     throw invalid(

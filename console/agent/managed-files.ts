@@ -157,7 +157,9 @@ export class ManagedFiles {
 
   async #change(data: unknown, call: Call): Promise<void> {
     const { key, revision, passed, signal } = call;
-    const [commands, present, loaded] = [this.#commands, await this.#read(), this.#loaded()];
+    const commands = this.#commands;
+    const present = await this.#read();
+    const loaded = this.#loaded();
     const render = () => commands.render(data, [present, loaded?.files], { signal, revision });
     const first = await render();
     const isNew = hasOtherContents(first, present) || hasOtherContents(first, loaded?.files ?? present);
@@ -249,7 +251,8 @@ export class ManagedFiles {
   }
 
   async #effectsOf(set: SavedSet, hasNewFiles: boolean, { signal, previousData: previous = null }: Call) {
-    const [{ types }, { data, revision, files }] = [this, set];
+    const { types } = this;
+    const { data, revision, files } = set;
     if (typeof types === 'string') return effectsOfOneType(types, set, hasNewFiles, this.#loaded());
     const limit = abortAfter(this.rule.files.length * this.rule.timeout);
     const differs = (other: unknown) =>
@@ -270,7 +273,9 @@ export class ManagedFiles {
 
   /** Puts a saved set back. The signal aborts only `render`, so that a stopping agent leaves files that have worked. */
   async #restore(key: string, set: SavedSet, signal?: AbortSignal): Promise<void> {
-    const [record, files, present] = [this.#record, this.#filesOf(set), await this.#read()];
+    const record = this.#record;
+    const files = this.#filesOf(set);
+    const present = await this.#read();
     const isOther = [present, this.#filesOf(this.#loaded() ?? set)].some((each) => hasOtherContents(files, each));
     await this.#saveIfPossible({
       ...record,

@@ -83,7 +83,8 @@ export async function readRecord(folder: string, paths: readonly string[]): Prom
 
 /** Writes the contents before the record that names them, and then removes all others. Returns the record as stored. */
 export async function writeRecord(folder: string, record: RuleRecord): Promise<RuleRecord> {
-  const [contents, named] = [join(folder, 'contents'), new Set<string>()];
+  const contents = join(folder, 'contents');
+  const named = new Set<string>();
   makeDirectory(contents, 0o700);
   const store = async ({ bytes, ...version }: FileVersion) => {
     if (bytes !== undefined && bytes.length <= inlineBytesMax) return { ...version, base64: bytes.toString('base64') };

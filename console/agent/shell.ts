@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
-import { tryOr } from '../../messaging/util/try-or.js';
+import { ignoringErrors } from '../../messaging/util/try-or.js';
 
 export interface ShellOptions {
   readonly env: NodeJS.ProcessEnv;
@@ -53,7 +53,8 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
   const closed = new Promise<void>((resolve) => child.once('close', () => resolve()));
   const closedWithin = (waitMs: number) => Promise.race([closed, sleep(waitMs, undefined, { ref: false })]);
   const stop = Promise.withResolvers<Ending>();
-  const [errors, output] = [new Tail(tailBytesMax), new Tail(input === undefined ? tailBytesMax : outputBytesMax)];
+  const errors = new Tail(tailBytesMax);
+  const output = new Tail(input === undefined ? tailBytesMax : outputBytesMax);
   child.stderr.on('data', (chunk: Buffer) => errors.add(chunk));
   child.stdout.on('data', (chunk: Buffer) => {
     if (!output.add(chunk) && input !== undefined) stop.resolve({ type: 'overflow' });
@@ -100,7 +101,7 @@ export function endingText(ending: Ending): string {
 
 function signalGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
   // This fails if the group has ended, or only processes of another user are left in it.
-  if (pid !== undefined) tryOr(() => process.kill(-pid, signal), undefined);
+  if (pid !== undefined) ignoringErrors(() => process.kill(-pid, signal));
 }
 
 /** Lets the agent exit whatever the command has left behind. A daemon's output is still read, so that it can write. */

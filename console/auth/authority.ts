@@ -30,7 +30,8 @@ export function renewAuthority(store: AuthStore, now: number): { readonly expire
   const before = authorityOf(store);
   const renewed = extendAuthority(before, now);
   store.write(store.authorityFile, renewed.certificate);
-  const [ended, expiresAt] = [authorityExpiry(before), authorityExpiry(renewed)];
+  const ended = authorityExpiry(before);
+  const expiresAt = authorityExpiry(renewed);
   const notice = `The certificate authority is renewed until ${dateOf(expiresAt)}. Routers of version 0.4 or later fetch it from the servers when they need it. Copy ${store.authorityFile} to leaf nodes and all other clients ${ended < now ? 'now' : `before ${dateOf(ended)}`}.`;
   return { expiresAt, notice };
 }

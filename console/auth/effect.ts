@@ -77,7 +77,8 @@ export function testedSentence(applied: Pick<Applied, 'servers'>): string {
   const all = applied.servers.length;
   if (all === 0) return '';
   const good = serversIn(applied, 'applied').length;
-  const [outdated, away] = [serversIn(applied, 'outdated'), serversIn(applied, 'away')];
+  const outdated = serversIn(applied, 'outdated');
+  const away = serversIn(applied, 'away');
   const untested = serversIn(applied, 'untested');
   return [
     good === all ? `tested on ${plural(all, 'server')}` : `in effect on ${good} of ${plural(all, 'server')}`,

@@ -17,7 +17,8 @@ export function serverEntry(host: string, revision = 0): HostEntry {
 export function withServers(held: Deployment, wanted: readonly string[], now: number): Deployment {
   const { hostRegister = [] } = held;
   const revision = Math.max(now, ...hostRegister.map((each) => each.revision + 1));
-  const [before, after] = [held.hosts.map(plainHost), wanted.map(plainHost)];
+  const before = held.hosts.map(plainHost);
+  const after = wanted.map(plainHost);
   const changes = [
     ...after.filter((host) => !before.includes(host)).map((host) => serverEntry(host, revision)),
     ...before.filter((host) => !after.includes(host)).map((name): HostEntry => ({ kind: 'server', name, revision })),

@@ -92,7 +92,8 @@ export async function runRegistrar(options: RegistrarOptions): Promise<void> {
  * Limits `say` to one message per `everyMs`. Excess messages are dropped, and the next message includes their number.
  */
 function atMostEvery(everyMs: number, say: (sentence: string) => void): (sentence: string) => void {
-  let [saidAtMs, leftOut] = [Number.NEGATIVE_INFINITY, 0];
+  let saidAtMs = Number.NEGATIVE_INFINITY;
+  let leftOut = 0;
   return (sentence) => {
     if (performance.now() - saidAtMs < everyMs) {
       leftOut += 1;

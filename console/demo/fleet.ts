@@ -19,7 +19,8 @@ const firstOffset = 10_000;
  * The listening port and the target port in the example's `web-proxy.yaml`. Each router forwards to its own status
  * page.
  */
-const [occupiedPort, statusPort] = [8443, 4290];
+const occupiedPort = 8443;
+const statusPort = 4290;
 
 export interface DemoRouter {
   readonly id: string;

@@ -20,7 +20,8 @@ export interface Child extends RunningProcess {
 
 export async function startChild(directory: DemoDirectory, options: ChildOptions): Promise<Child> {
   const { id, name, command, args, keep } = options;
-  const [folder, logFile] = [directory.folder(id), directory.logFile(id)];
+  const folder = directory.folder(id);
+  const logFile = directory.logFile(id);
   // The launcher turns HTTP off for tests, but the demo shows health and metrics.
   const env = { ...withoutOwnSettings(), QUORATE_HTTP: undefined };
   const running = await startProcess(command, args, { name, cwd: folder, env, logFile, keep, detached: true }).catch(

@@ -46,7 +46,8 @@ export function runsReplacedProgram(pid: number, file: string): boolean {
 }
 
 function isScript(file: string): boolean {
-  const [descriptor, start] = [openSync(file, 'r'), Buffer.alloc(2)];
+  const descriptor = openSync(file, 'r');
+  const start = Buffer.alloc(2);
   try {
     readSync(descriptor, start);
     return start.toString() === '#!';

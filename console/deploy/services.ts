@@ -157,7 +157,8 @@ function missingFolders(path: string): readonly string[] {
  * of the same deployment must not bring back the revoked key.
  */
 export function laterKey(present: string | null, offered: string): string {
-  const [held, given] = [userClaimsOf(present ?? ''), userClaimsOf(offered)];
+  const held = userClaimsOf(present ?? '');
+  const given = userClaimsOf(offered);
   const isLater = held !== null && held.iss === given?.iss && held.iat >= given.iat;
   return present !== null && isLater ? present : offered;
 }

@@ -202,7 +202,8 @@ async function reading<Result>(
   if (leader.position === null) throw new QuorateError('not-a-member');
   const progress = new ProgressLine(out, 'Reading the model');
   const total = sumOf(leader.storage?.entities ?? {});
-  let [position, done] = [leader.position, 0];
+  let position = leader.position;
+  let done = 0;
   try {
     const result = await work(async function* (kind) {
       for await (const page of pagesOf(client, kind, signal)) {

@@ -76,7 +76,8 @@ async function untilReady(
   { sha256, sizeBytes, name }: RestoreParameters,
 ): Promise<void> {
   const wait = async (): Promise<void> => {
-    let [movedAt, last] = [performance.now(), ''];
+    let movedAt = performance.now();
+    let last = '';
     for (;;) {
       signal.throwIfAborted();
       const answer = await client.request('restore.stage', { sha256, sizeBytes, dryRun }, { signal, node: blank });

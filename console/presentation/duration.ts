@@ -17,7 +17,9 @@ const unitOfName = new Map(
  * unit, and each unit is smaller than the one before.
  */
 export function parseDuration(text: string): number | null {
-  let [totalMs, previousMs, rest] = [0, Number.POSITIVE_INFINITY, text.trim()];
+  let totalMs = 0;
+  let previousMs = Number.POSITIVE_INFINITY;
+  let rest = text.trim();
   do {
     const [part = '', amount, name = ''] = /^(\d+(?:\.\d+)?|\.\d+)\s*([a-z]+)\s*/i.exec(rest) ?? [];
     // Other programs read a capital M as months.

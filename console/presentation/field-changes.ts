@@ -53,7 +53,8 @@ export function inDetail(changes: readonly FieldChange[]): readonly FieldChange[
     const { field, before, after } = change;
     const isSameList = Array.isArray(before) && Array.isArray(after) && before.length === after.length;
     if (!(isJsonMap(before) && isJsonMap(after)) && !(isSameList && before.some(isJsonMap))) return [change];
-    const [was, is] = [new Map(Object.entries(before)), new Map(Object.entries(after))];
+    const was = new Map(Object.entries(before));
+    const is = new Map(Object.entries(after));
     const keys = [...new Set([...was.keys(), ...is.keys()])];
     return inDetail(
       keys.map((key) => ({ field: `${field}.${key}`, before: was.get(key), after: is.get(key) })).filter(differs),

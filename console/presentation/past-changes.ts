@@ -55,7 +55,9 @@ function effectText(change: PastChange): string {
 /** Describes a write of `spec.next` by its effect on the routers of the stages. */
 function stagedText({ entity, before }: PastChange): string | null {
   if (entity.kind !== 'config' || before == null) return null;
-  const [was, is, stable] = [nextOfConfig(before), nextOfConfig(entity), entity.spec['data']];
+  const was = nextOfConfig(before);
+  const is = nextOfConfig(entity);
+  const stable = entity.spec['data'];
   const next = is ?? was;
   if (next === undefined) return null;
   const [from, to] = is === undefined ? [next.data, stable] : [stable, next.data];

@@ -43,7 +43,8 @@ function watchStage(client: ApiClient, begun: StagedRollout, options: DriveOptio
   const { timeoutMs, signal, onEvent } = options;
   const request = { signal, timeoutMs: requestTimeoutMs };
   let { stage } = begun;
-  let [waitedMs, answeredAtMs] = [0, 0];
+  let waitedMs = 0;
+  let answeredAtMs = 0;
   return pollReports<StageEnd>(async (elapsedMs) => {
     const { rollout, progress } = await client.request('rollout.get', { drives: true }, request);
     signal.throwIfAborted();

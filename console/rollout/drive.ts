@@ -20,7 +20,8 @@ export async function driveRollout(
   given: StagedRollout,
   options: DriveOptions,
 ): Promise<StagedRollout> {
-  const [{ id }, { signal, timeoutMs, detach, untilStage }] = [given, options];
+  const { id } = given;
+  const { signal, timeoutMs, detach, untilStage } = options;
   const request = { signal, timeoutMs: requestTimeoutMs };
   let rollout = given;
   try {
@@ -94,7 +95,8 @@ export async function followLeader(
 function eventsBetween(before: StagedRollout, now: StagedRollout): readonly DriveEvent[] {
   const events: DriveEvent[] = [];
   for (let stage = before.stage; stage <= now.stage; stage += 1) {
-    const [rollout, routers] = [{ ...now, stage }, now.results?.find((result) => result.stage === stage)?.routers];
+    const rollout = { ...now, stage };
+    const routers = now.results?.find((result) => result.stage === stage)?.routers;
     if (stage > before.stage) events.push({ type: 'stage', rollout });
     const added = earlyRouters(now, stage).slice(earlyRouters(before, stage).length);
     if (added.length > 0)

@@ -60,7 +60,8 @@ export async function stepsOfUndo(
   const before = (await readModel({ client, kinds: [], signal })).entities;
   const after = afterWrites(before, writes);
   const byKey = (model: readonly Entity[]) => new Map(model.map((entity) => [entityKey(entity), entity]));
-  const [was, will] = [byKey(before), byKey(after)];
+  const was = byKey(before);
+  const will = byKey(after);
   const steps = writes.flatMap(({ type, kind, id, version }): Step[] => {
     const held = was.get(entityKey({ kind, id })) ?? null;
     const entity = will.get(entityKey({ kind, id })) ?? held;

@@ -20,19 +20,23 @@ export interface LostServices {
 export const accessKinds: readonly string[] = ['router', 'policy', 'service'];
 
 export function lostServices(before: readonly Entity[], after: readonly Entity[]): LostServices | undefined {
-  const [old, next] = [accessPart(before), accessPart(after)];
+  const old = accessPart(before);
+  const next = accessPart(after);
   const isKept = ([key, entity]: [string, Entity]): boolean => {
     const kept = next.get(key);
     return kept !== undefined && haveSameLinks(entity, kept);
   };
   if (old.entries().every(isKept)) return undefined;
-  const [was, will] = [grantsOf(old), grantsOf(next)];
+  const was = grantsOf(old);
+  const will = grantsOf(next);
   const enabled = [...was.keys()].filter((id) => next.has(entityKey({ kind: 'router', id })));
   // Routers with the same policies have the same services, so a large fleet needs few comparisons.
   const alike = Map.groupBy(enabled, (id) =>
     [was, will].map((of) => of.get(id)?.map(({ policy }) => policy)).join('|'),
   );
-  const [routers, cutOff, lost] = [[] as string[], [] as string[], new Set<string>()];
+  const routers = [] as string[];
+  const cutOff = [] as string[];
+  const lost = new Set<string>();
   for (const ids of alike.values()) {
     const [had = [], has = []] = [was, will].map((of) => of.get(ids[0] ?? ''));
     const missing = had.flatMap(({ services }) => [...services].filter((id) => !has.some((of) => of.services.has(id))));

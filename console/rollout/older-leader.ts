@@ -120,7 +120,8 @@ export class Baseline {
     unheard: readonly string[],
   ): ReportSummary {
     const counts = { ...summary.counts };
-    const [pending, offline] = [new Set(summary.pending), new Set(summary.offline)];
+    const pending = new Set(summary.pending);
+    const offline = new Set(summary.offline);
     const lost = [...(summary.lost ?? [])];
     const named = new Set([...lost, ...summary.rejections].map(({ router }) => router));
     const uncount = (id: string): void => {

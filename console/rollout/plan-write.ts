@@ -105,7 +105,9 @@ export interface WritePlan {
 
 /** @throws QuorateError `rollout-running`; the reason why stages that are required cannot be planned */
 export async function planWrite(state: RolloutState, change: Change, options: WriteOptions = {}): Promise<WritePlan> {
-  const [{ client }, { staging }, { replacement }] = [state, options, change];
+  const { client } = state;
+  const { staging } = options;
+  const { replacement } = change;
   const { policy, unfinished } = replacement === undefined ? state : withoutRollout(state);
   const locked = new Set(unfinished?.details.entities);
   const conflict = change.steps.find(({ entity }) => locked.has(entityKey(entity)));
@@ -195,7 +197,8 @@ async function planAtOnce(
   { retry, args }: WriteOptions,
   known?: readonly RouterView[],
 ): Promise<WritePlan> {
-  const [{ client, leader, policy }, { before, after }] = [state, change];
+  const { client, leader, policy } = state;
+  const { before, after } = change;
   const failures = policy?.retry === 'manual' ? await readFailures(state) : [];
   const repetition = repetitionRefusal(repeatedChange(failures, change), { policy, retry });
   if (repetition !== null) return { refusal: repetition, warnings: [] };

@@ -29,7 +29,8 @@ export function impactOf({ before, after, routers, policy }: Omit<FleetChange, '
   const fleet = fleetOf(routers);
   const all = affectedRouters(before, after, ignoresSuccessor(fleet.appliedOf, policy != null));
   const counts = policy ? fleet.isInService : fleet.isOnline;
-  const [changed, stopped] = [all.changed.filter(counts), all.stopped.filter(counts)];
+  const changed = all.changed.filter(counts);
+  const stopped = all.stopped.filter(counts);
   const ids = [...stopped, ...changed];
   return {
     changed,
@@ -79,7 +80,8 @@ interface Attempt extends Omit<ProposedRollout, 'plan'> {
 /** Like {@link planStages}, and refuses a plan that the leader would refuse. @throws QuorateError `policy-violation` */
 export function planWithinPolicy(input: StageInput & Attempt): StagePlan | null {
   const repeated = repeatedChange(input.failures ?? [], input, input.input);
-  const [planned, { policy }] = [planStages({ ...input, repeated }), input];
+  const planned = planStages({ ...input, repeated });
+  const { policy } = input;
   if (planned === null) return null;
   const fleet = { model: input.before, ...fleetOf(input.routers) };
   const repetition = repetitionRefusal(repeated, { ...input, stages: planned.plan.stages, isWell: isWellIn(fleet) });

@@ -27,7 +27,8 @@ export function replacing(
   held: readonly Entity[],
   subjects: readonly Pick<Entity, 'kind' | 'id'>[],
 ): Change | null {
-  const [locked, named] = [new Set(details.entities), new Set(subjects.map(entityKey))];
+  const locked = new Set(details.entities);
+  const named = new Set(subjects.map(entityKey));
   const entities = held.filter((entity) => locked.has(entityKey(entity)));
   if (stalled === undefined || rollout.input === change.input) return null;
   if (!entities.every((entity) => named.has(entityKey(entity)))) return null;
@@ -52,7 +53,8 @@ export function replacing(
 }
 
 function getsUntriedData({ before, after }: Change, held: readonly Entity[]): (router: string) => boolean {
-  const [sinceStable, sinceStalled] = [newDataByRouter(before, after), newDataByRouter(held, after)];
+  const sinceStable = newDataByRouter(before, after);
+  const sinceStalled = newDataByRouter(held, after);
   return (router) =>
     (sinceStable.get(router) ?? []).some(({ id }) => sinceStalled.get(router)?.some((each) => each.id === id));
 }
@@ -67,7 +69,8 @@ export function shouldReturn(
   routers: readonly Pick<RouterView, 'id' | 'protocolVersion' | 'applied'>[],
   limit: number,
 ): boolean {
-  const [views, sick] = [new Map(routers.map((view) => [view.id, view])), new Set(wereUnhealthy)];
+  const views = new Map(routers.map((view) => [view.id, view]));
+  const sick = new Set(wereUnhealthy);
   const mayBeHealed = (id: string) => sick.has(id) && views.get(id)?.applied?.health?.healthy !== false;
   const survivesUndo = (id: string) => (views.get(id)?.protocolVersion ?? 0) >= survivesUndoSince;
   return allowsReturn && untried.length > limit && !holders.some(mayBeHealed) && holders.every(survivesUndo);
@@ -90,7 +93,8 @@ export function planWithReturn(input: Parameters<typeof planWithinPolicy>[0]): S
 function withStagedDataEnded(steps: readonly Step[], config: Entity): readonly Step[] {
   const own = steps.findLast(({ entity }) => entityKey(entity) === entityKey(config));
   if (own?.type === 'deleted' || own?.fields.some(({ field }) => field === 'spec.data')) return steps;
-  const [from, entity] = [own?.before ?? config, own?.entity ?? withoutNext(config)];
+  const from = own?.before ?? config;
+  const entity = own?.entity ?? withoutNext(config);
   const before = { ...from, spec: { ...config.spec, data: nextOfConfig(config)?.data } };
   const step: Step = {
     type: 'updated',

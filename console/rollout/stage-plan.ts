@@ -161,7 +161,8 @@ export function planStages(given: StageInput): StagePlan | null {
 }
 
 function holdersIn(stages: RolloutPlan['stages'], { holders, untried }: Replacement) {
-  const [first, later] = [new Set(stages[0]), new Set(stages.slice(1).flat())];
+  const first = new Set(stages[0]);
+  const later = new Set(stages.slice(1).flat());
   return { returning: holders.filter((id) => later.has(id)), untried: untried.filter((id) => first.has(id)) };
 }
 
@@ -172,7 +173,8 @@ function bestFirst(
   effects: ReadonlyMap<string, RouterEffect>,
   sharedOf: (id: string) => string,
 ): readonly string[] {
-  const [entities, { appliedOf }] = [routersById(after), fleetOf(routers)];
+  const entities = routersById(after);
+  const { appliedOf } = fleetOf(routers);
   // A router that already counts against the policy can be the canary again without a wait.
   const counted = new Set(policy?.allowance.used.map(({ router }) => router));
   const preferred = ids.toSorted((one, other) => Number(counted.has(other)) - Number(counted.has(one)));
@@ -183,7 +185,8 @@ function bestFirst(
     (id) => 2 * Number(isTroubled(appliedOf(id))) + Number(lacksHandler(id)),
   );
   const best = [0, 1, 2, 3].flatMap((rank) => interleaved(ranked.get(rank) ?? [], sharedOf));
-  const [exposed, reached] = [exposedTo(repeated).filter((id) => ids.includes(id)), new Set(replacement?.reached)];
+  const exposed = exposedTo(repeated).filter((id) => ids.includes(id));
+  const reached = new Set(replacement?.reached);
   return [...new Set([...exposed, ...best.filter((id) => reached.has(id)), ...best])];
 }
 
@@ -225,7 +228,8 @@ function stagedRouters(placement: Placement): readonly string[] {
 }
 
 function placeSteps({ steps, before, after }: StageInput): readonly Placed[] {
-  const [was, will] = [new ModelGraph(before), new ModelGraph(after)];
+  const was = new ModelGraph(before);
+  const will = new ModelGraph(after);
   const references = after.flatMap((router) =>
     router.kind === 'router' ? configIdsOf(router).map((id) => ({ id, router: router.id })) : [],
   );

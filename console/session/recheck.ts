@@ -24,7 +24,8 @@ export async function recheckForOlderLeader(
 export function undoDifferences(shown: UndoPlan, now: UndoPlan): readonly string[] {
   const conflicts = now.obstacles.flatMap(({ later, error }) => (later ? error.message : []));
   if (conflicts.length > 0 || now.counts.length === 0) return conflicts;
-  const [before, after] = [countsText(shown.counts), countsText(now.counts)];
+  const before = countsText(shown.counts);
+  const after = countsText(now.counts);
   return [
     ...(before === after ? [] : [`the result would be "${after}" instead of "${before}"`]),
     ...undoWarnings(now).filter((warning) => !undoWarnings(shown).includes(warning)),

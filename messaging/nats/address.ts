@@ -56,7 +56,8 @@ function withBrackets(place: string): string {
 
 /** Separates the usable addresses, each once and in its normal spelling, from the others. */
 export function sortOutAddresses(given: readonly string[]): { readonly usable: string[]; readonly skipped: string[] } {
-  const [usable, skipped] = [new Set<string>(), new Set<string>()];
+  const usable = new Set<string>();
+  const skipped = new Set<string>();
   for (const text of given) {
     const address = parseAddress(text);
     if (address?.isUsable === true) usable.add(address.url);

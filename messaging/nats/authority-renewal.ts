@@ -32,7 +32,8 @@ export function withRenewals(text: string): string {
 /** Chooses between the texts of two authority files, so that an old token or bundle does not take a renewal back. */
 export function laterAuthority(present: string | null, offered: string): string {
   try {
-    const [held, given] = [certificatesOf(present ?? ''), certificatesOf(offered)];
+    const held = certificatesOf(present ?? '');
+    const given = certificatesOf(offered);
     const isRenewed = (old: X509Certificate): boolean => held.some((each) => isLaterEdition(old, each));
     return present !== null && given.length > 0 && given.every(isRenewed) ? present : offered;
   } catch {

@@ -77,7 +77,8 @@ function verifies(publicKey: string, text: string, signature: string): boolean {
 
 /** A key pair in the form that the JWT library signs with. */
 export function signerOf(seed: string): ReturnType<typeof nkeys.fromSeed> {
-  const [publicKey, privateKey] = [derivePublicKey(seed), privateKeyOf(seed)];
+  const publicKey = derivePublicKey(seed);
+  const privateKey = privateKeyOf(seed);
   return Object.assign(nkeys.fromSeed(Buffer.from(seed)), {
     getPublicKey: () => publicKey,
     // The library calls this only to see whether the pair can sign.
@@ -134,7 +135,8 @@ function fromBase32(text: string): Buffer {
 /** Regroups a sequence of `from`-bit numbers into `to`-bit numbers. Leftover bits are dropped. */
 function regroup(numbers: readonly number[], from: number, to: number): number[] {
   const result: number[] = [];
-  let [held, bits] = [0, 0];
+  let held = 0;
+  let bits = 0;
   for (const number of numbers) {
     held = ((held << from) | number) & 0xffff;
     for (bits += from; bits >= to; bits -= to) result.push((held >> (bits - to)) & ((1 << to) - 1));

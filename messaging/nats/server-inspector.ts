@@ -66,7 +66,9 @@ export class ServerInspector {
     const { caFile, certFile, keyFile } = this.#files;
     const read = (file: string | undefined) => (file === undefined ? undefined : readTextAsync(file));
     try {
-      const [ca, cert, key] = [await read(caFile), await read(certFile), await read(keyFile)];
+      const ca = await read(caFile);
+      const cert = await read(certFile);
+      const key = await read(keyFile);
       const texts = [ca, cert, key].join();
       const isNew = texts !== this.#trust?.texts;
       const authorities = isNew ? certificatesOf(ca ?? '') : [];

@@ -14,7 +14,8 @@ const closeMaxMs = 250;
 
 /** @throws QuorateError `invalid-config` if only some of the servers are WebSockets. */
 export function usesWebSockets(servers: readonly string[]): boolean {
-  const [one, other] = [servers.find(isWebSocket), servers.find((server) => !isWebSocket(server))];
+  const one = servers.find(isWebSocket);
+  const other = servers.find((server) => !isWebSocket(server));
   if (one === undefined || other === undefined) return one !== undefined;
   throw new QuorateError('invalid-config', `${one} is a WebSocket address and ${other} is not`, {
     remedy: 'Give either only ws:// and wss:// addresses, or none of them.',

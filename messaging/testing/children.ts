@@ -10,7 +10,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { tryOr } from '../util/try-or.js';
+import { ignoringErrors, tryOr } from '../util/try-or.js';
 
 // Input lines: "+ PID", "- PID", "d DIRECTORY". At the end of the input, the script kills the processes, waits a moment for the
 // kernel, and removes the directories.
@@ -50,13 +50,13 @@ function endEverything(): void {
   for (const pid of pids) signalIfThere(pid, 'SIGKILL');
   for (const directory of directories) {
     // A process may have written files while it was killed; the watchdog removes those.
-    tryOr(() => rmSync(directory, { recursive: true, force: true }), undefined);
+    ignoringErrors(() => rmSync(directory, { recursive: true, force: true }));
   }
 }
 
 export function signalIfThere(pid: number, signal: NodeJS.Signals): void {
   // The process may already have ended.
-  tryOr(() => process.kill(pid, signal), false);
+  ignoringErrors(() => process.kill(pid, signal));
 }
 
 /**

@@ -39,7 +39,8 @@ export function transitionBetween(
 
 /** Returns the transition that began the current timeline. A record left over from an earlier timeline is ignored. */
 export function presentTransition(store: Pick<ModelStore, 'meta' | 'record'>): TransitionRecord | undefined {
-  const [meta, transition] = [store.meta(), store.record('transition', transitionKey)];
+  const meta = store.meta();
+  const transition = store.record('transition', transitionKey);
   return meta !== undefined && transition !== undefined && comparable(transition.to, meta.position)
     ? transition
     : undefined;

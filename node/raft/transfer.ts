@@ -123,7 +123,8 @@ export function mostUpToDate(s: MemberState, lead: LeaderState): NodeId | undefi
       best = id;
       continue;
     }
-    const [a, b] = [rank(id), rank(best)];
+    const a = rank(id);
+    const b = rank(best);
     if (a.match > b.match || (a.match === b.match && a.priority > b.priority)) best = id;
   }
   return best;

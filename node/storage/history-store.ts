@@ -82,7 +82,8 @@ const historySchema: Schema = {
 };
 
 /** Reserved keys in `marks`, which cannot be ids of controllers. */
-const [ownMark, clusterMark] = ['.own', '.cluster'];
+const ownMark = '.own';
+const clusterMark = '.cluster';
 
 export class HistoryStore {
   /** Distinguishes this file from a later one that replaces it. */

@@ -1,3 +1,8 @@
+/**
+ * Adoption: routers that hold a model which this cluster does not have discard that model and follow this cluster. The
+ * cluster records their cluster ids as its predecessors, and begins a timeline with a higher epoch than theirs. The
+ * cluster's own model does not change.
+ */
 import { formatPosition } from '../../messaging/wire/position.js';
 import { adoption, cluster } from './checks/index.js';
 import type { ParametersOf, Step, Workflow } from './definition.js';
@@ -20,7 +25,8 @@ const adoptRouters: Step = {
   run: async (work) => {
     const { actions, parameters } = work;
     if (parameters.workflow !== 'adopt') throw new Error(`${parameters.workflow} adopts no routers`);
-    const [clusterIds, epoch] = [parameters.clusterIds, parameters.epoch ?? 0];
+    const clusterIds = parameters.clusterIds;
+    const epoch = parameters.epoch ?? 0;
     await beginTimeline(work, async (timelineId) => {
       await actions.adoptRouters({ clusterIds, epoch, timelineId });
       return true;

@@ -1,3 +1,8 @@
+/**
+ * Restore: one committed entry replaces the model on all members with the model of a file. The preparations leave the
+ * model unchanged: the staged file is stored separately, and the pause of writes ends with the operation, even if the
+ * leader changes. The backup is taken after writes are paused, so that it contains every acknowledged write.
+ */
 import { formatCount } from '../../messaging/util/words.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import { pauseStep, resumeStep, switchStep } from '../model/index.js';

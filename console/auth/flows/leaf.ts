@@ -37,7 +37,8 @@ export async function configureLeaf({ out }: CommandContext, given: LeafOptions)
   if (given.dropOld) return dropOldLinks(out, access, name);
   const { addLeafPort, createLeaf, leafOf } = await operatorMode();
   const before = leafOf(access.deployment, name);
-  const [host, routers] = [given.host ?? before?.host, given.routers ?? before?.routers];
+  const host = given.host ?? before?.host;
+  const routers = given.routers ?? before?.routers;
   if (host === undefined || routers === undefined)
     throw usageError('a new leaf node needs --host and --routers', 'Give its address, and the ids of its routers.');
   const port = given.port ?? before?.port ?? defaultPort;

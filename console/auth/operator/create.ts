@@ -120,7 +120,8 @@ async function createSystemUser(store: AuthStore, { systemAccount }: Pick<Trust,
  */
 export function setHosts(store: AuthStore, hosts: readonly string[], now: number): Promise<Deployment> {
   return store.change(now, (held) => {
-    const [deployment, wanted] = [inOperatorMode(held, 'changing the list of hosts'), checkedHosts(hosts)];
+    const deployment = inOperatorMode(held, 'changing the list of hosts');
+    const wanted = checkedHosts(hosts);
     return readPlan(store) === null ? withServers(deployment, wanted, now) : { ...deployment, hosts: wanted };
   });
 }

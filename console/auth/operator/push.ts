@@ -84,7 +84,8 @@ export function push(
     if (undelivered === undefined) await deliverHosts(access, isStable ? 'pushed' : 'changed');
     const warning = limitWarning(readAccount(trustOf(access.store.read()).accountJwt).revocations);
     if (warning !== null) access.warn?.(warning);
-    const [applied, storeErrors] = [appliedOf(access, isStable, servers), resolvers.storeErrors()];
+    const applied = appliedOf(access, isStable, servers);
+    const storeErrors = resolvers.storeErrors();
     return {
       applied: isConfirmed(applied) || storeErrors.length === 0 ? applied : { ...applied, storeErrors },
       undelivered,

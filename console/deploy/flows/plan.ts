@@ -118,7 +118,8 @@ async function latestPlan({ out }: CommandContext, store: AuthStore, given: Plan
 
 function warningsOf(stored: Plan | null, plan: Plan): readonly string[] {
   const sizeOf = (each: Plan): number => (each.platform === 'systemd' ? stayingHosts(each).length : each.replicas);
-  const [before, size] = [sizeOf(stored ?? plan), sizeOf(plan)];
+  const before = sizeOf(stored ?? plan);
+  const size = sizeOf(plan);
   const leaving = Array.from({ length: Math.max(0, before - size) }, (_, index) => `quorate-${before - 1 - index}`);
   const replacing = plan.platform === 'systemd' ? plan.hosts.filter((host) => isReplacing(plan, host)) : [];
   return [

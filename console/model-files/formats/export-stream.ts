@@ -51,7 +51,9 @@ function* itemsOf(lines: Iterator<string>): Generator<ExportItem, boolean> {
 const headLinesMax = 200;
 
 function* jsonItems(lines: Iterable<string>): Generator<ExportItem, boolean> {
-  let [head, line, headLines] = ['{', 1, 1];
+  let head = '{';
+  let line = 1;
+  let headLines = 1;
   let expects: 'head' | 'entity' | 'tail' = 'head';
   for (const text of lines) {
     line += 1;
@@ -85,7 +87,9 @@ function parseLine(text: string): unknown {
 }
 
 function* yamlItems(lines: Iterable<string>, first: string): Generator<ExportItem, boolean> {
-  let [document, begin, line] = [`${first}\n`, 1, 1];
+  let document = `${first}\n`;
+  let begin = 1;
+  let line = 1;
   for (const text of lines) {
     line += 1;
     if (text !== '---') {

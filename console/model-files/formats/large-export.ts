@@ -16,7 +16,8 @@ export function importsLargeExport([command, ...words]: readonly string[]): bool
 function isLargeExport(path: string): boolean {
   try {
     if (statSync(path).size < largeBytes) return false;
-    const [file, head] = [openSync(path, 'r'), Buffer.alloc(4_096)];
+    const file = openSync(path, 'r');
+    const head = Buffer.alloc(4_096);
     readSync(file, head);
     closeSync(file);
     return streamed.test(head.toString());

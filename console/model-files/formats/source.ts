@@ -70,7 +70,9 @@ export type AnySource = Source<Iterable<Wanted>>;
 /** Removes the configs from a source, for a cluster in which not all members support configs. */
 export function withoutConfigs(source: AnySource): AnySource {
   const why = 'the feature typed-config is not enabled in this cluster';
-  const [wanted, leftOut, changed] = [[] as Wanted[], [...source.leftOut], [...source.changed]];
+  const wanted = [] as Wanted[];
+  const leftOut = [...source.leftOut];
+  const changed = [...source.changed];
   for (const each of source.wanted) {
     const { configs, ...spec } = each.spec;
     const { kind, name } = each;

@@ -331,7 +331,8 @@ class Table {
   /** Refuses the last rows if they are totals or remarks. Returns the lines of those that only have the name of a total. */
   #checkFooter(): readonly number[] {
     if (this.#footer === null) return [];
-    const [above, footer] = [this.#wanted.slice(0, this.#footer), this.#wanted.slice(this.#footer)];
+    const above = this.#wanted.slice(0, this.#footer);
+    const footer = this.#wanted.slice(this.#footer);
     const stray = footer.find((row) => !isFooterName(row.name) || isTotal(row, above));
     if (stray !== undefined)
       this.#refuse(

@@ -99,7 +99,8 @@ class ImportPlanning {
       this.#names.of(kind).clear();
       if (plan.fates.length > 0) kinds.push(plan);
     }
-    const [create, there] = [countsOf(kinds, fate.create), countsOf(kinds, fate.there)];
+    const create = countsOf(kinds, fate.create);
+    const there = countsOf(kinds, fate.there);
     return {
       kinds,
       create,
@@ -131,7 +132,8 @@ class ImportPlanning {
    * file refers to it or conflicts with it.
    */
   #meet({ kind, wanted, fates }: KindPlan, read: ReadKind): Promise<void> {
-    const [names, referred] = [this.#names.of(kind), this.#referred.of(kind)];
+    const names = this.#names.of(kind);
+    const referred = this.#referred.of(kind);
     return sideBySide(wanted, read(kind), (held, same, place) => {
       const isThere = same !== undefined && isSame(same, held);
       if (isThere) fates[place] = fate.there;

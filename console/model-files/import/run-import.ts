@@ -31,7 +31,8 @@ export async function runImport(
   phases: readonly Iterable<Wanted>[],
   options: RunImportOptions,
 ): Promise<ImportOutcome> {
-  let [imported, existed] = [0, 0];
+  let imported = 0;
+  let existed = 0;
   const refused: Remark[] = [];
   const writes = new Writes(options);
   await writes.run<Wanted>(phases, async (wanted, request) => {

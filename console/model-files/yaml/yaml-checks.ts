@@ -206,7 +206,8 @@ export function shortTag(tag: string): string {
 /** Whether a value is written as in JSON: within braces, under a key in double quotes. */
 export function isInJson(ancestors: readonly unknown[]): boolean {
   const at = ancestors.findLastIndex(isPair);
-  const [map, pair] = [ancestors[at - 1], ancestors[at]];
+  const map = ancestors[at - 1];
+  const pair = ancestors[at];
   return isMap(map) && map.flow === true && isPair(pair) && isScalar(pair.key) && pair.key.type === 'QUOTE_DOUBLE';
 }
 

@@ -46,7 +46,8 @@ export async function rollOutEdits(
   staging: GivenStaging,
   { requestId, retry }: { readonly requestId?: string | undefined; readonly retry: boolean },
 ): Promise<WritePlan | 'done' | undefined> {
-  const [{ out, signal }, { client, leader, unfinished }] = [context, state];
+  const { out, signal } = context;
+  const { client, leader, unfinished } = state;
   const input = inputOfEdits(edits);
   const report = async (
     completed: CompletedRollout,
@@ -79,7 +80,8 @@ export async function rollOutEdits(
   });
   if (change === undefined) return undefined;
   const { steps, before, after } = change;
-  const [isNeeded, hasNewData] = [needsStages(change, staging), changesField(steps, 'spec.data')];
+  const isNeeded = needsStages(change, staging);
+  const hasNewData = changesField(steps, 'spec.data');
   const limits = { mayStop: staging.isPreference && hasNewData, mayFallBack: staging.isPreference && !hasNewData };
   const plan = await checkedPlan(context, state, change, {
     staging: isNeeded ? { ...staging, ...limits } : null,

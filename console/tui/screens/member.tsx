@@ -106,7 +106,8 @@ function bringBackFields({ keyOf }: Viewport, facts: Facts, id: string): readonl
       { name: 'Why it stopped', value: managed.logFile },
     ];
   const place = placeOf(facts, id);
-  const [start, replace] = [serviceCommand(place, 'restart'), replaceCommand(place, id)];
+  const start = serviceCommand(place, 'restart');
+  const replace = replaceCommand(place, id);
   return [
     ...(place === null ? [] : [{ name: 'Its machine', value: place.name }]),
     { name: 'Start it', value: start ?? 'systemctl restart quorate-controller' },

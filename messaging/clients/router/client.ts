@@ -223,7 +223,8 @@ class NatsRouterClient implements RouterClient {
 
   /** For a repeat, a metered router relies on its session, or the lack of one, if a recent trial has agreed with that. */
   async #probe(isRepeat = false): Promise<boolean> {
-    const [{ session }, nowMs] = [this.#state, this.#clock.now()];
+    const { session } = this.#state;
+    const nowMs = this.#clock.now();
     if (isRepeat && this.#lastProbe?.session === session && nowMs < this.#lastProbe.untilMs) return session !== null;
     const hasContact = await this.#link.probe();
     const untilMs = nowMs + limits.repeatKeepalives * this.#wantedKeepaliveMs;
@@ -651,7 +652,8 @@ class NatsRouterClient implements RouterClient {
     // A router that is disabled already needs no further proof.
     const trial = async () => (refusedAsDisabled(this.#state) ? 'refused' : this.#link.contact());
     if (reply?.ok === false && !(await obeys(reply.error, this.#origin, trial))) reply = null;
-    const [newest, { directed }] = [this.#state.hello, this.#delivery()];
+    const newest = this.#state.hello;
+    const { directed } = this.#delivery();
     if (reply?.ok && request === newest.request && directed === (reply.directed !== true)) {
       this.#setDirected(!directed);
       // The position in this answer predates the new subscription, so a change in between would go unnoticed.

@@ -102,7 +102,8 @@ type Directory = Pick<NodeStatus, 'clusterId' | 'generation' | 'state'>;
  * generations to an earlier value.
  */
 export function isOfEarlierDirectory(one: Directory, other: Directory): boolean {
-  const [generation, otherGeneration] = [one.generation ?? 0, other.generation ?? 0];
+  const generation = one.generation ?? 0;
+  const otherGeneration = other.generation ?? 0;
   if (one.clusterId !== other.clusterId || generation + otherGeneration === 0 || other.state === 'removed')
     return false;
   return one.state === 'removed' || generation < otherGeneration;

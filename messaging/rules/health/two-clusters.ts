@@ -71,7 +71,8 @@ export function twoClustersRemedy(first: ClusterContents, second: ClusterContent
   const [kept, empty] = second.entities === 0 ? [first, second] : [second, first];
   if (empty.entities !== 0)
     return `${held} Stop the one that must not serve, and keep its data directories. To merge them, run \`quorate export\` while only that cluster runs, and \`quorate import\` on the other.`;
-  const [ids, them] = [inOrder(empty.controllers), empty.controllers.length === 1 ? 'it' : 'them'];
+  const ids = inOrder(empty.controllers);
+  const them = empty.controllers.length === 1 ? 'it' : 'them';
   const [id = ''] = empty.controllers;
   const join = them === 'it' && nodeIdSchema.safeParse(id).success ? `: \`${shellCommands.join(id)}\`` : '';
   const reset = `quorate reset --data-dir ${shellWord(empty.directory ?? 'DIR')}`;

@@ -19,7 +19,8 @@ export function patched(content: Content, patch: EntityPatch): Content {
 
 /** Returns the smallest patch that turns `from` into `to`. It has no keys if the two are equal. */
 export function patchBetween(from: Content, to: Content): EntityPatch {
-  const [tags, spec] = [differing(from.tags, to.tags), differing(from.spec, to.spec)];
+  const tags = differing(from.tags, to.tags);
+  const spec = differing(from.spec, to.spec);
   return {
     ...(from.name === to.name ? {} : { name: to.name }),
     ...(Object.keys(tags).length === 0 ? {} : { tags }),

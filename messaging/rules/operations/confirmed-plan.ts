@@ -97,7 +97,8 @@ function worsening(
   if (confirmed.coversWrites && check === 'what-is-lost') return null;
   if (severity(outcome) > severity(confirmed.outcomes[check])) return `new warning: ${sentence}`;
   if (confirmed.coversWrites && writeChecks.includes(check)) return null;
-  const [shown, now] = [confirmed.losses?.[check], plan.losses?.[check]];
+  const shown = confirmed.losses?.[check];
+  const now = plan.losses?.[check];
   if (shown === undefined || now === undefined || now === shown) return null;
   return check === 'what-is-lost' ? 'the model has been written since the checks' : `changed: ${sentence}`;
 }

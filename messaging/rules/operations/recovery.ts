@@ -235,7 +235,8 @@ function newestLog(statuses: readonly NodeStatus[]): readonly NodeStatus[] {
 
 function newest(statuses: readonly NodeStatus[]): NodeStatus | undefined {
   return [...statuses].sort((one, other) => {
-    const [a, b] = [one.position?.timeline, other.position?.timeline];
+    const a = one.position?.timeline;
+    const b = other.position?.timeline;
     if (a === undefined || b === undefined) return a === b ? 0 : a === undefined ? 1 : -1;
     return relateTimelines(a, b) === 'newer' ? 1 : -1;
   })[0];

@@ -76,10 +76,8 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
       remedy: `Nothing was changed. Use the policy's settings (\`${flags}\`), or roll the change out in parts. In an emergency, add \`--i-understand CLUSTER\` (quorate 0.5.0 or later).`,
     });
   }
-  const [reached, stopping] = [
-    new Set(idsOf(stages.flat())),
-    new Set(idsOf(stages.flat().filter(({ stops }) => stops))),
-  ];
+  const reached = new Set(idsOf(stages.flat()));
+  const stopping = new Set(idsOf(stages.flat().filter(({ stops }) => stops)));
   const canaries = idsOf(stages.find((stage) => stage.length > 0) ?? []).filter(
     (id) => limited.has(id) && !holders.has(id),
   );
@@ -144,7 +142,8 @@ function selfStaged({ writes }: RolloutPlan): string | undefined {
 
 /** Within one stage, a router may leave a config just after its data changes, or join it just before. */
 function transient({ writes }: RolloutPlan, stages: Stages, { model, isOnline }: Fleet): string | undefined {
-  const [routers, canaries] = [routersById(model), new Set(idsOf(stages[0] ?? []))];
+  const routers = routersById(model);
+  const canaries = new Set(idsOf(stages[0] ?? []));
   const tried = new Set(
     stages
       .slice(0, -1)
@@ -160,7 +159,8 @@ function transient({ writes }: RolloutPlan, stages: Stages, { model, isOnline }:
   const edits = new Map(updates('config', 'data').map((edit) => [edit.id, edit]));
   for (const { id, stage, patch, at } of updates('router', 'configs')) {
     if (!isOnline(id) || canaries.has(id)) continue;
-    const [had, held] = [configIdsOf(routers.get(id) ?? { spec: {} }), configIdsOf({ spec: patch.spec ?? {} })];
+    const had = configIdsOf(routers.get(id) ?? { spec: {} });
+    const held = configIdsOf({ spec: patch.spec ?? {} });
     const config = [...had, ...held].find((config) => {
       const edit = edits.get(config);
       if (edit?.stage !== stage) return false;
@@ -205,10 +205,8 @@ function oversized(
   const planned = new Set(plan.stages.flat());
   const all = [...routersById(fleet.model).values()].filter(({ id }) => fleet.isOnline(id) || planned.has(id));
   const concerned = stages.flat().map(({ router }) => router);
-  const [most, least] = [
-    totalsOf(sizes, [...routersById([...all, ...concerned]).values()]),
-    totalsOf(sizes, concerned),
-  ];
+  const most = totalsOf(sizes, [...routersById([...all, ...concerned]).values()]);
+  const least = totalsOf(sizes, concerned);
   const later = most.filter((_, at) => at > 0 && [most, least].every((totals) => totals[at] !== totals[at - 1]));
   const limits = [Math.max(policy.allowance.limit, held), ...later.filter((total) => total > held)];
   const reached = new Set<string>();

@@ -29,9 +29,11 @@ export function limitedRouters(
   after: readonly Entity[],
   effects = routerEffects(before, after),
 ): readonly string[] {
-  const [was, will] = [routersById(before), routersById(after)];
+  const was = routersById(before);
+  const will = routersById(after);
   return [...new Set([...was.keys(), ...will.keys()])].filter((id) => {
-    const [old, next] = [was.get(id), will.get(id)];
+    const old = was.get(id);
+    const next = will.get(id);
     if (next === undefined) return effects.has(id) && old?.tags[retiredTag] === undefined;
     // A router may be online without an entity, and is then stopped by one that is created as disabled.
     if (isDisabledRouter(next)) return !isDisabledRouter(old) && next.tags[revokedTag] === undefined;

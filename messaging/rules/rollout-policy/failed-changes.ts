@@ -15,7 +15,10 @@ import { dataReader, newDataByRouter } from '../rollout/router-effects.js';
 import { routersById } from './allowance.js';
 
 /** These limits let the record of a rollout share a log entry with its plan. */
-const [failuresMax, hashesMax, routersMax, messageCharactersMax] = [12, 16, 8, 240];
+const failuresMax = 12;
+const hashesMax = 16;
+const routersMax = 8;
+const messageCharactersMax = 240;
 
 export type ModelChange = Readonly<Record<'before' | 'after', readonly Entity[]>>;
 
@@ -87,7 +90,8 @@ export function repeatedChange(
   const repeated = failures.flatMap((failure) => {
     const hashes = failure.hashes.filter((hash) => own.has(hash));
     const getsIt = (id: string) => hashes.some((hash) => hash === input || byRouter.get(id)?.includes(hash));
-    const [failedOn, reached] = [failure.failedOn.filter(getsIt), failure.reached.filter(getsIt)];
+    const failedOn = failure.failedOn.filter(getsIt);
+    const reached = failure.reached.filter(getsIt);
     const isWhole = hashes.length === failure.hashes.length;
     return hashes.length === 0 ? [] : { ...failure, hashes, failedOn, reached, isWhole };
   });

@@ -36,7 +36,9 @@ export function applyStateOf({
  * may differ. `before` is null if the change created the entity.
  */
 export function keepsChange(before: Content | null, after: Content, now: Content): boolean {
-  const [was, set, is] = [fieldsOf(before), fieldsOf(after), fieldsOf(now)];
+  const was = fieldsOf(before);
+  const set = fieldsOf(after);
+  const is = fieldsOf(now);
   return [...was.keys(), ...set.keys()].every((key) => was.get(key) === set.get(key) || is.get(key) === set.get(key));
 }
 

@@ -23,10 +23,12 @@ export function routerEffects(
   after: readonly Entity[],
   ignores: (router: string, type: string, lost: string) => boolean = () => false,
 ): ReadonlyMap<string, RouterEffect> {
-  const [was, will] = [dataByRouter(before), dataByRouter(after)];
+  const was = dataByRouter(before);
+  const will = dataByRouter(after);
   const effects = new Map<string, RouterEffect>();
   for (const id of new Set([...was.keys(), ...will.keys()])) {
-    const [old, next] = [was.get(id), will.get(id)];
+    const old = was.get(id);
+    const next = will.get(id);
     const changedTypes = [...(next ?? [])].filter(([type, data]) => old?.get(type) !== data).map(([type]) => type);
     const added = changedTypes.filter((type) => !old?.has(type));
     const isKept = (type: string): boolean =>
@@ -101,7 +103,8 @@ function dataByRouter(model: readonly Entity[]): ReadonlyMap<string, ReadonlyMap
 /** Serializes a config once, however many routers share it. The routers of a rollout's stages run its staged data. */
 export function dataReader(config: Entity): (router: string) => readonly [type: string, data: string] {
   const next = nextOfConfig(config);
-  const [stable, staged] = [canonicalJson(config.spec['data'] ?? {}), canonicalJson(next?.data ?? {})];
+  const stable = canonicalJson(config.spec['data'] ?? {});
+  const staged = canonicalJson(next?.data ?? {});
   const early = new Set(next?.routers);
   return (router) => [typeOfConfig(config), early.has(router) ? staged : stable];
 }

@@ -133,7 +133,8 @@ export class ModelGraph {
   /** Gives entities and groups to the routers with any of these roles. */
   #grant(roles: readonly Vertex[], given: readonly Vertex[], step: Step): void {
     const key = String(roles.map(({ serial }) => serial).sort());
-    const [audience, list] = [this.#vertices.at('#audience', key), this.#vertices.at('#list', key)];
+    const audience = this.#vertices.at('#audience', key);
+    const list = this.#vertices.at('#list', key);
     for (const role of roles) this.#vertices.count(role, audience, step);
     for (const each of [list, ...given]) this.#hold(isEntity(each) ? list : audience, each, step);
   }
@@ -165,7 +166,8 @@ export class ModelGraph {
 
   /** The roles on one side of a policy. A service or an identity that is named by id stands for itself. */
   #selectedBy(policy: Entity, side: PolicySide): readonly Vertex[] {
-    const [vertices, kind] = [this.#vertices, policySides[side]];
+    const vertices = this.#vertices;
+    const kind = policySides[side];
     const { all, ids, attributes, semantic } = selectionOf(policy, side);
     if (all) return [vertices.at(`#${kind}`, '#all')];
     const named = [...ids].map((id) => (kind === 'router' ? vertices.at('#router', `@${id}`) : vertices.at(kind, id)));

@@ -36,7 +36,8 @@ export class Vertices {
   at(kind: string, id: string): Vertex {
     const known = this.find(kind, id);
     if (known !== undefined) return known;
-    const [serial, parents] = [this.#serial++, new Set<Vertex>()];
+    const serial = this.#serial++;
+    const parents = new Set<Vertex>();
     const vertex = { kind, id, serial, parents, children: childless, entity: undefined, changedAt: 0 };
     this.byKind.set(kind, (this.byKind.get(kind) ?? new Map()).set(id, vertex));
     this.#loose.add(vertex);

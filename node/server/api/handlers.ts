@@ -288,7 +288,8 @@ export function createHandlers(
     'model.plan-undo': async (params, context) => {
       await readBarrier(replica());
       const { plan, steps, commands } = await planUndo(storage.model, params, stamp(context), writes.schemas);
-      const [reports, past] = [routerService().reports.progress(), await pastRejections(deps.history)];
+      const reports = routerService().reports.progress();
+      const past = await pastRejections(deps.history);
       const listed = params.writes ? commands.map(pendingWriteOf) : undefined;
       const fits = listed !== undefined && jsonBytes(listed) <= planBytesMax;
       return {

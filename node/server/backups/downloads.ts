@@ -6,7 +6,7 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { tryOr } from '../../../messaging/util/try-or.js';
+import { ignoringErrors } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
 import { type SnapshotFile, transferFolderName } from '../../storage/index.js';
@@ -106,6 +106,6 @@ export class SnapshotDownloads {
     this.#open.delete(id);
     this.#clients.delete(id);
     // Ignore an error. A failing disk raises its own alarm, and the next start empties the folder.
-    if (download?.isTemporary) tryOr(() => rmSync(download.file.path, { force: true }), undefined);
+    if (download?.isTemporary) ignoringErrors(() => rmSync(download.file.path, { force: true }));
   }
 }

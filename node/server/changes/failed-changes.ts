@@ -81,7 +81,8 @@ function unstaged({ kind, before, after }: Change & { readonly kind: string }): 
 async function* reverted(model: ModelStore): AsyncGenerator<Failure> {
   const rollout = model.record('rollout', rolloutKey);
   for await (const row of changesBack(model, { requestText: revertIdPrefix })) {
-    const [command, failed] = [commandIdOf(row), contentBefore(row)];
+    const command = commandIdOf(row);
+    const failed = contentBefore(row);
     if (!command.startsWith(revertIdPrefix) || failed === undefined) continue;
     const cause =
       rollout !== undefined && command === `${revertIdPrefix}${rollout.id}`
@@ -110,7 +111,8 @@ async function* rejected(model: ModelStore, rejections: readonly PastRejection[]
       // A router outside the stages of a rollout still rejects the stable data, and says nothing about the staged data.
       const staged = nextOfConfig(row.entity)?.routers;
       const found = later.filter(({ router }) => staged?.includes(router) !== false);
-      const [first, before] = [found[0], contentBefore(row)];
+      const first = found[0];
+      const before = contentBefore(row);
       // A deletion has the version of the change before it.
       if (first === undefined || before === undefined || row.type === 'deleted') continue;
       const others = new Set(found.map(({ router }) => router)).size - 1;

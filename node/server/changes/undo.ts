@@ -96,7 +96,8 @@ export async function planUndo(
     }
     // Read the last change and the entity in the same turn, so that the command expects exactly the version that is
     // checked here.
-    const [since, now] = [later.of(net), overlay.get(kind, id)];
+    const since = later.of(net);
+    const now = overlay.get(kind, id);
     const hinder = (error: () => QuorateError, cause?: ChangeRow): void => {
       if (obstacles.length === obstaclesMax) return;
       const shown = cause === undefined ? {} : { later: pastChange(store, cause, []) };
@@ -126,10 +127,8 @@ export async function planUndo(
     const type = changeTypeOf[command.type];
     counts.add(type, kind);
     commands.push(command);
-    const [before, after] = [
-      now === undefined ? null : contentOf(now),
-      tried.ok ? contentOf(tried.entity) : net.before,
-    ];
+    const before = now === undefined ? null : contentOf(now);
+    const after = tried.ok ? contentOf(tried.entity) : net.before;
     steps.push({ type, kind, id, before, after: type === 'deleted' ? null : after });
   }
   const [newest] = rows;

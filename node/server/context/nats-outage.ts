@@ -27,7 +27,10 @@ export class NatsOutage {
   lost(name: ConnectionName, routersOnline: number): void {
     const nowMs = this.#clock.monotonicMs();
     if (this.#lost.size === 0) this.#beganAtMs = nowMs;
-    if (name === 'control') [this.#controlLostAtMs, this.#routers] = [nowMs, routersOnline];
+    if (name === 'control') {
+      this.#controlLostAtMs = nowMs;
+      this.#routers = routersOnline;
+    }
     this.#lost.add(name);
   }
 

@@ -75,7 +75,8 @@ export class ControllerKey {
 
   async #store(jwt: string, { seed }: KeyPair): Promise<void> {
     const file = this.#fileToReplace();
-    const [given, held] = [userClaimsOf(jwt), userClaimsOf(readCreds(file))];
+    const given = userClaimsOf(jwt);
+    const held = userClaimsOf(readCreds(file));
     // Check the name and the issuer. NATS would also accept a JWT for another name or role, whose permissions would cut
     // this controller off.
     if (given === null || given.name !== held?.name || given.iss !== held.iss)

@@ -12,7 +12,7 @@ import { ownScopeSigningSeed } from '../../../messaging/nats/own-scope.js';
 import { entryIdOf, isUnconfirmed, mergeEntries } from '../../../messaging/rules/registers/key-register.js';
 import { entriesInTags } from '../../../messaging/rules/registers/revocation.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
-import { tryOr } from '../../../messaging/util/try-or.js';
+import { ignoringErrors } from '../../../messaging/util/try-or.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/wire/errors.js';
 import { isIdentifier, newRequestId } from '../../../messaging/wire/identifiers.js';
 import { protocolVersion } from '../../../messaging/wire/protocol.js';
@@ -134,5 +134,5 @@ function refuse(message: Msg, error: unknown): void {
 
 function answer(message: Msg, reply: EnrolmentReply): void {
   // If the connection was closed meanwhile, the router asks the next leader.
-  tryOr(() => message.respond(JSON.stringify(reply)), undefined);
+  ignoringErrors(() => message.respond(JSON.stringify(reply)));
 }

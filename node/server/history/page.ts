@@ -70,7 +70,8 @@ interface Timed {
  */
 function newestFirst(events: readonly Timed[], changes: readonly Timed[]): readonly QuorateEvent[] {
   const merged: QuorateEvent[] = [];
-  let [event, change] = [0, 0];
+  let event = 0;
+  let change = 0;
   while (event < events.length || change < changes.length) {
     const takesEvent = (events[event]?.at ?? -1) >= (changes[change]?.at ?? -1);
     const next = takesEvent ? events[event++] : changes[change++];

@@ -75,7 +75,8 @@ export class HistorySync {
     const store = this.#deps.store();
     const from = store?.id === asked ? after : 0;
     const rows = store?.after(from, pageEventsMax) ?? [];
-    let [bytes, seq] = [0, from];
+    let bytes = 0;
+    let seq = from;
     const events: string[] = [];
     for (const row of rows) {
       bytes += row.body.length;

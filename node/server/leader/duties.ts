@@ -151,7 +151,8 @@ export class LeaderDuties {
       configuration.voters.includes(id) ? 'voter' : configuration.learners.includes(id) ? 'learner' : undefined;
     const ids = new Set([...before.voters, ...before.learners, ...after.voters, ...after.learners]);
     for (const id of ids) {
-      const [was, is] = [role(before, id), role(after, id)];
+      const was = role(before, id);
+      const is = role(after, id);
       if (was === undefined) events.cluster('member.added', { index, message: `${id} was added as ${is}` });
       else if (is === undefined)
         events.cluster('member.removed', { index, peers: [{ id }], message: `${id} was removed` });

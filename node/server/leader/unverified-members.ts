@@ -62,7 +62,8 @@ export class UnverifiedMembers {
    * compared.
    */
   comparing(): (missed: readonly string[]) => void {
-    const [covered, beganMs] = [this.#due, this.#clock.monotonicMs()];
+    const covered = this.#due;
+    const beganMs = this.#clock.monotonicMs();
     this.#due = new Map();
     return (missed) => {
       const nowMs = this.#clock.monotonicMs();

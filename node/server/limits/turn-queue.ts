@@ -56,7 +56,8 @@ export class TurnQueue<Item> {
     this.#turn ??= setImmediate(() => this.#onTurn());
     if (this.#depth === 0 && this.#hasTime() && this.#do(item)) return true;
     const { bytesOf, senderOf, waitingMax, waitingOfSenderMax, waitingBytesMax } = this.#options;
-    const [bytes, sender] = [bytesOf(item), senderOf(item)];
+    const bytes = bytesOf(item);
+    const sender = senderOf(item);
     const line = this.#lines.get(sender) ?? { items: [], next: 0 };
     const isFull = this.#depth >= waitingMax || this.#waitingBytes + bytes > waitingBytesMax;
     if (isFull || line.items.length - line.next >= waitingOfSenderMax) return false;

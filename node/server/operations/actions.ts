@@ -100,7 +100,8 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
       const answer = probeIn(await askCandidate(node), node);
       const trips: { readonly durationMs: number; readonly offsetMs: number }[] = [];
       for (let trip = 0; trip < roundTrips; trip += 1) {
-        const [began, beganAt] = [clock.monotonicMs(), clock.now()];
+        const began = clock.monotonicMs();
+        const beganAt = clock.now();
         const { now } = await askMembership(node);
         const durationMs = clock.monotonicMs() - began;
         trips.push({ durationMs, offsetMs: now - (beganAt + durationMs / 2) });
@@ -264,7 +265,8 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
 
 /** The leader's facts for a standalone controller, which applies every entry immediately. */
 function leaderAlone(replica: Replica) {
-  const [index, { term }] = [replica.appliedIndex, replica.leadership()];
+  const index = replica.appliedIndex;
+  const { term } = replica.leadership();
   return { term, committedInTerm: true, lastIndex: index, commit: index, changePending: false, transferringTo: null };
 }
 

@@ -217,11 +217,13 @@ export class RestoreFiles {
   #begin(wanted: Wanted): Held {
     const known = this.#heldOf(wanted);
     if (known !== undefined && known.state !== 'failed') return known;
-    const [{ sha256, sizeBytes }, running] = [wanted, this.#restoring()];
+    const { sha256, sizeBytes } = wanted;
+    const running = this.#restoring();
     if (running !== undefined && running.sha256 !== sha256)
       throw new QuorateError('operation-running', `the operation ${running.id} is restoring another file`);
     this.#held.delete(sha256);
-    const [meta, isDryRun] = [{ sha256, sizeBytes }, wanted.dryRun === true];
+    const meta = { sha256, sizeBytes };
+    const isDryRun = wanted.dryRun === true;
     const staging = this.#stagingFor(meta, isDryRun);
     const held: Held = {
       meta,

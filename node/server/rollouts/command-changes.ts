@@ -155,8 +155,14 @@ export class CommandChanges {
     const { index, type, entity, replaced } = row;
     const { kind, id, version } = entity;
     const written = this.#written.get(entityKey(entity)) ?? {
-      ...{ kind, id, version, index, type },
-      ...{ changesSpec: false, replacedAt: Infinity, endedAt: Infinity },
+      kind,
+      id,
+      version,
+      index,
+      type,
+      changesSpec: false,
+      replacedAt: Infinity,
+      endedAt: Infinity,
     };
     written.changesSpec ||= replaced === undefined || replaced.spec !== undefined;
     this.#written.set(entityKey(entity), written);
@@ -219,7 +225,8 @@ export class CommandChanges {
    * arrival is attributed to the command unless a later change may have caused it.
    */
   #hasBrought(version: ReplacedVersion): boolean {
-    const [first, index] = [this.#first, this.#indexOf(version)];
+    const first = this.#first;
+    const index = this.#indexOf(version);
     if (first === undefined || index === undefined || index < first.index || index >= this.#selectedAgainAt)
       return false;
     return (this.#model.get(version.kind, version.id)?.updatedAt ?? first.at) < first.at;

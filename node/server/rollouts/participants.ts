@@ -40,14 +40,16 @@ export interface Participants {
 export function participantsOf(given: Stage, isInService: (router: string) => boolean): Participants {
   const stage = { ...given, model: readingOnce(given.model) };
   const { rollout, plan } = stage;
-  const [changeOf, isWithdrawn] = [changesIn(stage), withdrawalIn(stage)];
+  const changeOf = changesIn(stage);
+  const isWithdrawn = withdrawalIn(stage);
   const all = [
     ...plan.stages.flatMap((ids, at) => ids.map((id) => ({ id, stage: at + 1, isNew: false }))),
     ...newcomersIn(stage).map((id) => ({ id, stage: plan.stages.length, isNew: true })),
   ].filter((each) => each.stage <= rollout.stage || isInService(each.id));
   const { kept = [], withdrawn = [] } = Object.groupBy(all, (each) => (isWithdrawn(each) ? 'withdrawn' : 'kept'));
   const changes = kept.map((each) => ({ ...each, ...changeOf(each.id) })).filter(({ isDisabled }) => !isDisabled);
-  const [namesOf, hasData] = [subjectsAmong(changes), changes.some(({ configs }) => configs.length > 0)];
+  const namesOf = subjectsAmong(changes);
+  const hasData = changes.some(({ configs }) => configs.length > 0);
   const routers = changes.map((change) => {
     const configs = change.configs.map((each) => {
       const { isSite, config, sort } = namesOf(each);
@@ -71,7 +73,8 @@ export function newcomersIn({ rollout, plan, model }: Stage): readonly string[] 
 /** Moves the routers that have joined a stage, and their writes, into that stage. */
 export function withCanaries(plan: RolloutPlan, early: StagedRollout['early'] = []): RolloutPlan {
   return early.reduce((moved, { stage, ...joined }) => {
-    const [routers, writes] = [new Set(joined.routers), new Set(joined.writes)];
+    const routers = new Set(joined.routers);
+    const writes = new Set(joined.writes);
     return {
       stages: moved.stages.map((ids, at) => [
         ...ids.filter((id) => !routers.has(id)),
@@ -112,7 +115,9 @@ function writesByEntity({ writes }: RolloutPlan) {
 
 function changesIn(stage: Stage) {
   const { rollout, plan, model } = stage;
-  const [writesOf, originalOf, stagedFor] = [writesByEntity(plan), originalsIn(stage), stagedRoutersIn(stage)];
+  const writesOf = writesByEntity(plan);
+  const originalOf = originalsIn(stage);
+  const stagedFor = stagedRoutersIn(stage);
   const typesOf = (ids: readonly string[], read = model.get) =>
     ids.flatMap((id) => read('config', id) ?? []).map(typeOfConfig);
   return (router: string) => {
@@ -156,10 +161,12 @@ export function stagedRoutersIn({ plan, model }: Omit<Stage, 'rollout'>): Readon
 /** A router that an operator has revoked, retired or given other configs neither fails a stage nor confirms it. */
 function withdrawalIn(stage: Stage): (router: Pick<Participant, 'id' | 'stage'>) => boolean {
   const { rollout, plan, model } = stage;
-  const [writesOf, stagedFor] = [writesByEntity(plan), stagedRoutersIn(stage)];
+  const writesOf = writesByEntity(plan);
+  const stagedFor = stagedRoutersIn(stage);
   const holders = new Set([...stagedFor.values()].flatMap((routers) => [...routers]));
   return ({ id, stage: own }) => {
-    const [router, writes] = [model.get('router', id), writesOf('router', id)];
+    const router = model.get('router', id);
+    const writes = writesOf('router', id);
     if (router === undefined)
       return !writes.some(({ type, stage, at }) =>
         type === 'created'

@@ -123,7 +123,8 @@ export class PolicyGuard {
     failures: StagedRollout['failures'],
     isOverridden: boolean,
   ): Pick<StagedRollout, 'reservation' | 'overridesPolicy' | 'failures' | 'repeats'> {
-    const [policy, change] = [this.#current(), this.changeOf(rollout.plan)];
+    const policy = this.#current();
+    const change = this.changeOf(rollout.plan);
     const repeated = repeatedChange(failures ?? [], change, rollout.input);
     const remembered = { failures, repeats: repeated && failedChangeSchema.parse(repeated) };
     if (policy === null) return remembered;

@@ -27,7 +27,8 @@ export function allowsReturn({ halted, replaced }: StagedRollout): boolean {
  */
 export function replacementOf(stalled: Stage, plan: RolloutPlan) {
   const staged = stagedRoutersIn(stalled);
-  const [written, later] = [plan.writes.flatMap(({ kind, id }) => (kind === 'config' ? id : [])), plan.stages.slice(1)];
+  const written = plan.writes.flatMap(({ kind, id }) => (kind === 'config' ? id : []));
+  const later = plan.stages.slice(1);
   const holders = new Set([...staged.values()].flatMap((routers) => [...routers]));
   const takesFix = !allowsReturn(stalled.rollout) && later.flat().some((id) => holders.has(id));
   if (![...staged.keys()].every((id) => written.includes(id)) || takesFix)

@@ -138,7 +138,9 @@ export function summaryOf(
   outcomes: readonly (Outcome & { readonly id: string })[],
 ): ReportSummary {
   const idsOf = (state: Outcome['state']) => outcomes.filter((each) => each.state === state).map(({ id }) => id);
-  const [pending, disabled, superseded] = [idsOf('pending'), idsOf('disabled'), idsOf('superseded').length];
+  const pending = idsOf('pending');
+  const disabled = idsOf('disabled');
+  const superseded = idsOf('superseded').length;
   const offline = [...idsOf('offline'), ...disabled];
   const rejected = outcomes.filter((each) => each.state === 'rejected');
   const lost = outcomes.filter((each) => each.state === 'lost');

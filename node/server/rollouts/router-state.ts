@@ -92,7 +92,8 @@ const elsewhereMax = 1_000;
 
 /** A router that the record does not name, such as a new one, is ready. */
 export function conditionsIn(rollout: StagedRollout): (router: string) => Condition {
-  const [unhealthy, offline] = [new Set(rollout.unhealthy), new Set(rollout.offline)];
+  const unhealthy = new Set(rollout.unhealthy);
+  const offline = new Set(rollout.offline);
   const rejecting = new Map(rollout.rejecting?.map(([router, ...causes]) => [router, causes]));
   // Releases before 0.7.0 kept both kinds of unhealthy routers in one list.
   const unhealthyAtStage = new Set(rollout.unhealthyAtStage ?? rollout.unhealthy);

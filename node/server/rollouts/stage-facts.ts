@@ -30,12 +30,16 @@ export function factsOf(
   { reports, verdictOf, mayBeOnline, nowMs }: Observation,
 ): ReportedStage {
   const { stage, reservation, repeats } = rollout;
-  const [conditionOf, timeoutMs] = [conditionsIn(rollout), rollout.drive?.timeoutMs];
+  const conditionOf = conditionsIn(rollout);
+  const timeoutMs = rollout.drive?.timeoutMs;
   // Half of the timeout, so that routers with a fault cannot make the stage overdue.
   const hasTime = nowMs - watch.startedAtMs < (timeoutMs ?? 0) / 2;
   const excused = new Set((watch.excused ?? rollout.excused)?.map(({ router }) => router));
   const routerOf = ({ id, stage, subjects }: Participant) => ({
-    ...{ id, stage, subjects, condition: conditionOf(id) },
+    id,
+    stage,
+    subjects,
+    condition: conditionOf(id),
     isHealthy: reports.get(id)?.applied?.health?.healthy,
   });
   // Without drivers, the client of an earlier release drives the rollout, and knows only the planned stages.
@@ -48,13 +52,16 @@ export function factsOf(
   );
 
   const givenOf = (participant: Participant): ReportedRouter | [] => {
-    const [router, seen] = [routerOf(participant), reports.get(participant.id)];
+    const router = routerOf(participant);
+    const seen = reports.get(participant.id);
     const { id, condition } = router;
     const verdict = seen ? checkedVerdict(verdictOf(seen), participant, seen, reservation !== undefined) : pending;
     // A ready router that was online for its stage is awaited, even if this leader has not heard of it yet.
     const isAway = (condition.offlineAtStage || condition.wasUnhealthy) && !mayBeOnline(id);
     const report: RouterReport = {
-      ...{ verdict, applied: seen?.applied, presence: seen?.presence ?? (isAway ? 'offline' : 'unheard') },
+      verdict,
+      applied: seen?.applied,
+      presence: seen?.presence ?? (isAway ? 'offline' : 'unheard'),
       ...watch.observe(seen ?? { id, ended: [] }, verdict, condition.wasUnhealthy || condition.unhealthyAtStage, nowMs),
       hasTime: hasTime && router.stage === stage,
     };

@@ -64,16 +64,20 @@ export class StageJudge {
 
   /** @param drives whether the caller keeps the bake time running */
   async judge(leading: JudgeContext, rollout: StagedRollout, plan: RolloutPlan, drives: boolean): Promise<JudgedStage> {
-    const [{ reports, counter, policy }, { model }] = [leading, this.#storage];
+    const { reports, counter, policy } = leading;
+    const { model } = this.#storage;
     const watch = this.#watchOf(leading, rollout, drives);
     const { position, verdictOf } = await verdictsOn(rollout, watch, counter);
-    const [stage, nowMs] = [{ rollout, plan, model }, this.#clock.monotonicMs()];
+    const stage = { rollout, plan, model };
+    const nowMs = this.#clock.monotonicMs();
     const key = [watch.key, rollout.written, formatPosition(lastChangeOf(requireMeta(model)))].join(' ');
     if (this.#participants?.key !== key)
       this.#participants = { key, value: participantsOf(stage, reports.isInService) };
     const participants = this.#participants.value;
     const { judged, awaited, unheard } = judgeStage(stage, participants, watch, {
-      ...{ position, verdictOf, nowMs },
+      position,
+      verdictOf,
+      nowMs,
       reports: new Map(Array.from(reports.progress(), (each) => [each.id, each])),
       mayBeOnline: (id) => reports.presence.mayBeOnline(id),
     });
@@ -89,7 +93,8 @@ export class StageJudge {
     const { reports, counter } = leading;
     const watch = this.#watchOf(leading, rollout, true);
     const { verdictOf } = await verdictsOn(rollout, watch, counter);
-    const [returning, nowMs] = [new Set(rollout.returning), this.#clock.monotonicMs()];
+    const returning = new Set(rollout.returning);
+    const nowMs = this.#clock.monotonicMs();
     const seen = [...reports.progress((id) => returning.has(id))];
     const { failed = [], returned = [] } = Object.groupBy(seen, (each) => returnStateOf(each, verdictOf(each)));
     const answered = new Set([...failed, ...returned].map(({ id }) => id));
@@ -138,7 +143,8 @@ export function judgeStage(
   watch: StageWatch,
   observation: Observation & { readonly position: Position },
 ): { readonly judged: JudgedStage; readonly awaited: readonly string[]; readonly unheard: readonly string[] } {
-  const [{ rollout, model }, { position, reports, nowMs }] = [stage, observation];
+  const { rollout, model } = stage;
+  const { position, reports, nowMs } = observation;
   const facts = factsOf(stage, participants, watch, observation);
   const decision = decideStage(facts);
   const excused = watch.excused ?? rollout.excused ?? [];

@@ -230,7 +230,8 @@ export class StageWrites {
     const commands: EntityCommand[] = [];
     for (const [at, planned] of this.#plan.writes.entries()) {
       if (only?.has(planned.id) === false) continue;
-      const [config, data] = [planned.shared && model.get('config', planned.id), planned.patch.spec?.['data']];
+      const config = planned.shared && model.get('config', planned.id);
+      const data = planned.patch.spec?.['data'];
       const routers = holders.get(planned.id)?.map(({ router }) => router) ?? [];
       if (!config || !isJsonMap(data)) continue;
       const next = nextOfConfig(config) ?? { data, routers: [] };

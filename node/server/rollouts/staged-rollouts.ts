@@ -116,7 +116,8 @@ export class StagedRollouts {
     return this.#inTurn(leading, async () => {
       if (this.#storage.model.record('gate', 'staged-rollouts') === undefined)
         throw new QuorateError('gate-closed', 'stages need the feature staged-rollouts, which is not enabled yet');
-      const [startedBy, startedAt] = [leading.by, this.#clock.now()];
+      const startedBy = leading.by;
+      const startedAt = this.#clock.now();
       if (Number.parseFloat(given.tolerate ?? '0') > 0 && !isGateRaised(this.#storage.model, 'rollout-policy'))
         throw new QuorateError('gate-closed', 'a tolerance needs the feature rollout-policy, which is not enabled yet');
       checkPlan(plan);
@@ -219,7 +220,8 @@ export class StagedRollouts {
 
   /** The unfinished rollout, if another may replace it. */
   #stalled(leading: LeaderContext): Stage | undefined {
-    const [rollout, { model }] = [this.#record(), this.#storage];
+    const rollout = this.#record();
+    const { model } = this.#storage;
     if (rollout === undefined || !isGateRaised(model, 'rollout-replacement')) return undefined;
     return hasStalled(rollout, this.#undrivenMs(leading, rollout))
       ? { rollout, plan: this.#planOf(rollout), model }
@@ -234,7 +236,8 @@ export class StagedRollouts {
 
   /** A new leader cannot know when the rollout was last driven, so it counts from its own first look. */
   #undrivenMs({ replica }: LeaderContext, { id }: StagedRollout): number {
-    const [key, nowMs] = [`${id} ${replica.leadership().term}`, this.#clock.monotonicMs()];
+    const key = `${id} ${replica.leadership().term}`;
+    const nowMs = this.#clock.monotonicMs();
     if (this.#seen.key !== key) this.#seen = { key, atMs: nowMs };
     return nowMs - Math.max(this.#seen.atMs, this.#judge.drivenAtMs);
   }
@@ -265,7 +268,8 @@ export class StagedRollouts {
 
   /** Rule 7: routers of later stages give up the data of the replaced rollout. */
   async #beginReturn(leading: LeaderContext, given: StagedRollout): Promise<StagedRollout> {
-    const [{ replaced }, { model }] = [given, this.#storage];
+    const { replaced } = given;
+    const { model } = this.#storage;
     if (replaced === undefined) return given;
     const returning = given.returning ?? laterHoldersIn({ rollout: given, plan: this.#planOf(given), model });
     if (returning.length === 0) return given;
@@ -314,7 +318,8 @@ export class StagedRollouts {
           drive: { timeoutMs: rollout.drive?.timeoutMs ?? 0 },
         });
       case 'pass': {
-        const [{ stage, results = [] }, { routers, excused }] = [rollout, step.progress];
+        const { stage, results = [] } = rollout;
+        const { routers, excused } = step.progress;
         const passing = { passed: stage, passedAt: this.#clock.now() };
         return this.#update(leading, rollout, { ...passing, results: [...results, { stage, routers }], excused });
       }

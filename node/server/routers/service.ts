@@ -157,7 +157,8 @@ export class RouterService {
    * applied all committed entries.
    */
   objections(): readonly Objection[] {
-    const [held, own] = [this.#options.model.position(), this.#options.endpoints()];
+    const held = this.#options.model.position();
+    const own = this.#options.endpoints();
     if (held === null) return [];
     const all = Array.from(this.#presence.holdings(this.#now()), (holding) => objectionOf(holding, own, held));
     return all.filter((objection) => objection !== null);

@@ -211,7 +211,8 @@ function twinRemedy(context: Context, twin: NodeStatus): string {
   const running = { ...contentsOf([twin]), controllers: [`the running ${twin.node}`] };
   if (twin.clusterId !== storage.raft.identity()?.clusterId)
     return `${twoClustersRemedy(running, ownContents(context, 'this controller'))} Each controller needs its own --id.`;
-  const [own, other] = [storage.model.meta()?.position, twin.position];
+  const own = storage.model.meta()?.position;
+  const other = twin.position;
   if (
     own !== undefined &&
     (other === null || (own.timeline.epoch - other.timeline.epoch || own.index - other.index) > 0)

@@ -28,7 +28,8 @@ export class SenderWatch {
   mismatch(what: string, claimed: string, bound: string): void {
     const { clock, alarms } = this.#context;
     this.rejected += 1;
-    const [inContent, onSubject] = [shown(claimed), shown(bound)];
+    const inContent = shown(claimed);
+    const onSubject = shown(bound);
     alarms.raise(code, {
       code,
       summary: 'the sender in a message differs from the sender in its subject; the message was dropped',

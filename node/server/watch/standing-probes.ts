@@ -74,7 +74,9 @@ export class StandingProbes {
 
   async #begin(server: string): Promise<Inspection> {
     const { clock, inspect, connect } = this.#sources;
-    const [address, found, atMs] = [addressOf(server), await inspect(server), clock.monotonicMs()];
+    const address = addressOf(server);
+    const found = await inspect(server);
+    const atMs = clock.monotonicMs();
     if (found.status.state !== 'up' || atMs < (this.#loginAtMs.get(address) ?? 0)) return found;
     const connection = await connect(server).catch(() => null);
     if (connection === null) this.#loginAtMs.set(address, atMs + loginAgainMs);

@@ -93,7 +93,8 @@ function replaceRemedy(
   isModelWhole = model.damage.length === 0,
 ): string {
   const { node, cluster, voters, membership } = contents;
-  const [where, id] = [`--data-dir ${shellWord(directory)}`, shellOption('id', node ?? 'ID')];
+  const where = `--data-dir ${shellWord(directory)}`;
+  const id = shellOption('id', node ?? 'ID');
   const alone =
     isModelWhole &&
     model.meta !== null &&

@@ -508,7 +508,8 @@ export class SqliteRaftStore implements RaftStore {
    * renamed later, after the sync.
    */
   #writeMarked(work: () => void): void {
-    const [mark, at] = [this.#mark, this.#now()];
+    const mark = this.#mark;
+    const at = this.#now();
     if (mark === undefined || Math.abs(at - mark.at) < markEveryMs) return this.#write(work);
     const stored = { ...mark.stored, count: mark.stored.count + 1 };
     this.#write(() => {

@@ -2,7 +2,7 @@
 
 import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
-import { tryOr } from '../../../messaging/util/try-or.js';
+import { ignoringErrors } from '../../../messaging/util/try-or.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { type HashedModel, modelHashes } from '../../model/hash.js';
 import { openReadOnly, withDatabase } from '../database.js';
@@ -53,7 +53,7 @@ function untilAbandoned(model: HashedModel): HashedModel {
 function giveWay(): void {
   if (process.platform !== 'linux') return;
   // A sandbox may forbid the call. Hashing then continues at normal priority.
-  tryOr(() => setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL)), undefined);
+  ignoringErrors(() => setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL)));
 }
 
 function say(message: HashMessage): void {

@@ -76,7 +76,9 @@ export function compareRestore(modelPath: string, path: string): RestoreComparis
           .prepare<[string], string>(`SELECT name FROM (${query}) WHERE kind = ? LIMIT ${namesMax}`)
           .pluck()
           .all(kind);
-      const [added, changed, removed] = [count(queries.added), count(queries.changed), count(queries.removed)];
+      const added = count(queries.added);
+      const changed = count(queries.changed);
+      const removed = count(queries.removed);
       const kinds = [...new Set([...added.keys(), ...changed.keys(), ...removed.keys()])].sort(byCodeUnit);
       const differences = kinds.map((kind) => ({
         kind,

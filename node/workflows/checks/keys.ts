@@ -1,3 +1,4 @@
+/** Checks that run before a controller's key is revoked or rotated. */
 import type { OperationParameters } from '../../../messaging/index.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { isVoter } from '../../raft/index.js';

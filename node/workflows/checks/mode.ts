@@ -1,3 +1,4 @@
+/** Checks that run before a migration from a standalone controller to a cluster, and before a rollback. */
 import type { IndexType, OperationParameters, WorkflowParameters } from '../../../messaging/index.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';

@@ -1,3 +1,4 @@
+/** Checks of a file that is to replace the model. */
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { plural } from '../../../messaging/util/words.js';
 import { formatPosition, relateTimelines } from '../../../messaging/wire/position.js';

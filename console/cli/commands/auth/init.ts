@@ -139,7 +139,8 @@ export const authInitCommand = defineFolderCommand({
         seedFile: keyPathOf(access, each),
       })),
     };
-    const [controller, operator] = [given.controllers[0] ?? '', given.operators[0] ?? ''];
+    const controller = given.controllers[0] ?? '';
+    const operator = given.operators[0] ?? '';
     const flagsOf = (role: ManagedRole, name: string): string => connectionFlags(access, { role, name });
     const { natsFolder } = given;
     const toStart = natsFolder === undefined ? configuration : `${natsFolder}/${fileNames.server}`;

@@ -72,7 +72,9 @@ export function chartLines(
 /** The axis below a chart of the last `seconds`, labelled at both ends and, if there is room, in the middle. */
 export function timeAxis(seconds: number, width: number): Spans {
   const columns = width - scaleWidth;
-  const [start, middle, end] = [`${agoText(seconds)} `, columns < 24 ? '' : ` ${agoText(seconds / 2)} `, ' now'];
+  const start = `${agoText(seconds)} `;
+  const middle = columns < 24 ? '' : ` ${agoText(seconds / 2)} `;
+  const end = ' now';
   const before = Math.max(0, Math.floor((columns - middle.length) / 2) - start.length);
   const after = Math.max(0, columns - before - start.length - middle.length - end.length);
   return [

@@ -91,7 +91,8 @@ export function rolloutHere(state: State): StagedRollout | null {
 }
 
 export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'abort'): Step<State> {
-  const [rollout, barred] = [rolloutHere(state), barredBy(state)];
+  const rollout = rolloutHere(state);
+  const barred = barredBy(state);
   if (rollout === null) {
     const remedy = `To undo a change, select it in ${paletteHint(state, 'changes')}.`;
     return [flash(state, 'info', 'There is no unfinished rollout, so nothing was changed.', remedy), []];

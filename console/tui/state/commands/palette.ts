@@ -68,7 +68,9 @@ const screenCommands: Readonly<Partial<Record<ScreenName, readonly string[]>>> =
 function commandsHere(state: State, commands: readonly Command[]): readonly Command[] {
   const { screen } = placeOf(state);
   const menu = openActions(state)[0].view.overlay;
-  const [node, entity, undoable] = [controllerHere(state), entityHere(state), undoableHere(state)];
+  const node = controllerHere(state);
+  const entity = entityHere(state);
+  const undoable = undoableHere(state);
   const ids = [
     ...(menu?.kind === 'menu' ? menu.items.map(({ command }) => command) : []),
     ...(node === undefined ? [] : [`log ${node}`]),

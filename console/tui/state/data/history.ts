@@ -77,7 +77,8 @@ export function withRows(history: HistoryData, rows: readonly EventRow[]): Histo
     completeSince = Math.max(completeSince, all.find((row, at) => row !== kept[at])?.at ?? 0);
     return kept;
   };
-  const [rare, frequent] = [merged('rare'), merged('frequent')];
+  const rare = merged('rare');
+  const frequent = merged('frequent');
   if (rare === history.rare && frequent === history.frequent) return history;
   return { ...history, rare, frequent, completeSince };
 }

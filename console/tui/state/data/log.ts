@@ -43,7 +43,8 @@ function explained(error: WireError, node: string): WireError {
 function withLines(log: LogData, { run, lines }: ApiResult<'log.tail'>): LogData {
   const known = log.after?.run === run ? log.after.sequence : 0;
   const added = lines.filter(({ sequence }) => sequence > known);
-  const [first, last] = [added[0], added.at(-1)];
+  const first = added[0];
+  const last = added.at(-1);
   if (first === undefined || last === undefined) return log;
   const missed = first.sequence - known - 1;
   const breaks = [

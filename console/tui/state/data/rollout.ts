@@ -48,7 +48,8 @@ export function outcomeShown(state: State): EndedRollout | null {
 
 /** Whether the followed change is the undo of the last rollout, whose progress must not look like a success. */
 export function followsUndo(state: State): boolean {
-  const [last, { value }] = [lastRolloutOf(state), state.rollout];
+  const last = lastRolloutOf(state);
+  const { value } = state.rollout;
   if (last === null || value === null || last.outcome === 'completed') return false;
   return formatPosition(last.position) === formatPosition(value.position);
 }

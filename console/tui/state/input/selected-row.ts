@@ -53,7 +53,8 @@ export function openSelected<Name extends ListName>(state: State, list: Name): S
 
 /** The controller under the cursor, or the one whose screen is open. */
 export function controllerHere(state: State): string | undefined {
-  const [place, list] = [placeOf(state), listOf(state)];
+  const place = placeOf(state);
+  const list = listOf(state);
   if (place.screen === 'member') return place.node;
   if (list === 'hosts') return selectedRow(state, list)?.controller;
   return list === 'members' || list === 'overview.members' ? selectedRow(state, list)?.id : undefined;

@@ -56,7 +56,8 @@ export function foldWrites<Row extends { readonly key: string }>(
   const matches = matcher(filter);
   const replaced = new Map<string, readonly FoldedRow[]>();
   for (const parts of burstsOf(writes)) {
-    const [newest, oldest] = [parts[0], parts.at(-1)];
+    const newest = parts[0];
+    const oldest = parts.at(-1);
     if (newest === undefined || oldest === undefined || parts.length < burstWritesMin) continue;
     const isCut = completeSince > 0 && oldest.at - completeSince <= burstPauseMs;
     const summary = { ...newest, ...describeBurst(parts, isCut), key: `writes ${oldest.key}` };

@@ -50,7 +50,8 @@ const cached = new WeakMap<
 >();
 
 export function rolloutRows(state: State): readonly RolloutRow[] {
-  const [{ value, staged }, { views }] = [state.rollout, state.routers];
+  const { value, staged } = state.rollout;
+  const { views } = state.routers;
   if (value === null) return noRows;
   const known = cached.get(value);
   if (known?.views === views) return known.rows;

@@ -109,7 +109,8 @@ export class ConfigGuard {
       for (const { key, outcome } of verdicts) settle(dataKeyOf(key), outcome);
       if (!isDeepStrictEqual(before, this.health)) onChange();
     }
-    const [known, found] = [this.#drift, await this.#options.calls.drift()];
+    const known = this.#drift;
+    const found = await this.#options.calls.drift();
     this.#drift = found;
     if (!isDeepStrictEqual(known, found)) onChange();
   }

@@ -129,7 +129,8 @@ export class HandlerCalls {
     if (typeof handler?.apply !== 'function') throw invalid('the handler has no function `apply`');
     if (![undefined, 'restore', 'keep'].includes(handler.onRemove)) throw invalid('onRemove must be restore or keep');
     for (const name of Object.keys(defaultTimes) as (keyof Times)[]) {
-      const [value, min] = [handler[name] ?? defaultTimes[name], name === 'probationMs' ? 0 : 1];
+      const value = handler[name] ?? defaultTimes[name];
+      const min = name === 'probationMs' ? 0 : 1;
       if (!(typeof value === 'number' && value >= min && value <= timerMaxMs))
         throw invalid(`${name} must be a number from ${min} to ${timerMaxMs}`);
       this.times[name] = value;

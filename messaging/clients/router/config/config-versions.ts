@@ -73,11 +73,9 @@ export class ConfigVersions {
     const newest = this.#open.at(-1) ?? this.#settled?.version;
     const parts = [types].flat().map((type, at): Part => {
       const effective = effectiveConfig(model, router, type);
-      const [entity, data, before] = [
-        effective?.config ?? model.get('router', router),
-        effective?.data ?? null,
-        newest?.parts[at],
-      ];
+      const entity = effective?.config ?? model.get('router', router);
+      const data = effective?.data ?? null;
+      const before = newest?.parts[at];
       if (before !== undefined && before.entity === entity && before.data === data) return before;
       const { kind, id, version } = entity ?? { kind: 'router', id: router, version: 1 };
       return { entity, data, subject: { kind, id, version, position: newest && position } };

@@ -46,14 +46,20 @@ export class Download {
 
   /** Resolves to null if the answer is incomplete, or if a later call has taken over. */
   async fetch({ encoding: wanted, ...request }: SyncRequest, controller?: string): Promise<Uint8Array | null> {
-    const [key, fetch] = [JSON.stringify(request), ++this.#fetches];
-    if (key !== this.#key) [this.#key, this.#received] = [key, undefined];
+    const key = JSON.stringify(request);
+    const fetch = ++this.#fetches;
+    if (key !== this.#key) {
+      this.#key = key;
+      this.#received = undefined;
+    }
     const { want } = request;
     if (want.what === 'changes' || (want.cursor === null && want.resume === undefined)) this.#pageBytes = 0;
     if (this.#clock.now() - this.#measuredAtMs > measuredForMs)
       this.#bytesMax = Math.min(this.#bytesMax, answerBytes.first);
     for (;;) {
-      const [held, bytesMax, sentAtMs] = [this.#received, this.#bytesMax, this.#clock.now()];
+      const held = this.#received;
+      const bytesMax = this.#bytesMax;
+      const sentAtMs = this.#clock.now();
       const piece = { of: held?.pieceOf, offset: held?.bytes.length };
       // The controller that has the rest may be gone.
       const holder = this.#failures < limits.pageAttemptsMax ? held?.controller : undefined;
@@ -61,8 +67,10 @@ export class Download {
       const data = await this.#send({ ...request, bytesMax, piece, encoding }, holder ?? controller);
       if (fetch !== this.#fetches) return null;
       this.#bytesMax = nextAnswerBytes(bytesMax, data && { bytes: data.length, tookMs: this.#clock.now() - sentAtMs });
-      if (data !== null && showsBandwidth(data.length))
-        [this.#measuredAtMs, this.#isSlow] = [this.#clock.now(), this.#bytesMax < answerBytes.max];
+      if (data !== null && showsBandwidth(data.length)) {
+        this.#measuredAtMs = this.#clock.now();
+        this.#isSlow = this.#bytesMax < answerBytes.max;
+      }
       this.#failures = data === null ? this.#failures + 1 : 0;
       const answer = data && this.#take(data);
       if (answer === undefined) continue;
@@ -73,7 +81,8 @@ export class Download {
 
   /** The whole answer; undefined if more is to come, and null if the piece does not fit. */
   #take(data: Uint8Array): Uint8Array | null | undefined {
-    const [held, piece] = [this.#received, decodePiece(data)];
+    const held = this.#received;
+    const piece = decodePiece(data);
     this.#received = undefined;
     if (piece === undefined) return data;
     const before = held?.pieceOf === piece.pieceOf ? held.bytes : new Uint8Array();

@@ -229,7 +229,8 @@ export class RouterLink {
   watchTransfer(): () => boolean {
     const connection = this.#connection;
     if (connection === null) return () => false;
-    const [hasArrived, { inMsgs }] = [arrivalsOn(connection), connection.stats()];
+    const hasArrived = arrivalsOn(connection);
+    const { inMsgs } = connection.stats();
     return () => this.quality.state === 'congested' || (hasArrived() && connection.stats().inMsgs === inMsgs);
   }
 
@@ -325,7 +326,8 @@ export class RouterLink {
 
   async #connect(found?: Route): Promise<void> {
     const { handlers, clock, servers, keepaliveMs = 0 } = this.#options;
-    const [lists, beganAtMs] = [servers(), clock.now()];
+    const lists = servers();
+    const beganAtMs = clock.now();
     if (this.#attempt === 0) this.#firstAttemptAtMs = beganAtMs;
     const route = found ?? { servers: lists[this.#attempt % lists.length] ?? [] };
     this.#serversInUse = route.servers;

@@ -49,7 +49,8 @@ export class Search {
   async afterHello(hello: object, routes: () => readonly Route[], timeoutMs: number): Promise<Route | undefined> {
     if (this.#isRunning) return undefined;
     this.#isRunning = true;
-    const [earlier, endings] = [this.#visits.splice(0), this.#endings];
+    const earlier = this.#visits.splice(0);
+    const endings = this.#endings;
     try {
       const isDue = this.#schedule.failed(this.#options.clock.now());
       for (const route of isDue ? routes() : earlier.map((visit) => visit.route)) {

@@ -8,7 +8,7 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { tryOr } from '../../../util/try-or.js';
+import { ignoringErrors, tryOr } from '../../../util/try-or.js';
 import { type KeptModel, keptReportedMax } from '../../../wire/history-mark.js';
 import { entitiesSha256 } from '../../../wire/model/entity-hash.js';
 import { routerLimits as limits } from '../limits.js';
@@ -41,7 +41,7 @@ export class KeptModels {
     if (!this.#unsettled.some((each) => each.file === file)) return;
     this.#unsettled = this.#unsettled.filter((each) => each.file !== file);
     // If this fails, the next process reports the file again, and gets the same answer.
-    tryOr(() => writeFileSync(this.#pathOf(file + settledSuffix), '', { flag: 'wx' }), undefined);
+    ignoringErrors(() => writeFileSync(this.#pathOf(file + settledSuffix), '', { flag: 'wx' }));
   }
 
   /** Returns the path once the file is on disk. Its name depends on its contents, so it overwrites no other model. */

@@ -13,7 +13,8 @@ const savedByClientSchema = z.object({ format: z.literal('quorate-export'), rout
 
 /** Once the fallback file exists, it stays in use, because the program may write its own file again at any time. */
 export async function modelPathIn(directory: string): Promise<string> {
-  const [usual, fallback] = [join(directory, modelFileName), join(directory, fallbackFileName)];
+  const usual = join(directory, modelFileName);
+  const fallback = join(directory, fallbackFileName);
   const hasFallback = (await stat(fallback).catch(() => null)) !== null;
   return hasFallback || (await belongsToProgram(usual).catch(() => false)) ? fallback : usual;
 }

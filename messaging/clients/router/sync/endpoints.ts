@@ -77,7 +77,8 @@ export function decideEndpoints(held: Origin | null, incoming: unknown, cluster:
   const list = asEndpointList({ ...loose.data, controllers });
   if (list === null) return refuse(skipped[0]?.rule ?? 'empty', skipped[0]?.sentence ?? 'it names no controller');
   if (held !== null && comparable(held.position, position) && position.index < held.position.index) {
-    const [at, heldAt] = [formatPosition(position), formatPosition(held.position)];
+    const at = formatPosition(position);
+    const heldAt = formatPosition(held.position);
     return refuse('older', `it is from position ${at}, but the current list is from ${heldAt}`);
   }
   return JSON.stringify(held) === JSON.stringify(list)

@@ -64,7 +64,8 @@ export function* applyChange(graph: ModelGraph, { type, entity }: EntityDifferen
 }
 
 function movesOf(graph: ModelGraph, from: Entity | undefined, to: Entity | undefined): readonly Move[] {
-  const [were, are] = [new Set(from && graph.audienceOf(from)), new Set(to && graph.audienceOf(to))];
+  const were = new Set(from && graph.audienceOf(from));
+  const are = new Set(to && graph.audienceOf(to));
   return [
     { routers: [...were].filter((id) => are.has(id)), from, to },
     { routers: [...were].filter((id) => !are.has(id)), from },
@@ -104,7 +105,8 @@ function holdsAll(graph: ModelGraph, router: string, group: Vertex): boolean {
 
 function includes(outer: Vertex, inner: Vertex): boolean {
   if (outer === inner || (outer.id === '#all' && outer.kind === inner.kind)) return true;
-  const [known, at] = [inclusions.get(inner)?.get(outer), Math.max(outer.changedAt, inner.changedAt)];
+  const known = inclusions.get(inner)?.get(outer);
+  const at = Math.max(outer.changedAt, inner.changedAt);
   if (known?.at === at) return known.isIncluded;
   const isIncluded = inner.children.keys().every((each) => outer.children.has(each));
   inclusions.set(inner, (inclusions.get(inner) ?? new WeakMap()).set(outer, { at, isIncluded }));

@@ -23,7 +23,8 @@ export class StepEncoder {
     bytesMax = Infinity,
   ): { readonly text: string; readonly through: number; readonly more: boolean } {
     const texts: string[] = [];
-    let [total, through] = [0, 0];
+    let total = 0;
+    let through = 0;
     for (const { step, previousIndex } of steps) {
       const { rest, bytes } = this.#kept.get(step) ?? this.#encode(step);
       total += bytes + linkBytes;

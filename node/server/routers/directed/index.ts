@@ -125,7 +125,8 @@ export class DirectedDelivery {
   async untouchedBy(changes: () => Promise<ChangeSet>): Promise<ReadonlySet<string>> {
     const untouched = new Set<string>();
     if (!this.#isUsed) return untouched;
-    const [set, log] = [await changes(), await this.#caughtUp()];
+    const set = await changes();
+    const log = await this.#caughtUp();
     for (const { id } of this.#options.presence.directed()) if (log?.isUntouched(id, set)) untouched.add(id);
     return untouched;
   }
@@ -196,7 +197,8 @@ export class DirectedDelivery {
   }
 
   async #caughtUp(): Promise<PartLog | undefined> {
-    const [known, newest] = [this.#tracker.log?.position, this.#options.model.position()];
+    const known = this.#tracker.log?.position;
+    const newest = this.#options.model.position();
     if (known === undefined || newest === null || !isSamePosition(known, newest)) await this.#tracker.catchUp();
     return this.#tracker.log;
   }

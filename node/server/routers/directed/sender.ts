@@ -107,7 +107,8 @@ export class PartSender {
 
   #mayPush(router: string, text: string, queued: readonly LinkedStep[]): boolean {
     const { presence, model } = this.#options;
-    const [recipient, newest] = [presence.recipient(router), queued.at(-1)];
+    const recipient = presence.recipient(router);
+    const newest = queued.at(-1);
     if (newest === undefined || (recipient?.link ?? recipient?.keepaliveMs) === undefined) return true;
     // A router that has just been disabled could not fetch its last changes.
     if (refusalByModel(router, model) !== null) return true;

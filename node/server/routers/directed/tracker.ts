@@ -88,7 +88,8 @@ export class PartTracker {
   readonly read: ReadGraph = (work) =>
     new Promise((resolve, reject) => {
       const read = async () => {
-        const [tracked, newest] = [this.#tracked, this.#options.model.position()];
+        const tracked = this.#tracked;
+        const newest = this.#options.model.position();
         if (tracked === null || newest === null || !comparable(tracked.log.position, newest)) return undefined;
         return work({ graph: tracked.graph, position: tracked.log.position });
       };
@@ -191,7 +192,9 @@ export class PartTracker {
   /** Undoes the newest changes in the graph, and returns the index at which it then stands. */
   *#rewind(graph: ModelGraph, from: number): Work<number> {
     const countMax = rewoundChangesOf(graph);
-    let [index, count, bytes] = [from, 0, 0];
+    let index = from;
+    let count = 0;
+    let bytes = 0;
     for (const { entity, before, previousIndex } of this.#options.model.changesBack?.(from) ?? []) {
       const size = JSON.stringify(entity).length;
       count += 1;

@@ -7,7 +7,7 @@
 import { readFileSync } from 'node:fs';
 import * as z from 'zod';
 import { replaceFileSync } from '../../../../messaging/files/atomic-file.js';
-import { tryOr } from '../../../../messaging/util/try-or.js';
+import { ignoringErrors, tryOr } from '../../../../messaging/util/try-or.js';
 
 export const knownRouterSchema = z.object({
   id: z.string(),
@@ -39,9 +39,8 @@ export function knownRouters(path: string, clusterId: () => string | null): Know
     },
     write(routers) {
       // Ignore an error. A full disk raises its own alarm, and the file is written again later.
-      tryOr(
-        () => replaceFileSync(path, JSON.stringify({ clusterId: clusterId() ?? '', routers }), { isDisposable: true }),
-        undefined,
+      ignoringErrors(() =>
+        replaceFileSync(path, JSON.stringify({ clusterId: clusterId() ?? '', routers }), { isDisposable: true }),
       );
     },
   };

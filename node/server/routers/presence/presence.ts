@@ -504,7 +504,8 @@ export class Presence {
   /** Adds the routers that an earlier run or another member has heard. They count as away until they send a message. */
   recall(known: readonly KnownRouter[], nowMs: number, now: number): void {
     for (const { id, version, heardAt, directed = false, keepaliveMs, offline, registered } of known) {
-      const [held, heardAtMs] = [this.#routers.get(id), nowMs - Math.max(0, now - heardAt)];
+      const held = this.#routers.get(id);
+      const heardAtMs = nowMs - Math.max(0, now - heardAt);
       if (held?.online === false) held.heardAt = Math.max(held.heardAt, heardAtMs);
       if (held !== undefined) continue;
       const seen = this.#hear(id, nowMs, false);
@@ -541,7 +542,8 @@ export class Presence {
   *summaries(nowMs: number): Generator<RouterSummary> {
     for (const seen of this.#routers.values()) {
       const { id, online, position, refused, heardAt, scope, directed, protocolVersion } = seen;
-      const [lastContactMs, { arrivedBytes }] = [nowMs - heardAt, seen.stall];
+      const lastContactMs = nowMs - heardAt;
+      const { arrivedBytes } = seen.stall;
       yield { id, online, position, refused, lastContactMs, scope, directed, protocolVersion, arrivedBytes };
     }
   }

@@ -46,7 +46,9 @@ function* wholeOf(graph: ModelGraph): Work<readonly Layer[]> {
 function* partOf(graph: ModelGraph, router: string, withConfigs: boolean): Work<readonly Layer[]> {
   const self = graph.routers.get(router);
   if (self === undefined) return [];
-  const [large, wide, own] = [new Set<Vertex>(), new Set<Vertex>(), new Set<Vertex>()];
+  const large = new Set<Vertex>();
+  const wide = new Set<Vertex>();
+  const own = new Set<Vertex>();
   for (const { parents: roles, children: groups } of new Set(below(self, 2))) {
     const isWide = roles.values().reduce((sum, role) => sum + role.parents.size, 0) >= limits.sharedPolicyRoutersMin;
     for (const group of groups.keys()) {
@@ -68,7 +70,8 @@ function* partOf(graph: ModelGraph, router: string, withConfigs: boolean): Work<
   }
   const cache = caches.get(graph) ?? sizedCache<string, Found>(limits.layersCacheBytes, bytesOfLayer);
   caches.set(graph, cache);
-  let [key, changedAt] = [String(withConfigs), 0];
+  let key = String(withConfigs);
+  let changedAt = 0;
   for (const groups of [[...large], [...wide]]) {
     key += `/${groups.map(({ serial }) => serial).sort()}`;
     for (const group of groups) changedAt = Math.max(changedAt, group.changedAt);

@@ -27,7 +27,9 @@ export class PageBodies {
    */
   take(layers: readonly Layer[], first: number, bytesMax: number): { body: Uint8Array[]; next: number | null } {
     const body: Uint8Array[] = [];
-    let [next, start, total] = [first, 0, 0];
+    let next = first;
+    let start = 0;
+    let total = 0;
     for (const layer of layers) {
       for (let entity = layer[next - start]; entity !== undefined; entity = layer[next - start]) {
         const { entities, bytes } = this.#pieceAt(layer, next - start, entity);
@@ -44,7 +46,8 @@ export class PageBodies {
   #pieceAt(layer: Layer, at: number, first: Entity): Piece {
     const known = this.#pieces.get(first);
     if (known?.entities.every((entity, place) => entity === layer[at + place])) return known;
-    let [text, end] = [`,${JSON.stringify(first)}`, at + 1];
+    let text = `,${JSON.stringify(first)}`;
+    let end = at + 1;
     // A config is a piece by itself, because it may be large, and has other neighbours in each part.
     const mayJoin = (entity?: Entity): boolean => entity !== undefined && weightOf(entity.kind) === 1;
     for (let size = Buffer.byteLength(text); mayJoin(first) && mayJoin(layer[end]); end += 1) {

@@ -36,7 +36,8 @@ const stride = 8;
 /** The sums of the first 0, `stride`, 2 × `stride`, … entities. They are shared, because many loads break off together. */
 const runningSums = memoized(async (layer: Layer) => {
   const sums = [0n];
-  let [sum, count] = [0n, 0];
+  let sum = 0n;
+  let count = 0;
   await inSlices(layer, (entity) => {
     sum += sumOf([entity]);
     if (++count % stride === 0) sums.push(sum);
@@ -46,7 +47,8 @@ const runningSums = memoized(async (layer: Layer) => {
 
 /** Whether the layers begin with exactly the entities that the router has received. */
 export async function beginWith(layers: readonly Layer[], received: ReceivedPages): Promise<boolean> {
-  let [sum, left] = [0n, received.entities];
+  let sum = 0n;
+  let left = received.entities;
   for (const layer of layers) {
     const count = Math.min(left, layer.length);
     const strides = Math.floor(count / stride);

@@ -119,7 +119,8 @@ export class SharedModel {
         details: { retryAfterMs: limits.retryAfterMaxMs },
       });
     load.isOver = next === null;
-    const [cursor, { controller }] = [next === null ? null : `${id}/${next}`, this.#options];
+    const cursor = next === null ? null : `${id}/${next}`;
+    const { controller } = this.#options;
     const head = JSON.stringify({ v: protocolVersion, what: 'model', controller, position, history, cursor, resumed });
     return Buffer.concat([Buffer.from(`${head.slice(0, -1)},"entities":[`), ...body, Buffer.from(']}')]);
   }

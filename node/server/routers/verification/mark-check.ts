@@ -19,7 +19,8 @@ export async function refuseLostMark(
   await readBarrier?.().catch((cause: unknown) => {
     throw new QuorateError('behind', 'this controller cannot confirm that its model is current', { cause });
   });
-  const [verdict, position] = [model.judge(history), model.position()];
+  const verdict = model.judge(history);
+  const position = model.position();
   if (verdict === 'known') return;
   if (verdict === 'ahead' || position === null) throw new QuorateError('behind');
   throw new QuorateError('snapshot-required', "the router's last change is not in the history of this cluster", {
