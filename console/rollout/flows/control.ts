@@ -52,6 +52,7 @@ export async function confirmAndPromote(
   };
   const refusal = promotionRefusal({ rollout: found, progress });
   if (unlessFailing && refusal !== null) refuse(refusal);
+  for (const doubt of await indirectHarm(client, { rollout: found, progress })) context.out.warn(doubt);
   const rest = stages.slice(stage).reduce((sum, count) => sum + count, 0);
   if (!given.yes) await refuseReadOnly(connection, given);
   const purpose = `give ${clean(title)} to ${plural(rest, 'more router')} at once${inTarget(context)}`;
@@ -67,6 +68,21 @@ export async function confirmAndPromote(
     );
   const routers = await waitForRouters(context, client, waiting, rollout.position, lostAfter);
   printCompleted(context, { rollout, routers });
+}
+
+/** A promotion skips the stages that would judge the routers without the change. */
+async function indirectHarm(
+  client: ApiClient,
+  { rollout, progress }: Pick<RolloutView, 'rollout' | 'progress'>,
+): Promise<readonly string[]> {
+  const leader = await client.request('status.get', {}, { node: 'leader' }).catch(() => undefined);
+  const unhealthy = (leader?.routers.unhealthy?.count ?? 0) - (rollout?.unhealthy?.length ?? 0);
+  return Object.entries({ silent: progress?.routers.silent?.count ?? 0, unhealthy })
+    .filter(([, count]) => count > 0)
+    .map(
+      ([state, count]) =>
+        `the change may harm routers that do not have it: ${count} ${state}. See \`quorate routers\`.`,
+    );
 }
 
 export async function abortAndFollow(context: CommandContext, client: ApiClient): Promise<ExitCode> {

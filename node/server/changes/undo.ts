@@ -4,6 +4,7 @@
  * first attempt stopped, even on another leader.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { ModelOverlay } from '../../../messaging/rules/model/overlay.js';
 import { isErrorCode, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { nthRequestId } from '../../../messaging/wire/identifiers.js';
@@ -75,12 +76,14 @@ export async function planUndo(
   schemas = new SchemaChecks(),
 ): Promise<Undo> {
   const rows = await rowsOf(store, params);
-  const nets = netChanges(rows, await changeBefore(store, rows));
+  const nets = netChanges(rows, await changeBefore(store, rows)).map(toStableData);
   const undoId = stamp.rollout ?? stamp.requestId;
   const later = new LaterChanges(store, nets, undoId);
   await later.readPast();
   const overlay = new ModelOverlay([], store);
-  const [commands, steps, obstacles]: [EntityCommand[], UndoStep[], UndoObstacle[]] = [[], [], []];
+  const commands: EntityCommand[] = [];
+  const steps: UndoStep[] = [];
+  const obstacles: UndoObstacle[] = [];
   const counts = new Counts();
   const room = new AnswerRoom();
   const rollout = unfinishedRollout(store);
@@ -171,6 +174,14 @@ export async function runUndo(
     }
   }
   return { counts: plan.counts, position };
+}
+
+/** A rollout that has replaced another began with that one's staged data. Its undo returns to the stable data alone. */
+function toStableData(net: NetChange): NetChange {
+  if (net.kind !== 'config' || net.before?.spec['next'] == null) return net;
+  const { next: _next, ...spec } = net.before.spec;
+  const hasNewData = !isDeepStrictEqual(spec['data'], net.last.entity.spec['data']);
+  return hasNewData ? { ...net, before: { ...net.before, spec } } : net;
 }
 
 function refusedWith({ code, message }: { readonly code: string; readonly message: string }): QuorateError {

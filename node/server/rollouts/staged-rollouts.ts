@@ -39,7 +39,7 @@ import { watchedAfterPause } from './cut-off.js';
 import { hasStalled, type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
 import { earlyWith, newcomersIn, participantsOf, type Stage, withCanaries } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
-import { allowsReturn, failuresOfStalled, laterHoldersIn, replacementOf } from './replacement.js';
+import { allowsReturn, conditionsBefore, failuresOfStalled, laterHoldersIn, replacementOf } from './replacement.js';
 import { RollCall } from './roll-call.js';
 import { conditionsWith } from './router-state.js';
 import { type JudgeContext, StageJudge } from './stage-judge.js';
@@ -128,11 +128,12 @@ export class StagedRollouts {
       const { replaced, holders } = stalled ? replacementOf(stalled, plan) : {};
       const failures = stalled ? this.#failuresOf(stalled, leading) : found?.failures;
       const admitted = leading.policy.admit({ ...given, plan, retry, holders }, failures, leading.overridesPolicy);
+      const inherited = stalled && conditionsBefore(stalled, [...leading.reports.progress()]);
       const stages = plan.stages.map((routers) => routers.length);
       const begun = { revision: 1, state: 'running', stage: 0, written: 0, position: null } as const;
       const rollout = await this.#put(
         leading,
-        { ...given, ...begun, ...admitted, replaced, startedBy, startedAt, stages, offline: [] },
+        { ...given, ...begun, ...admitted, ...inherited, replaced, startedBy, startedAt, stages, offline: [] },
         plan,
       );
       this.#judge.restart(leading, rollout);

@@ -37,7 +37,7 @@ test.serial('the routers of a stalled rollout get the corrected data first, and 
   t.regex(dry.stdout, /untried data to 2 routers/);
   t.truthy((await record())?.halted);
 
-  const { code, stderr } = await quorate(`apply -f ${fleet(82)}`);
+  const { code, stdout, stderr } = await quorate(`apply -f ${fleet(82)}`);
   t.is(code, 0, stderr);
   t.deepEqual([...ports.values()], [82, 82, 82]);
   t.deepEqual(
@@ -45,6 +45,9 @@ test.serial('the routers of a stalled rollout get the corrected data first, and 
     [['edge-1', 82]],
   );
   t.is(await stagedData(), undefined);
+  const [, change] = /quorate model undo (\S+)/.exec(stdout) ?? [];
+  const undo = await api.request('model.plan-undo', { change: change ?? '' });
+  t.like(undo, { mayRun: true, steps: [{ after: { spec: { data: { port: 80 }, next: undefined } } }] });
   t.regex((await quorate(`apply -f ${fleet(81)}`)).stderr, /tried before.*--retry-failed/s);
 });
 
@@ -66,4 +69,12 @@ test.serial('an abort of the replacement leaves no staged data, and a paused rol
   loaded.length = 0;
   await quorate('rollout abort --yes');
   t.deepEqual([loaded.map(([, port]) => port), await stagedData()], [[90, 90], undefined]);
+});
+
+test.serial('a promotion warns of routers that have become unhealthy without the change', async (t) => {
+  await eventually(async () => (await leader()).routers.unhealthy === undefined, { what: 'healthy routers' });
+  await quorate(`apply -f ${fleet(95)} --stages @edge-1 --bake 1ms --until-stage 1`);
+  dead.set('edge-3', [90]);
+  await eventually(async () => (await leader()).routers.unhealthy?.count === 1, { what: 'an unhealthy router' });
+  t.regex((await quorate('rollout promote --yes')).stderr, /may harm routers that do not have it: 1 unhealthy/);
 });

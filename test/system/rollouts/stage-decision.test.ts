@@ -2,6 +2,9 @@
 import test from 'ava';
 import { outcomeText } from '../../../messaging/rules/rollout/reports.js';
 import { watchedAfterPause, watchedAtStart } from '../../../node/server/rollouts/cut-off.js';
+import { conditionsBefore } from '../../../node/server/rollouts/replacement.js';
+import { firstStage } from '../../support/reports.js';
+import { reporting } from './plan-fixtures.js';
 import { type Fleet, type Given, stageOf, timeoutMs } from './stage-fixtures.js';
 
 /** Lets time pass until the leader takes a step. `late` marks a step that has to wait for a timeout. */
@@ -398,4 +401,16 @@ test('a large fleet is watched through a sample, without the routers that left d
   const fleet = Array.from({ length: 5_000 }, (_, at) => ({ id: `r${at}`, presence: 'online' }) as const);
   const watched = watchedAfterPause(watchedAtStart(fleet), [{ id: 'r0', presence: 'offline' }]);
   t.deepEqual([watched?.count, watched?.routers[0], watched?.routers.at(-1)], [1_000, 'r5', 'r4995']);
+});
+
+test('a replacement must end the indirect harm of the rollout that it replaces', (t) => {
+  const abandoned = { ...firstStage, unhealthy: ['e'], onlineAtStart: { count: 6, routers: [...'abcdez'] } };
+  const plan = { stages: [['a'], [...'bcde']], writes: [] };
+  const reports = [...'bcde'].map((id) => ({ id, applied: { ...reporting, health: { healthy: false } } }));
+  const rollout = conditionsBefore({ rollout: abandoned, plan }, reports);
+  t.deepEqual(rollout.healthyElsewhere, [...'bcd']);
+  t.is(outcomeOf({ rollout, start: { silent: 'bcde' } }, {}), 'late undo');
+  t.is(outcomeOf({ rollout, start: { silent: 'bcde' } }, { silent: '' }), 'pass');
+  t.is(outcomeOf({ rollout: { ...rollout, ...last }, start: { sick: 'bcde' } }, {}), 'late undo');
+  t.is(outcomeOf({ rollout: { ...rollout, ...last }, start: { sick: 'bcde' } }, { sick: 'e' }), 'pass');
 });
