@@ -31,7 +31,7 @@ const env = {
   // Scripts that tests start find the same Node.
   PATH: [path.dirname(node.file), process.env.PATH].join(path.delimiter),
   QUORATE_TEST_SEED: String(seed),
-  // Unset, because the tour in the README exports this variable in the developer's shell.
+  // Unset, because a tour in the manual exports this variable in the developer's shell.
   QUORATE_CONFIG: undefined,
   // Unset, because every command would fall back to the settings of the developer's NATS tools.
   ...Object.fromEntries(natsVariables.map((name) => [`NATS_${name}`, undefined])),

@@ -1,4 +1,4 @@
-/** Types the keys in the tables of the README's tour into the console of a real demo. */
+/** Types the keys in the tables of the manual's tour into the console of a real demo. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';

@@ -1,4 +1,4 @@
-/** Reads the tables of the README's tour, and types their keys into a console. The test and the recording share this. */
+/** Reads the tables of the tours, and types their keys into a console. The test and the recording share this. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';
@@ -7,13 +7,14 @@ import { eventually } from '../../support/wait.js';
 import { answer, verified } from '../../ui/console/operator.js';
 
 export const readme = readFileSync(path.join(checkoutRoot, 'README.md'), 'utf8');
+export const moreTours = readFileSync(path.join(checkoutRoot, 'docs/guides/tours.md'), 'utf8');
 export const waitMs = 90_000;
 
 export const codeIn = (text: string): string[] => Array.from(text.matchAll(/`([^`\n]+)`/g), ([, code = '']) => code);
 
 /** Each demo of the tour, with the rows of its table. The words in italics must appear on the screen. */
 export const parts = Array.from(
-  readme.matchAll(/[Rr]un `(npm run demo[^`]*)`.*\n\n.*\n.*\n((?:\|.*\n)+)/g),
+  (readme + moreTours).matchAll(/[Rr]un `(npm run demo[^`]*)`.*\n\n.*\n.*\n((?:\|.*\n)+)/g),
   ([, line = '', table = '']) => ({
     line,
     rows: Array.from(table.matchAll(/^\|(.*)\|(.*)\|(.*)\|$/gm), ([, step = '', keys = '', effect = '']) => ({

@@ -124,7 +124,7 @@ test('a horizontal line is one shape, and the text after it stays in its column'
   t.regex(svg, /<path d="M16 [\d.]+h25\.3v1h-25\.3z"[^>]*>\n<text x="41\.2"/);
 });
 
-test("the recording shows every step of the README's tour, and stays small", (t) => {
+test("the recording shows every step of the manual's tour, and stays small", (t) => {
   const svg = readFileSync(path.join(checkoutRoot, 'docs', 'pictures', 'tour.svg'), 'utf8');
   const steps = parts.flatMap(({ rows }) => rows).filter(({ shown }) => shown !== '');
   t.true(steps.length >= 8);

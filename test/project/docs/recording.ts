@@ -1,5 +1,5 @@
 /**
- * Records the README's tour as an animated SVG. Each frame is a screen of the real demo. It is shown for as long as it
+ * Records the manual's tour as an animated SVG. Each frame is a screen of the real demo. It is shown for as long as it
  * takes to read, so the recording does not depend on the speed of the machine, and says nothing about durations.
  */
 import { rmSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Types the shell commands of the README's tour into a terminal, verbatim, and then those of the released tour. */
+/** Types the shell commands of the manual's tour into a terminal, verbatim, and then those of the released tour. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -13,8 +13,7 @@ import { eventually } from '../../support/wait.js';
 
 /** The lines of the tour's shell blocks, in order. */
 function tourLines(): readonly string[] {
-  const readme = readFileSync(path.join(checkoutRoot, 'README.md'), 'utf8');
-  const tour = /^## A five-minute tour$([\s\S]*?)^## /m.exec(readme)?.[1] ?? '';
+  const tour = readFileSync(path.join(checkoutRoot, 'docs/guides/tours.md'), 'utf8');
   return [...tour.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].flatMap(([, block = '']) => block.trimEnd().split('\n'));
 }
 
@@ -70,7 +69,7 @@ function isWorthRepeating(expected: Expectation | undefined, status: number, sho
 
 const runTour = findTool('tmux') === undefined ? test.serial.skip : test.serial;
 
-runTour("every command of the README's tour gives the expected output and exit code", async (t) => {
+runTour("every command of the manual's tour gives the expected output and exit code", async (t) => {
   t.regex(tourLines().join('\n'), /^quorate apply/m);
   await typeTour(t, tourLines());
 });

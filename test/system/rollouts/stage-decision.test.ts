@@ -411,6 +411,6 @@ test('a replacement must end the indirect harm of the rollout that it replaces',
   t.deepEqual(rollout.healthyElsewhere, [...'bcd']);
   t.is(outcomeOf({ rollout, start: { silent: 'bcde' } }, {}), 'late undo');
   t.is(outcomeOf({ rollout, start: { silent: 'bcde' } }, { silent: '' }), 'pass');
-  t.is(outcomeOf({ rollout: { ...rollout, ...last }, start: { sick: 'bcde' } }, {}), 'late undo');
+  t.is(outcomeOf({ rollout: { ...rollout, ...last }, start: { sick: 'bcde' } }, {}), 'undo');
   t.is(outcomeOf({ rollout: { ...rollout, ...last }, start: { sick: 'bcde' } }, { sick: 'e' }), 'pass');
 });

@@ -58,7 +58,7 @@ async function nothingIsLeft(t: ExecutionContext, pids: readonly number[]): Prom
   t.pass();
 }
 
-// The tour of the README (test/project/docs/tour.alone.test.ts) runs the demo in its default size.
+// The tour of the manual (test/project/docs/tour.alone.test.ts) runs the demo in its default size.
 test.serial(
   'a headless demo prints its processes, status and events, and leaves nothing behind after SIGINT',
   async (t) => {

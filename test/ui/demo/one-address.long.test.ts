@@ -1,4 +1,4 @@
-/** Runs the README's staged rollout where 127.0.0.1 is the only loopback address, as on macOS. */
+/** Runs the tour's staged rollout where 127.0.0.1 is the only loopback address, as on macOS. */
 import test from 'ava';
 import { isolated, isolationRefused } from '../../project/hosts/isolated.js';
 import { checkoutRoot } from '../../support/checkout.js';
