@@ -78,7 +78,9 @@ export type CheckedUndo = ApiResult<'model.plan-undo'> & Pick<Reach, 'warnings'>
 export async function checkUndo(client: ApiClient, plan: CheckedUndo): Promise<CheckedUndo> {
   if (!plan.mayRun || plan.writes === undefined) return plan;
   const state = { ...(await readRolloutState(client)), policy: null };
-  return { ...plan, warnings: (await planWrite(state, await changeOfWrites(state, plan.writes))).warnings };
+  const { refusal, warnings } = await planWrite(state, await changeOfWrites(state, plan.writes));
+  if (refusal !== undefined) throw refusal;
+  return { ...plan, warnings };
 }
 
 export type StagedEdit = Edit | { readonly undo: readonly PendingWrite[] };

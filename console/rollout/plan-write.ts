@@ -14,7 +14,7 @@ import {
   repetitionRefusal,
   skippedRouters,
 } from '../../messaging/rules/rollout-policy/failed-changes.js';
-import { type QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { configIdsOf } from '../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { CurrentPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
@@ -93,7 +93,7 @@ export interface StagedWrite extends Staging {
 export interface WritePlan {
   /** Absent if the change is written at once. */
   readonly staged?: StagedWrite;
-  /** Why the policy forbids writing the change at once. */
+  /** Why the change must not be written: the policy, an unfinished rollout, or required stages that cannot be planned. */
   readonly refusal?: QuorateError;
   /** The routers that a write without stages stops, if they are several. */
   readonly stopping?: readonly string[];
@@ -103,7 +103,7 @@ export interface WritePlan {
   readonly warnings: readonly string[];
 }
 
-/** @throws QuorateError `rollout-running`; the reason why stages that are required cannot be planned */
+/** Returns every refusal in the plan, next to the warnings that explain it. @throws QuorateError if a request fails */
 export async function planWrite(state: RolloutState, change: Change, options: WriteOptions = {}): Promise<WritePlan> {
   const { client } = state;
   const { staging } = options;
@@ -111,7 +111,7 @@ export async function planWrite(state: RolloutState, change: Change, options: Wr
   const { policy, unfinished } = replacement === undefined ? state : withoutRollout(state);
   const locked = new Set(unfinished?.details.entities);
   const conflict = change.steps.find(({ entity }) => locked.has(entityKey(entity)));
-  if (unfinished !== null && conflict !== undefined) throw conflictError(unfinished.rollout, conflict);
+  if (unfinished !== null && conflict !== undefined) return refused(conflictError(unfinished.rollout, conflict));
   const lost = lostServices(change.before, change.after);
   const withLoss = (plan: WritePlan): WritePlan =>
     lost === undefined ? plan : { ...plan, lostServices: lost, warnings: [lossText(lost), ...plan.warnings] };
@@ -130,30 +130,33 @@ export async function planWrite(state: RolloutState, change: Change, options: Wr
     const attempt = { ...input, failures, holders: replacement?.holders };
     const planned = planWithReturn(attempt) ?? planWithinPolicy(attempt);
     if (planned === null && replacement && state.unfinished) throw conflictError(state.unfinished.rollout);
-    if (planned === null) {
-      const note = 'No stages: the change concerns no router that has connected and stays in service.';
-      return withLoss({ ...(atOnce ?? (await planAtOnce(state, change, options, routers))), note });
+    if (planned !== null) {
+      requireStages(state.leader, staging);
+      if (unfinished !== null) throw conflictError(unfinished.rollout);
+      const staged = {
+        ...staging,
+        steps: change.steps,
+        input: change.input,
+        retry: input.retry,
+        planned,
+        replaces: replacement?.replaces,
+      };
+      return withLoss({ staged, warnings: policy === null ? stageWarnings(planned, routers) : [] });
     }
-    requireStages(state.leader, staging);
-    if (unfinished !== null) throw conflictError(unfinished.rollout);
-    const staged = {
-      ...staging,
-      steps: change.steps,
-      input: change.input,
-      retry: input.retry,
-      planned,
-      replaces: replacement?.replaces,
-    };
-    return withLoss({ staged, warnings: policy === null ? stageWarnings(planned, routers) : [] });
   } catch (error) {
-    const { code, message } = toQuorateError(error);
+    if (!(error instanceof QuorateError)) throw error;
+    const { code, message } = error;
     const isNew = repeatedChange(failures, change, change.input) === undefined;
     const isUnstageable = unstageableCodes.includes(code) || (code === 'policy-violation' && isNew);
-    if (!isUnstageable || (isWanted && !staging.mayFallBack)) throw error;
+    if (!isUnstageable || (isWanted && !staging.mayFallBack)) return refused(error);
     const plan = atOnce ?? (await planAtOnce(state, change, options, routers));
     return withLoss({ ...plan, warnings: [`the default stages are not used: ${message}`, ...plan.warnings] });
   }
+  const note = 'No stages: the change concerns no router that has connected and stays in service.';
+  return withLoss({ ...(atOnce ?? (await planAtOnce(state, change, options, routers))), note });
 }
+
+const refused = (refusal: QuorateError): WritePlan => ({ refusal, warnings: [] });
 
 /** A rollout that is replaced no longer locks its entities, or reserves routers. */
 function withoutRollout({ policy }: RolloutState): Pick<RolloutState, 'policy' | 'unfinished'> {
@@ -201,7 +204,7 @@ async function planAtOnce(
   const { before, after } = change;
   const failures = policy?.retry === 'manual' ? await readFailures(state) : [];
   const repetition = repetitionRefusal(repeatedChange(failures, change), { policy, retry });
-  if (repetition !== null) return { refusal: repetition, warnings: [] };
+  if (repetition !== null) return refused(repetition);
   const limit = policy?.allowance.limit ?? Infinity;
   const firsts = configuredRouters(after);
   for (const id of configuredRouters(before)) firsts.delete(id);
@@ -213,7 +216,7 @@ async function planAtOnce(
   const routers = known ?? (await settledRouters(client));
   const impact = impactOf({ before, after, policy, routers });
   const refusal = policy && atOnceRefusal(impact, { after, policy, routers, args, cluster: leader.cluster });
-  if (refusal) return { refusal, warnings: [] };
+  if (refusal) return refused(refusal);
   const stopping = impact.stopped.length < 2 ? [] : impact.stopped;
   const running = routers.flatMap((view) => (firsts.has(view.id) && mayServeByHand(view) ? view.id : []));
   const effects = routerEffects(before, after);
