@@ -75,7 +75,9 @@ const stepFailures = {
 
 /** The host releases its lock after 60 s without a heartbeat. */
 const heartbeatMs = 5_000;
+/** Exit codes of `host.sh`. The script is sent with each step, so they do not depend on the release of the host. */
 const refusedExitCode = 3;
+const lockedExitCode = 75;
 
 /** Finds the script's answer among the other output that a login may cause. */
 function answerIn<T>(stdout: string, schema: z.ZodType<T>): T | undefined {
@@ -124,10 +126,11 @@ export class RemoteHost {
     const facts = await pollUntil(answered, { timeoutMs: options.timeoutMs, everyMs: 20 });
     if (typeof facts === 'object') return new RemoteHost(host, facts, session, options);
     const { code, failure, stderr } = await session.ended;
-    const isRefused = code === refusedExitCode;
+    const isLocked = code === lockedExitCode;
+    const isRefused = isLocked || code === refusedExitCode;
     const cause = isRefused ? stderr.split('\n').at(-1) : (failure ?? 'ssh did not run the command');
     throw new NothingChanged('check-failed', `${host.id} on ${host.address}: ${cause}`, {
-      details: { isLocked: isRefused && stderr.includes('running') },
+      details: { isLocked },
       remedy: isRefused
         ? 'Run the same command again when the host is installed, and no other command is changing it.'
         : `${stderr}\nMake \`${sshLine(host, ['true'])}\` work without a password. If the host is lost, replace it first: \`quorate deploy add ADDRESS --replaces ${host.id}\`.`.trim(),

@@ -5,6 +5,7 @@
 
 import type { ClusterFacts } from '../../messaging/rules/health/members.js';
 import { ownValue } from '../../messaging/rules/model/patch.js';
+import { undoResultOf } from '../../messaging/rules/operations/undone-step.js';
 import { type Moment, wallTime } from '../../messaging/util/steady-time.js';
 import type {
   Finding,
@@ -146,8 +147,7 @@ export interface ShownStep extends Pick<StepRecord, 'detail'> {
 export function shownStep({ state, detail, startedAt, finishedAt }: StepRecord, now: number | null): ShownStep {
   const tone = ownValue(stepTones, state) ?? 'info';
   const until = finishedAt ?? (state === 'running' ? now : null);
-  // The record has no state for this, because older members could not read it.
-  const undone = state === 'skipped' ? /^undone: (.*)/su.exec(detail)?.[1] : undefined;
+  const undone = undoResultOf({ state, detail });
   return {
     state: undone === undefined ? state : 'undone',
     detail: undone ?? detail,

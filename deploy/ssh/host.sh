@@ -21,9 +21,10 @@ checksums=.sha256sums
 switched=.switched
 
 # Exit code 3 tells the command that the services and their files are unchanged.
+refusal_code=3
 refuse() {
   printf '%s\n' "$@" >&2
-  exit 3
+  exit $refusal_code
 }
 
 # The seconds that this step has left. The command waits 30 s longer, so that it receives the cause of a failure.
@@ -73,6 +74,8 @@ await_other_steps() {
 
 # Prints facts about the host, and then locks it for as long as bytes keep arriving on standard input.
 hold() {
+  # Exit code 75 (EX_TEMPFAIL) tells the command that another command is working on this host.
+  refusal_code=75
   exec 9>>/run/quorate-deploy.lock
   flock -w 2 9 || refuse "another upgrade or renewal is running, started by $(cat /run/quorate-deploy.lock)"
   printf '%s\n' "$1" >/run/quorate-deploy.lock

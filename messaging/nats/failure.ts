@@ -43,6 +43,13 @@ export function natsFailureOf(error: unknown): NatsFailure {
   return failures[error.name] ?? failures[code] ?? natsFailureOf(error.cause);
 }
 
+/** Whether the client or the server gave up waiting. The server reports a late login only as text, in the innermost cause. */
+export function hasTimedOut(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  if (natsFailureOf(error) === 'timeout') return true;
+  return error.cause === undefined ? /\btime(out|d out)\b/i.test(error.message) : hasTimedOut(error.cause);
+}
+
 /** A limit of the server, the account or the user. */
 export type NatsLimit = 'connections' | 'subscriptions' | 'payload';
 

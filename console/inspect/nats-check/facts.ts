@@ -34,7 +34,13 @@ export interface ServerFacts {
         readonly streams?: readonly string[];
         readonly limits: Limits;
       }
-    | { readonly ok: false; readonly code: string; readonly reason: string; readonly remedy: string }
+    | {
+        readonly ok: false;
+        readonly code: string;
+        readonly reason: string;
+        readonly remedy: string;
+        readonly isTimeout?: boolean;
+      }
     | null;
 }
 

@@ -13,7 +13,7 @@ import {
 } from '../../../messaging/nats/connection.js';
 import { isOwnScopeKey } from '../../../messaging/nats/creds.js';
 import { expiriesOf } from '../../../messaging/nats/expiry.js';
-import { denialOf } from '../../../messaging/nats/failure.js';
+import { denialOf, hasTimedOut } from '../../../messaging/nats/failure.js';
 import { isLoopback } from '../../../messaging/nats/security.js';
 import { type Certificate, probeServer, type TlsGiven } from '../../../messaging/nats/server-probe.js';
 import { hasLeafPortFault } from '../../../messaging/rules/operations/server-versions.js';
@@ -109,7 +109,7 @@ async function tryServer(facts: ServerFacts, options: GatherOptions): Promise<Se
 
 function refused(facts: ServerFacts, error: unknown): ServerFacts {
   const { code, message, remedy } = toQuorateError(error);
-  return { ...facts, connection: { ok: false, code, reason: message, remedy } };
+  return { ...facts, connection: { ok: false, code, reason: message, remedy, isTimeout: hasTimedOut(error) } };
 }
 
 function connectionTo(url: string, options: GatherOptions): ConnectionOptions {

@@ -54,7 +54,7 @@ function connectionFinding({ url, probe, connection }: ServerFacts): Finding {
   const { version, server_name: name, server_id: id } = probe.value.info;
   // A server without a configured name uses its id as its name.
   const server = `nats-server ${version}${name === '' || name === id ? '' : ` (${name})`}`;
-  if (connection?.ok === false && /\btime(out|d out)\b/i.test(connection.reason))
+  if (connection?.ok === false && connection.isTimeout === true)
     return fail(
       check,
       `${url}, ${server}, answers, but the login did not finish in time`,

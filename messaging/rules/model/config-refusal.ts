@@ -15,9 +15,10 @@ export function invalidSchema({ field, message }: SchemaProblem): QuorateError {
 
 export function invalidData(type: string, { field, message, rule }: SchemaProblem): QuorateError {
   const source = rule === undefined ? `type ${type}` : `rule \`${rule}\` of ${type}`;
-  const hint = /\bformat\b/.test(message)
-    ? ' Look also for surrounding spaces, tabs and line breaks. In a URL, percent-encode spaces and quotes; `quorate import` takes an export as it is.'
-    : '';
+  const hint =
+    rule === 'format'
+      ? ' Look also for surrounding spaces, tabs and line breaks. In a URL, percent-encode spaces and quotes; `quorate import` takes an export as it is.'
+      : '';
   return new QuorateError('invalid-entity', `config: ${field}: ${message} (${source})`, {
     remedy: `Correct the named field.${hint} To see the schema: quorate model get configType ${shellOperands(type)}`,
     details: { kind: 'config', field, rule },

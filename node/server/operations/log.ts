@@ -4,7 +4,7 @@ import type { Log } from '../log/index.js';
 
 export class OperationLog {
   readonly #log: Log;
-  #said = '';
+  #last: Readonly<Record<'id' | 'state' | 'step' | 'stepState', string | undefined>> | undefined;
 
   constructor(log: Log) {
     this.#log = log;
@@ -14,12 +14,12 @@ export class OperationLog {
   note({ id, parameters, requestedBy, state, steps, verifications, error }: Operation): void {
     const parts = [...steps, ...verifications];
     const step = parts.findLast((each) => each.state !== 'pending' && each.state !== 'skipped');
-    const said = `${id} ${state} ${step?.step} ${step?.state}`;
-    if (said === this.#said) return;
-    const isNewState = !this.#said.startsWith(`${id} ${state} `);
-    this.#said = said;
+    const last = this.#last;
+    const isNewState = last?.id !== id || last.state !== state;
+    if (!isNewState && last.step === step?.step && last.stepState === step?.state) return;
     const ofOperation = { workflow: parameters.workflow, state };
     const ofStep = { step: step?.step, stepState: step?.state };
+    this.#last = { id, state, ...ofStep };
     this.#log.info('operation', {
       operationId: id,
       // The fields that have changed come first, because a narrow screen cuts the line.

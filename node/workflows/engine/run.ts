@@ -4,6 +4,7 @@
  * needs nothing else.
  */
 
+import { undoneDetail } from '../../../messaging/rules/operations/undone-step.js';
 import { withOperationId } from '../../../messaging/rules/remedy-placeholders.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { isAsked, type Operation } from '../../../messaging/wire/schemas/operations.js';
@@ -162,7 +163,7 @@ export class Run {
     if (state === undefined || state === 'pending' || state === 'skipped') return;
     // A cancelled step without an effect to undo is still marked as ended.
     if (step.undo === undefined && state !== 'running') return;
-    const detail = step.undo === undefined ? 'cancelled' : `undone: ${await this.guard(step.undo(this.work))}`;
+    const detail = step.undo === undefined ? 'cancelled' : undoneDetail(await this.guard(step.undo(this.work)));
     // A failed step keeps the reason of its failure.
     if (state !== 'failed')
       await this.write(withStep(this.operation, 'steps', step.name, { state: 'skipped', detail }));

@@ -106,7 +106,7 @@ test('a slow link is no problem for a router, and a timeout is not called a refu
     judged({ role: 'router', servers: [server({ connection }), second] });
   t.deepEqual(over({ ok: true, roundTripMs: 1_200, denied: [], notTried: [], limits }), []);
   t.regex(
-    over({ ok: false, code: 'nats-unreachable', reason: 'timeout', remedy: '' }).join(),
+    over({ ok: false, code: 'nats-unreachable', reason: '', remedy: '', isTimeout: true }).join(),
     /did not finish in time/,
   );
 });
