@@ -8,11 +8,10 @@ import { majoritiesOf } from '../../messaging/rules/health/voters.js';
 import { pollLast, retryWhile } from '../../messaging/util/poll.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
-import { newRequestId } from '../../messaging/wire/identifiers.js';
+import { newReservationId } from '../../messaging/wire/identifiers.js';
 import {
   type ReservationState,
   reservationLeaseMs,
-  reservationPrefixes,
   reservationRenewalMs,
   reservationStateSchema,
 } from '../../messaging/wire/schemas/reservation.js';
@@ -46,7 +45,7 @@ export function isBusy(error: unknown): boolean {
 
 export class HostReservation {
   readonly #session: HostSession;
-  readonly #id = `${reservationPrefixes.host}${newRequestId()}`;
+  readonly #id = newReservationId('host');
   #renewedAtMs = 0;
   #renewal: NodeJS.Timeout | undefined;
 

@@ -1,8 +1,7 @@
 /** Finds an unfinished rollout, and starts a new one. */
-import { createHash } from 'node:crypto';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { gateRemedy, QuorateError } from '../../messaging/wire/errors.js';
-import { newRequestId } from '../../messaging/wire/identifiers.js';
+import { newRequestId, rolloutIdFor } from '../../messaging/wire/identifiers.js';
 import type { ApiParams } from '../../messaging/wire/schemas/api.js';
 import { isUnfinished, type RolloutView, type StagedRollout } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
@@ -53,18 +52,6 @@ export function startRollout(
   const title = `${step?.kind} ${step?.entity.name}${more}`;
   const id = requestId === undefined ? newRequestId() : rolloutIdFor(requestId, newRequestId());
   return client.request('rollout.start', { id, title, plan, ...given });
-}
-
-/** Ends a new id with a hash of the command's request id. A repeat after a failed rollout still gets an id of its own. */
-function rolloutIdFor(requestId: string, id: string): string {
-  const head = id.slice(0, -12);
-  return (
-    head +
-    createHash('sha256')
-      .update(head + requestId)
-      .digest('hex')
-      .slice(0, 12)
-  );
 }
 
 /** The last rollout, if a command with this request id has completed it. */

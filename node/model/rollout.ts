@@ -4,7 +4,7 @@
  */
 
 import { keyTags, retiredTag, revokedTag } from '../../messaging/rules/registers/revocation.js';
-import { revertIdPrefix } from '../../messaging/wire/identifiers.js';
+import { revertIdOf } from '../../messaging/wire/identifiers.js';
 import { configIdsOf } from '../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
@@ -31,7 +31,7 @@ export function unfinishedRollout(store: Pick<ModelStore, 'record'>): StagedRoll
  * a stage cannot follow the undo.
  */
 export function writerOf({ id, state }: StagedRollout): string {
-  return state === 'undoing' ? `${revertIdPrefix}${id}` : id;
+  return state === 'undoing' ? revertIdOf(id) : id;
 }
 
 /** Starts a rollout, or writes the next revision of its record. */

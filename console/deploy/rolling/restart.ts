@@ -4,15 +4,14 @@ import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { hostOf } from '../../../messaging/nats/address.js';
 import { configurationOf } from '../../../messaging/rules/health/members.js';
 import { natsServersOf } from '../../../messaging/rules/health/nats-servers.js';
-import { isDrivenByDeploy } from '../../../messaging/rules/health/operator-wait.js';
 import { inabilityOf } from '../../../messaging/rules/health/voters.js';
 import { pollLast, retryWhile } from '../../../messaging/util/poll.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../messaging/util/words.js';
 import { ignoring, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { newRequestId } from '../../../messaging/wire/identifiers.js';
+import { isDrivenByDeploy, isHostReservation, newReservationId } from '../../../messaging/wire/identifiers.js';
 import type { OperationPlan, OperationView } from '../../../messaging/wire/schemas/operations.js';
-import { reservationPrefixes, reservationRenewalMs } from '../../../messaging/wire/schemas/reservation.js';
+import { reservationRenewalMs } from '../../../messaging/wire/schemas/reservation.js';
 import type { ConfigurationView, NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { plainHost } from '../../auth/host.js';
 import type { PlannedHost } from '../../auth/plan-file.js';
@@ -110,9 +109,7 @@ export async function abandonedOperation(
   locked: readonly string[],
 ): Promise<string | undefined> {
   const { operations } = await client.request('operation.list', {});
-  const running = operations.find(
-    (each) => !isFinished(each) && isDrivenByDeploy(each) && !each.id.startsWith(reservationPrefixes.host),
-  );
+  const running = operations.find((each) => !isFinished(each) && isDrivenByDeploy(each) && !isHostReservation(each.id));
   if (running === undefined || !('node' in running.parameters)) return undefined;
   return locked.includes(String(running.parameters.node)) ? running.id : undefined;
 }
@@ -142,7 +139,7 @@ export async function inOperation(
   restart: () => Promise<void>,
 ): Promise<void> {
   const { client, signal } = session;
-  const id = `${reservationPrefixes.operator}${newRequestId()}`;
+  const id = newReservationId('operator');
   const renew = () =>
     client.request('key.report', { id, report: { state: 'working', sentence: '' } }).catch(() => undefined);
   const renewal = setInterval(renew, reservationRenewalMs);

@@ -1,13 +1,12 @@
 /** Decides whether hosts may go back, and whether the cluster can bear their restarts. All functions are pure. */
 
-import { isDrivenByDeploy } from '../../../messaging/rules/health/operator-wait.js';
 import { hostsOfMembers } from '../../../messaging/rules/health/places.js';
 import { majority, spareVoters } from '../../../messaging/rules/health/voters.js';
 import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../messaging/util/words.js';
+import { isDrivenByDeploy, isHostReservation } from '../../../messaging/wire/identifiers.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
-import { reservationPrefixes } from '../../../messaging/wire/schemas/reservation.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type HostsPlan, withKnownHosts } from '../../auth/plan-file.js';
 import { downtimeAdvice, quorumFinding, unknownFinding, withAcceptedDowntime } from '../quorum-check.js';
@@ -107,7 +106,7 @@ export function restartFinding(id: string, due: readonly string[], seen: Observe
 /** The reservation of an interrupted upgrade is no obstacle, because the rollback ends it. */
 function busyFinding({ statuses, leader = '' }: Observed): Finding | undefined {
   const id = statuses.get(leader)?.operation ?? null;
-  if (id === null || (isDrivenByDeploy({ id }) && !id.startsWith(reservationPrefixes.host))) return undefined;
+  if (id === null || (isDrivenByDeploy({ id }) && !isHostReservation(id))) return undefined;
   const remedy = `Wait for it, or end it with \`quorate operations cancel ${shellOperands(id)}\`. ${downtimeAdvice}`;
   return fail('no-operation-running', `the operation ${id} is running`, remedy);
 }

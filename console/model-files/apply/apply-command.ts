@@ -6,8 +6,9 @@
  * hash of the input and ends with the number of planned writes, so the journal shows whether the last apply of this
  * input finished.
  */
-import { createHash, randomBytes, randomInt } from 'node:crypto';
+import { createHash, randomInt } from 'node:crypto';
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { applyIdPrefix, newApplyId, parseApplyRequestId } from '../../../messaging/wire/identifiers.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { WriteCommand } from '../cluster/run-writes.js';
@@ -25,8 +26,6 @@ export interface ApplyCommand extends WriteCommand {
   readonly written: number;
 }
 
-const uuidLength = 36;
-const totalDigits = 8;
 /**
  * A resumed run skips a random count of request numbers, up to this limit. An earlier run whose writes were all
  * rejected has used numbers that do not appear in the history.
@@ -44,16 +43,13 @@ export async function commandOfApply(
     ? (await client.request('model.history', { requestIdPrefix: prefix, limit: 1 })).changes
     : [];
   if (last?.requestId.startsWith(prefix) === true) {
-    const id = last.requestId.slice(0, uuidLength);
+    const { id, planned, number: lastNumber } = parseApplyRequestId(last.requestId);
     const written = last.counts.reduce((sum, { count }) => sum + count, 0);
-    const planned = Number.parseInt(id.slice(-totalDigits), 16);
-    const lastNumber = Number(last.requestId.slice(uuidLength + 1));
     // If the numbers do not add up, the apply was finished or undone, or the model has since changed in other ways.
     if (written + input.writes === planned)
       return { id, numbersUsed: lastNumber + planned + randomInt(skippedMax), written };
   }
-  const total = input.writes.toString(16).padStart(totalDigits, '0');
-  return { id: `${prefix}${randomHex(3)}-8${randomHex(3)}-${randomHex(4)}${total}`, numbersUsed: 0, written: 0 };
+  return { id: newApplyId(prefix, input.writes), numbersUsed: 0, written: 0 };
 }
 
 /** The id prefix for this input. It does not depend on the order or the formatting of the files. */
@@ -61,10 +57,5 @@ export function prefixOf({ manifests, set, prune }: Omit<ApplyInput, 'writes'>):
   const hash = createHash('sha256').update(canonicalJson({ set, prune }));
   const texts = manifests.map(({ kind, id, name, tags, spec }) => canonicalJson([kind, name, id, tags, spec]));
   for (const text of texts.sort()) hash.update(text);
-  const digest = hash.digest('hex');
-  return `${digest.slice(0, 8)}-${digest.slice(8, 12)}-8`;
-}
-
-function randomHex(digits: number): string {
-  return randomBytes(digits).toString('hex').slice(0, digits);
+  return applyIdPrefix(hash.digest('hex'));
 }

@@ -1,12 +1,11 @@
 /** `--wait` and `--undo-on-reject`: after a write, follows the change through the routers. */
 
-import { createHash } from 'node:crypto';
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { isMerelyUnverified, judgeReports } from '../../../messaging/rules/rollout/report-verdict.js';
 import { outcomeText, reasonsText } from '../../../messaging/rules/rollout/reports.js';
 import { exactDuration, plural } from '../../../messaging/util/words.js';
 import { ignoring, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { newRequestId, revertIdPrefix } from '../../../messaging/wire/identifiers.js';
+import { newRequestId, rejectionRevertIdOf } from '../../../messaging/wire/identifiers.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
 import { clean } from '../../presentation/text.js';
@@ -60,7 +59,7 @@ export async function prepareWait(client: ApiClient, given: WaitSettings): Promi
   if (given.requestId === undefined) return position;
   // Fail if an earlier run with this request id was undone. The retry would get the first run's answer and find no
   // rejection, because the undo has cleared it.
-  const change = undoIdOf(given.requestId);
+  const change = rejectionRevertIdOf(given.requestId);
   const undo = await client.request('model.plan-undo', { change, only: true }).catch(ignoring('not-found'));
   if (undo !== undefined)
     throw new QuorateError(
@@ -213,7 +212,7 @@ export async function ifInterrupted<T>(
  * @throws QuorateError `version-mismatch` if a later change has modified the same fields
  */
 async function undoWrite(client: ApiClient, given: WaitSettings, position: Position): Promise<Position> {
-  const requestId = undoIdOf(given.requestId ?? newRequestId());
+  const requestId = rejectionRevertIdOf(given.requestId ?? newRequestId());
   const change = formatPosition(position);
   for (let [attempt, overwrite] = [1, 0]; ; attempt += 1) {
     try {
@@ -227,10 +226,6 @@ async function undoWrite(client: ApiClient, given: WaitSettings, position: Posit
       overwrite = planned.index;
     }
   }
-}
-
-function undoIdOf(requestId: string): string {
-  return `${revertIdPrefix}${createHash('sha256').update(requestId).digest('hex').slice(0, 32)}`;
 }
 
 /** Follows a write with a progress line, and prints the last state. */

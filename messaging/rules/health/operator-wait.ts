@@ -1,5 +1,5 @@
+import { isDrivenByDeploy, isHostReservation } from '../../wire/identifiers.js';
 import { isKnown, type OperationView } from '../../wire/schemas/operations.js';
-import { reservationPrefixes } from '../../wire/schemas/reservation.js';
 
 /** The member that a person, or their command, must restart. Null if the operation continues by itself. */
 export function awaitedRestart({ parameters, state, steps }: OperationView): string | null {
@@ -8,11 +8,6 @@ export function awaitedRestart({ parameters, state, steps }: OperationView): str
     ? parameters.node
     : null;
 }
-
-/** The ids of the operations that `quorate deploy` drives begin with this. */
-const deployOperationPrefix = 'deploy-';
-
-export const isDrivenByDeploy = ({ id }: Pick<OperationView, 'id'>): boolean => id.startsWith(deployOperationPrefix);
 
 /** Who is to restart the member. */
 export function restarterOf(operation: OperationView): string {
@@ -23,5 +18,5 @@ export function restarterOf(operation: OperationView): string {
 
 /** Whether a host may stop its controller under this operation. A host's own reservation covers only the command that took it. */
 export function mayShareRestart(operation: OperationView, node: string): boolean {
-  return !operation.id.startsWith(reservationPrefixes.host) && awaitedRestart(operation) === node;
+  return !isHostReservation(operation.id) && awaitedRestart(operation) === node;
 }

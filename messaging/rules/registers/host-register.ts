@@ -1,6 +1,7 @@
 /** The rules of the register of hosts, which the controllers and the key folders share. Pure. */
 
 import { byText } from '../../util/words.js';
+import { movedAddressOf, movedEntryName, pushedEntryName } from '../../wire/identifiers.js';
 import type { HostEntry, HostRegister } from '../../wire/schemas/hosts.js';
 
 export const noHosts: HostRegister = { entries: [], revocationLevel: 0 };
@@ -43,7 +44,7 @@ export function absentHosts(
  */
 export const pushedEntry = (disaster: string): HostEntry => ({
   kind: 'server',
-  name: `pushed:${disaster}`,
+  name: pushedEntryName(disaster),
   revision: 0,
 });
 
@@ -56,7 +57,7 @@ export const isPushedAfter = ({ entries }: HostRegister, disaster: string): bool
  */
 export const movedEntry = (id: string, address: string, movedAt: number): HostEntry => ({
   kind: 'server',
-  name: `moved:${id}:${address}`,
+  name: movedEntryName(id, address),
   revision: movedAt,
 });
 
@@ -64,9 +65,11 @@ export function lastMoveOf(
   entries: readonly HostEntry[],
   id: string,
 ): { address: string; movedAt: number } | undefined {
-  const prefix = movedEntry(id, '', 0).name;
-  const [last] = entries.filter(({ name }) => name.startsWith(prefix)).sort((a, b) => b.revision - a.revision);
-  return last && { address: last.name.slice(prefix.length), movedAt: last.revision };
+  const moves = entries.flatMap(({ name, revision }) => {
+    const address = movedAddressOf(name, id);
+    return address === undefined ? [] : { address, movedAt: revision };
+  });
+  return moves.sort((a, b) => b.movedAt - a.movedAt)[0];
 }
 
 export function mergeHostRegisters(held: HostRegister, added: HostRegister): HostRegister {

@@ -3,13 +3,7 @@
  * is marked only by its id, so that controllers of earlier releases can store and run it.
  */
 import * as z from 'zod';
-import { requestIdSchema } from '../identifiers.js';
-
-/** The beginnings of the ids, by where the holder runs. */
-export const reservationPrefixes = { operator: 'deploy-ssh-', host: 'deploy-host-' } as const;
-
-export const isReservation = (id: string): boolean =>
-  Object.values(reservationPrefixes).some((prefix) => id.startsWith(prefix));
+import { requestIdSchema, reservationPrefixes } from '../identifiers.js';
 
 /** The leader cancels a reservation that has not been renewed for this long. */
 export const reservationLeaseMs = 30_000;

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Content, ownValue } from '../../../messaging/rules/model/patch.js';
 import { stopText } from '../../../messaging/rules/rollout/events.js';
 import { plural } from '../../../messaging/util/words.js';
-import { revertIdPrefix } from '../../../messaging/wire/identifiers.js';
+import { isRevertId, revertIdOf, revertIdPrefix } from '../../../messaging/wire/identifiers.js';
 import { nextOfConfig } from '../../../messaging/wire/kinds/config.js';
 import { isJsonMap, shortened } from '../../../messaging/wire/kinds/document.js';
 import { withoutField } from '../../../messaging/wire/kinds/kind.js';
@@ -83,9 +83,9 @@ async function* reverted(model: ModelStore): AsyncGenerator<Failure> {
   for await (const row of changesBack(model, { requestText: revertIdPrefix })) {
     const command = commandIdOf(row);
     const failed = contentBefore(row);
-    if (!command.startsWith(revertIdPrefix) || failed === undefined) continue;
+    if (!isRevertId(command) || failed === undefined) continue;
     const cause =
-      rollout !== undefined && command === `${revertIdPrefix}${rollout.id}`
+      rollout !== undefined && command === revertIdOf(rollout.id)
         ? `whose rollout ${stopText(rollout)}`
         : `that failed or was aborted, and was reverted at ${formatPosition(positionOfRow(requireMeta(model), row.index))}`;
     yield { kind: row.entity.kind, id: row.entity.id, before: contentAfter(row), after: failed, cause };

@@ -3,7 +3,7 @@
  * only for the change that caused the rejection, and it never reaches beyond the rejected entity.
  */
 
-import { revertIdPrefix } from '../../../messaging/wire/identifiers.js';
+import { isRevertId } from '../../../messaging/wire/identifiers.js';
 import { nextOfConfig } from '../../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { isSamePosition } from '../../../messaging/wire/position.js';
@@ -145,7 +145,7 @@ function isHarmless(model: ModelStore, row: ChangeRow): boolean {
   } = row;
   const command = commandIdOf(row);
   // Undoing an automatic revert would bring the failed change back, and an unfinished rollout can only be aborted.
-  if (command.startsWith(revertIdPrefix) || command === unfinishedRollout(model)?.id) return false;
+  if (isRevertId(command) || command === unfinishedRollout(model)?.id) return false;
   // Undoing a creation deletes the entity. That would cut a router off, and is refused for an entity that is in use.
   return type !== 'created' || (kind !== 'router' && model.referrers(kind, id, 1).length === 0);
 }

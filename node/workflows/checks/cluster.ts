@@ -1,9 +1,10 @@
 /** Checks of the cluster's current state, which run before every change of membership or leadership. */
 
-import { awaitedRestart, isDrivenByDeploy, restarterOf } from '../../../messaging/rules/health/operator-wait.js';
+import { awaitedRestart, restarterOf } from '../../../messaging/rules/health/operator-wait.js';
 import { howTo } from '../../../messaging/rules/health/remedies.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
+import { isDrivenByDeploy } from '../../../messaging/wire/identifiers.js';
 import { heardNow, isHealthy, placeIn, rivalRemedy, unableVoters } from '../facts.js';
 import { impactNow } from '../impact.js';
 import { type Check, fail, ok, quorumInWords, warn } from './check.js';

@@ -2,7 +2,7 @@
 import test from 'ava';
 import type { Operation, OperationParameters } from '../../../messaging/index.js';
 import { mayShareRestart } from '../../../messaging/rules/health/operator-wait.js';
-import { reservationPrefixes } from '../../../messaging/wire/schemas/reservation.js';
+import { reservationPrefixes } from '../../../messaging/wire/identifiers.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { type RecheckName, rechecks } from '../../../node/workflows/checks/rechecks.js';
 import { newOperation, withStep } from '../../../node/workflows/engine/record.js';

@@ -1,7 +1,8 @@
 /** The upgrade of a member waits for the installation, and relies only on the version that the member then reports. */
 
 import test from 'ava';
-import { reservationLeaseMs, reservationPrefixes } from '../../../messaging/wire/schemas/reservation.js';
+import { reservationPrefixes } from '../../../messaging/wire/identifiers.js';
+import { reservationLeaseMs } from '../../../messaging/wire/schemas/reservation.js';
 import { upgrade } from '../../../node/workflows/upgrade.js';
 import { World } from './world.js';
 
