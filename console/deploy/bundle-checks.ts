@@ -53,7 +53,7 @@ export function natsConfigFindings({ natsFiles }: Bundle, natsProgram: string): 
     const cause = error?.message ?? stderr.trim().replaceAll(folder, at.natsFolder);
     const variables = () =>
       outputOf('systemctl', 'show', '--value', '--property=Environment,EnvironmentFiles', at.units.nats);
-    if (cause.includes('variable reference') && variables())
+    if (lacksVariable(cause) && variables())
       return [
         warn(check, `the configuration of nats-server was not tested: ${cause}`, 'Its unit must set that variable.'),
       ];
@@ -67,4 +67,9 @@ export function natsConfigFindings({ natsFiles }: Bundle, natsProgram: string): 
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/** nats-server has no exit code for a variable of its configuration that is not set, so its message decides. */
+function lacksVariable(natsMessage: string): boolean {
+  return natsMessage.includes('variable reference');
 }

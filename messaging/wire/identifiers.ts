@@ -57,6 +57,9 @@ export const automaticIdSuffix = '-auto';
 /** The id of the command that undoes a rollout. */
 export const revertIdOf = (rolloutId: string): string => `${revertIdPrefix}${rolloutId}`;
 
+/** The id from which the requests of an automatic undo are numbered. */
+export const automaticIdOf = (revertId: string): string => `${revertId}${automaticIdSuffix}`;
+
 /** The id of the command with which `--undo-on-reject` undoes a request. The hash keeps it within the length limit. */
 export const rejectionRevertIdOf = (requestId: string): string => revertIdOf(hash('sha256', requestId).slice(0, 32));
 

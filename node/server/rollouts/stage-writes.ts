@@ -5,7 +5,7 @@
 
 import { keyTags, revokedTag } from '../../../messaging/rules/registers/revocation.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { automaticIdSuffix, nthRequestId, revertIdPrefix } from '../../../messaging/wire/identifiers.js';
+import { automaticIdOf, nthRequestId, revertIdOf } from '../../../messaging/wire/identifiers.js';
 import { configIdsOf, type NextData, nextOfConfig } from '../../../messaging/wire/kinds/config.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { withoutField } from '../../../messaging/wire/kinds/kind.js';
@@ -97,13 +97,13 @@ export class StageWrites {
    * rollout, so a router that fails with the stable data goes back to what worked.
    */
   async returnToStable(replaced: string, returning: ReadonlySet<string>): Promise<void> {
-    const undo = revertIdPrefix + replaced;
+    const undo = revertIdOf(replaced);
     for (const [at, { kind, id }] of this.#plan.writes.entries()) {
       const next = kind === 'config' ? nextOfConfig(this.#deps.model.get(kind, id) ?? { spec: {} }) : undefined;
       if (!next?.routers.some((router) => returning.has(router))) continue;
       const routers = next.routers.filter((router) => !returning.has(router));
       const command = this.#setNext(id, routers.length > 0 ? { ...next, routers } : null, at);
-      const requestId = nthRequestId(undo + automaticIdSuffix, at + 1);
+      const requestId = nthRequestId(automaticIdOf(undo), at + 1);
       await this.#deps.write({ ...command, requestId, partOf: partOfStamp(requestId, undo) });
     }
   }
@@ -261,7 +261,7 @@ export class StageWrites {
   #stamp(number: number): Stamp {
     const rollout = writerOf(this.#rollout);
     const isAutomatic = this.#rollout.state === 'undoing' && this.#rollout.reason !== undefined;
-    const requestId = nthRequestId(isAutomatic ? rollout + automaticIdSuffix : rollout, number);
+    const requestId = nthRequestId(isAutomatic ? automaticIdOf(rollout) : rollout, number);
     return { ...this.#author, requestId, partOf: partOfStamp(requestId, rollout), rollout };
   }
 }

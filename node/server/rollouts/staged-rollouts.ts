@@ -15,7 +15,7 @@ import { exposedTo, failuresAfter, failuresWith } from '../../../messaging/rules
 import { boundedCache, cached } from '../../../messaging/util/caches.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { revertIdPrefix } from '../../../messaging/wire/identifiers.js';
+import { revertIdOf } from '../../../messaging/wire/identifiers.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
@@ -277,7 +277,7 @@ export class StagedRollouts {
     // The record comes first, because the model no longer names these routers after the writes.
     const rollout = await this.#update(leading, given, { returning });
     await this.#writesOf(leading, rollout).returnToStable(replaced.id, new Set(returning));
-    return this.#update(leading, rollout, { position: await this.#lastWrite(revertIdPrefix + replaced.id) });
+    return this.#update(leading, rollout, { position: await this.#lastWrite(revertIdOf(replaced.id)) });
   }
 
   /** The routers that have `failed` with the stable data join the first stage. */
