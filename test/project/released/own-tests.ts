@@ -52,14 +52,21 @@ const commentRefused = 'A comment in the settings kept a service from starting.'
 const olderProtocol = 'The newest protocol version was that of the release.';
 const noSecondAttempt = 'A router that went back never tried the data again, so a brief outage rejected it for good.';
 
+const brokenCommands = {
+  'command output fits a narrow terminal': 'A long command was broken into lines, so it could not be pasted.',
+  'the error for an unanswered write says':
+    'The command in an error lacked --nats and --cluster, so it asked another cluster.',
+};
+
 const unaimed = {
+  ...brokenCommands,
   'a standalone controller answers the API like a leader':
     'The status printed commands without its own flags, so they acted on another cluster.',
 };
 
 /** The newest release comes first. */
 export const ownTests: readonly OwnTests[] = [
-  { release: '0.7.0', files: since7, excluded: {} },
+  { release: '0.7.0', files: since7, excluded: brokenCommands },
   {
     release: '0.6.0',
     files: since5,

@@ -147,7 +147,7 @@ test('the error for an unanswered write says that it may have succeeded, and nam
   const [id] = asked;
   t.is(code, 1);
   t.regex(stderr, /may still have been carried out/);
-  t.true(stderr.includes('`quorate model get service perhaps`'), stderr);
+  t.true(stderr.includes(`\`quorate model get service perhaps --nats ${server.url} --cluster ${cluster}\``), stderr);
   t.true(stderr.includes(`--request-id ${id}`), stderr);
   const read = await runQuorate(['model', 'get', 'service', 'perhaps', ...reach]);
   t.notRegex(read.stderr, /may still have been carried out/);

@@ -94,8 +94,9 @@ withTerminal('command output fits a narrow terminal and is coloured', async (t) 
     const screen = await terminal.capture();
     t.regex(screen, expected);
     // Every line must begin as expected. The terminal would wrap a line that is too long, and its rest would begin at
-    // the left edge.
-    for (const line of screen.split('\n')) t.regex(line, /^( {2}|[A-Z●▲✖]|n\d|$)/u);
+    // the left edge. Only a command may be wrapped in that way.
+    for (const line of screen.replaceAll(/`quorate [^`]*`\n?\.?/g, '').split('\n'))
+      t.regex(line, /^( {2}|[A-Z●▲✖]|n\d|$)/u);
     // biome-ignore lint/suspicious/noControlCharactersInRegex: colours are control characters
     t.regex(await terminal.captureWithEscapes(), /\u001b\[32m/);
     await terminal.kill();

@@ -221,3 +221,17 @@ withTerminal('on a terminal, reset asks for the id to be typed, and any other an
   await right.kill();
   t.is(startOf(directory), 'start-blank');
 });
+
+test('a snapshot can be saved from the contents that a reset has kept', async (t) => {
+  const directory = copyOf(killed);
+  await runQuorate(['reset', '--data-dir', directory, '--yes', '--i-understand', 'n1']);
+  const kept = readdirSync(join(directory, 'backups')).find((name) => name.startsWith('reset-')) ?? '';
+  const saved = await runQuorate([
+    'snapshot',
+    'save',
+    join(directory, 'old.snapshot'),
+    '--data-dir',
+    join(directory, 'backups', kept),
+  ]);
+  t.regex(saved.stdout, /is saved and verified +from .*reset-/, saved.stderr);
+});
