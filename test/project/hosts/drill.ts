@@ -173,8 +173,8 @@ export class Scene {
 
   async verify(t: ExecutionContext, keeps: Drill['keeps']): Promise<void> {
     const { operator } = this;
-    // The first line is followed by the table of members, so no note is left.
-    await operator.sees('quorate status', /^\S+ Healthy: 3 of 3 voters.*\n\n/);
+    // The first line is followed by the table of members, so no note is left but those about a busy machine.
+    await operator.sees('quorate status', /^\S+ Healthy: 3 of 3 voters.*\n(?:.*\n.*--election-timeout.*\n)*\n/);
     if (keeps === 'every write') t.true(this.#writer?.isRunning(), this.#writer?.stderr());
     await this.#writer?.kill();
     await operator.succeed('quorate model create service --name after-the-drill');

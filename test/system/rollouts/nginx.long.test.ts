@@ -124,7 +124,7 @@ withNginx('a config that answers 502 reaches only the first stage, which goes ba
 
 withNginx('a config that kills the agent reaches only the first stage, which recovers', async (t) => {
   const { said, deaths, answers } = await rollOutBad(t, (await fleet()).upstream, killsAgent);
-  t.regex(said, /✖.*(lost|restarted|stopped 3 times)/, 'the deaths end the rollout, and not a timeout');
+  t.regex(said, /✖.*(lost|went offline|restarted|stopped 3 times)/, 'the deaths end the rollout, and not a timeout');
   t.true(deaths > 0 && deaths <= 3, 'the agent gives the config up');
   t.deepEqual(answers, ['200 blue']);
 });

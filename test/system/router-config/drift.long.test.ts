@@ -88,7 +88,14 @@ inTerminal('a retry says where an edit is kept, and does not stop a script in a 
   file.isEdited = true;
   await eventually(() => reasonOf('routers-drifted'), { what: 'drift' });
   const words = `routers retry --nats ${servers[0]} --cluster ${name}`.split(' ');
-  const terminal = await startTerminal([process.execPath, `${checkoutRoot}/dist/packed/quorate.js`, ...words]);
+  // When the command ends, tmux scrolls the first line away.
+  const belowFirstLine = ['sh', '-c', 'echo; exec "$@"', 'sh'];
+  const terminal = await startTerminal([
+    ...belowFirstLine,
+    process.execPath,
+    `${checkoutRoot}/dist/packed/quorate.js`,
+    ...words,
+  ]);
   await terminal.waitForText(/c will replace.*\/data\/edits/s);
   t.is(await terminal.waitForExit(), 0);
   t.false(file.isEdited);
