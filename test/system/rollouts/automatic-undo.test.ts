@@ -169,7 +169,7 @@ test('an undo that finds the program down does not bring back data that has neve
 
 test('hand-written files are reported as unhealthy only if the check has passed with them before', async (t) => {
   const program = new GuardedProgram({ renders: true, hasOriginals: true });
-  const reports = [];
+  const reports: unknown[] = [];
   for (const passes of [false, true, false]) {
     program.sick[passes ? 'delete' : 'add']('none');
     await program.want('none', 20_000);
