@@ -1,4 +1,7 @@
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
 import test from 'ava';
+import { checkoutRoot } from '../../support/checkout.js';
 import { anchorsIn, brokenLinks, documents, linksIn, tracesOfTheWorkplace } from './links.js';
 
 test('no document has a broken link', (t) => {
@@ -6,6 +9,24 @@ test('no document has a broken link', (t) => {
   t.true(all.length >= 5);
   t.deepEqual(
     all.flatMap((each) => brokenLinks(each)),
+    [],
+  );
+});
+
+test('the packaged manual links only to files of the package', (t) => {
+  const { files }: { files: string[] } = JSON.parse(readFileSync(path.join(checkoutRoot, 'package.json'), 'utf8'));
+  const included = ['README.md', 'LICENSE', 'package.json', ...files];
+  const isPackaged = (name: string): boolean =>
+    included.some((each) => `${name}/`.startsWith(`${each}/`)) && !files.includes(`!${name}`);
+  const pages = documents().filter(({ name }) => name.startsWith('docs/') && isPackaged(name));
+  const targets = pages.flatMap(({ name, text }) =>
+    linksIn(text)
+      .filter((link) => !/^([a-z]+:|#)/.test(link))
+      .map((link) => ({ name, target: path.join(path.dirname(name), link.replace(/#.*/, '')) })),
+  );
+  t.true(targets.length > 100);
+  t.deepEqual(
+    targets.filter(({ target }) => !isPackaged(target)),
     [],
   );
 });
