@@ -31,7 +31,7 @@ import { isWaiting, prepareWait, takeBack, type WaitSettings, waitForRouters } f
 import { lossText, lostServices } from '../rollout/lost-services.js';
 import { pendingEntities } from '../rollout/pending-entities.js';
 import { readRolloutState, type WritePlan } from '../rollout/plan-write.js';
-import { replacementNotice, replacing } from '../rollout/replace.js';
+import { replacementWarnings, replacing } from '../rollout/replace.js';
 import { unfinishedRollout } from '../rollout/start.js';
 import { refuseReadOnly } from '../session/read-only.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
@@ -99,7 +99,8 @@ export async function applyFiles(context: CommandContext, given: ApplyOptions): 
       retry: given.retry,
       guardsServices: true,
     });
-    if (unfinished && replacement) out.warn(clean(replacementNotice(unfinished, writePlan.staged?.planned)));
+    if (unfinished && replacement)
+      for (const warning of replacementWarnings(unfinished, writePlan.staged?.planned)) out.warn(clean(warning));
     const { staged, stopping = [], lostServices: lost } = writePlan;
     // A rerun with stages has nothing to write, and must not succeed while routers reject what the files say.
     const waiting = staging !== null && writes.length === 0 ? { ...given, wait: true } : given;

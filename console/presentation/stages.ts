@@ -1,7 +1,7 @@
 /** Describes a staged rollout, for the command line and the console. Pure. */
 
 import { excusedText } from '../../messaging/rules/rollout/report-verdict.js';
-import { outcomeText } from '../../messaging/rules/rollout/reports.js';
+import { outcomeText, withoutChangeText } from '../../messaging/rules/rollout/reports.js';
 import { policyText } from '../../messaging/rules/rollout-policy/settings.js';
 import type { StagedRollout, StageProgress } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
@@ -23,7 +23,14 @@ export function progressText(progress: StageProgress, isDriven = true): string {
   return progress.state === 'baking' && isDriven ? `${counts}; ${stageStateText(progress)}` : counts;
 }
 
-export function stageStateText({ state, bakeLeftMs }: StageProgress): string {
+/** A promotion or a replacement skips the stages that would judge the routers without the change. */
+export function indirectHarmWarnings(progress: StageProgress | null | undefined): readonly string[] {
+  const troubled = progress ? withoutChangeText(progress.routers) : [];
+  return troubled.length === 0 ? [] : [`the unfinished rollout may have harmed other routers: ${troubled.join(', ')}`];
+}
+
+export function stageStateText({ state, bakeLeftMs, routers }: StageProgress): string {
+  if (state === 'waiting' && routers.silent && routers.counts.pending === 0) return 'waiting';
   if (state === 'waiting') return 'waiting for the routers to apply the change';
   if (state !== 'baking') return `the stage has ${state}`;
   if (bakeLeftMs === 0) return 'baked, waiting to hear from each router';

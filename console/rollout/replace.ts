@@ -8,6 +8,7 @@ import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { fieldChanges } from '../presentation/field-changes.js';
+import { indirectHarmWarnings } from '../presentation/stages.js';
 import type { Change } from './edit-plan.js';
 import { planWithinPolicy } from './policy.js';
 import type { Replacement, StagePlan } from './stage-plan.js';
@@ -108,10 +109,16 @@ function withStagedDataEnded(steps: readonly Step[], config: Entity): readonly S
   return own === undefined ? [step, ...steps] : steps.with(steps.indexOf(own), step);
 }
 
-export function replacementNotice({ rollout }: UnfinishedRollout, planned: StagePlan | undefined): string {
+export function replacementWarnings(
+  { rollout, progress }: UnfinishedRollout,
+  planned: StagePlan | undefined,
+): readonly string[] {
   const cause = rollout.halted === undefined ? 'has had no driver for a minute' : 'stands still';
   const fate = planned?.holders?.returning.length
     ? 'outside the first stage, its routers return to the stable data'
     : 'its routers go first, and keep its data';
-  return `this replaces the rollout of ${rollout.title} by ${rollout.startedBy}, which ${cause}; ${fate} until they get that of the files`;
+  return [
+    `this replaces the rollout of ${rollout.title} by ${rollout.startedBy}, which ${cause}; ${fate} until they get that of the files`,
+    ...indirectHarmWarnings(progress),
+  ];
 }

@@ -10,15 +10,19 @@ import { plural } from '../presentation/format.js';
 import type { DriveSettings } from './drive.js';
 import type { StagePlan } from './stage-plan.js';
 
-export interface UnfinishedRollout extends Required<Pick<RolloutView, 'details'>>, Pick<RolloutView, 'stalled'> {
+export interface UnfinishedRollout
+  extends Required<Pick<RolloutView, 'details'>>,
+    Pick<RolloutView, 'stalled' | 'progress'> {
   readonly rollout: StagedRollout;
 }
 
 /** Asks only a leader whose status shows a rollout, so this works with earlier releases and their credentials. */
 export async function unfinishedRollout(client: ApiClient, leader: NodeStatus): Promise<UnfinishedRollout | null> {
   if (leader.rollout === undefined) return null;
-  const { rollout, details, stalled } = await client.request('rollout.get', { details: true });
-  return rollout !== null && details !== undefined && isUnfinished(rollout) ? { rollout, details, stalled } : null;
+  const { rollout, details, stalled, progress } = await client.request('rollout.get', { details: true });
+  return rollout !== null && details !== undefined && isUnfinished(rollout)
+    ? { rollout, details, stalled, progress }
+    : null;
 }
 
 /** @throws QuorateError `gate-closed` */

@@ -20,6 +20,7 @@ import { plural } from '../../presentation/format.js';
 import {
   bakeText,
   causeText,
+  indirectHarmWarnings,
   pausedText,
   progressText,
   sparedText,
@@ -52,7 +53,7 @@ export async function confirmAndPromote(
   };
   const refusal = promotionRefusal({ rollout: found, progress });
   if (unlessFailing && refusal !== null) refuse(refusal);
-  for (const doubt of await indirectHarm(client, { rollout: found, progress })) context.out.warn(doubt);
+  for (const warning of indirectHarmWarnings(progress)) context.out.warn(warning);
   const rest = stages.slice(stage).reduce((sum, count) => sum + count, 0);
   if (!given.yes) await refuseReadOnly(connection, given);
   const purpose = `give ${clean(title)} to ${plural(rest, 'more router')} at once${inTarget(context)}`;
@@ -68,21 +69,6 @@ export async function confirmAndPromote(
     );
   const routers = await waitForRouters(context, client, waiting, rollout.position, lostAfter);
   printCompleted(context, { rollout, routers });
-}
-
-/** A promotion skips the stages that would judge the routers without the change. */
-async function indirectHarm(
-  client: ApiClient,
-  { rollout, progress }: Pick<RolloutView, 'rollout' | 'progress'>,
-): Promise<readonly string[]> {
-  const leader = await client.request('status.get', {}, { node: 'leader' }).catch(() => undefined);
-  const unhealthy = (leader?.routers.unhealthy?.count ?? 0) - (rollout?.unhealthy?.length ?? 0);
-  return Object.entries({ silent: progress?.routers.silent?.count ?? 0, unhealthy })
-    .filter(([, count]) => count > 0)
-    .map(
-      ([state, count]) =>
-        `the change may harm routers that do not have it: ${count} ${state}. See \`quorate routers\`.`,
-    );
 }
 
 export async function abortAndFollow(context: CommandContext, client: ApiClient): Promise<ExitCode> {
@@ -137,7 +123,7 @@ export async function watchRollout(context: CommandContext, client: ApiClient): 
     throw new QuorateError('rollout-failed', `the rollout was ${undoneText(followed)}: ${clean(causeText(followed))}`);
 }
 
-export async function unfinished(client: ApiClient): Promise<UnfinishedRollout & Pick<RolloutView, 'progress'>> {
+export async function unfinished(client: ApiClient): Promise<UnfinishedRollout> {
   const { rollout, details, progress } = await client.request('rollout.get', { details: true });
   if (rollout !== null && details !== undefined) return { rollout, details, progress };
   const last = rollout === null ? '' : `; that of ${rollout.title} was ${rollout.state} by ${rollout.endedBy}`;

@@ -100,16 +100,28 @@ export async function followRollout(
   }
   if (!hasFailed) print(`  ${out.style('bad', '✖')} ${clean(causeText(ended))}`);
   const restored = await followUndo(context, client, ended, stages);
-  const hadNoHealthyCanary =
-    ended.reason !== undefined && ended.stage === 1 && stages[0]?.every((id) => ended.unhealthy?.includes(id));
   const flag = await client.request('status.get', {}, { node: 'leader' }).then(withRetryFlag, () => '');
-  const advice = hadNoHealthyCanary
-    ? `Correct the change. If these routers have a fault of their own, repeat it${flag}, and begin \`--stages\` with the name of another (\`@ID\`).`
-    : `Remove the cause, and make the change again${flag}.`;
+  const advice = adviceAfterUndo(ended, stages[0] ?? [], restored.routers, flag);
   throw new QuorateError('rollout-failed', `the rollout was stopped and ${undoneText(ended)}; ${sparedText(ended)}`, {
     remedy: `${restored.text} ${advice}`,
     details: { rollout: ended, restored: restored.routers },
   });
+}
+
+function adviceAfterUndo(
+  { reason, stage, unhealthy = [] }: StagedRollout,
+  canaries: readonly string[],
+  restored: ReportSummary | null,
+  retryFlag: string,
+): string {
+  // By rule 6, a hub that needs the change keeps it, even if that cuts the others off. Only a correction on it helps.
+  const keeper = restored?.rejections.find(({ reverted }) => reverted)?.router;
+  if (keeper !== undefined)
+    return `${keeper} still runs the change, because it fails without it. If that harms other routers, correct the change, and begin \`--stages\` with \`@${keeper}\`. Otherwise, remove the cause, and make the change again${retryFlag}.`;
+  const hadNoHealthyCanary = reason !== undefined && stage === 1 && canaries.every((id) => unhealthy.includes(id));
+  return hadNoHealthyCanary
+    ? `Correct the change. If these routers have a fault of their own, repeat it${retryFlag}, and begin \`--stages\` with the name of another (\`@ID\`).`
+    : `Remove the cause, and make the change again${retryFlag}.`;
 }
 
 /** Warns about the changes that an undo had to keep, and says whether the routers of the stages accepted the undo. */

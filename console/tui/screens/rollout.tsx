@@ -3,6 +3,7 @@
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import { isWithoutHistory } from '../../../messaging/rules/history/read.js';
 import { excusedText } from '../../../messaging/rules/rollout/report-verdict.js';
+import { withoutChangeText } from '../../../messaging/rules/rollout/reports.js';
 import type { WireError } from '../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../messaging/wire/position.js';
 import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
@@ -125,7 +126,8 @@ function stateSpans({ rollout, driven, progress }: RolloutView, nowMs: number): 
     );
   if (rollout.returning && rollout.stage === 0) return line('info', 'routers are returning to the stable data');
   if (rollout.stage === 0) return line('info', rollCallText);
-  return line('info', progress === null ? 'writing' : stageStateText(progress) + excused);
+  if (progress === null) return line('info', 'writing');
+  return line('info', [stageStateText(progress) + excused, ...withoutChangeText(progress.routers)].join('; '));
 }
 
 function problemSpans(error: WireError | null): Spans {

@@ -64,7 +64,7 @@ function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: Stage
     case 'shown':
       return [
         title('nothing is changed yet', 'dim'),
-        ...warningLines(aim.type === 'start' ? aim.prepared?.warnings : [], width),
+        ...warningLines(aim.type === 'start' ? aim.prepared?.warnings : aim.warnings, width),
         ...sentencesOf(viewport, aim, isDetached).flatMap((sentence) =>
           sentenceLines(glyphs.info, sentence, width, 'info'),
         ),

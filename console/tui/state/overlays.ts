@@ -180,7 +180,11 @@ export interface StagesOverlay extends Dialog {
         readonly settings: StageSettings;
         readonly prepared: PreparedEdit | null;
       }
-    | { readonly type: 'resume' | 'promote' | 'abort'; readonly rollout: StagedRollout };
+    | {
+        readonly type: 'resume' | 'promote' | 'abort';
+        readonly rollout: StagedRollout;
+        readonly warnings?: readonly string[];
+      };
   /** Set while the operator changes the settings, during which the rollout cannot be confirmed. */
   readonly form: StageForm | null;
   readonly phase:

@@ -93,7 +93,6 @@ export function outcomeText({
   lost = [],
   untried,
   background,
-  silent,
   ...troubled
 }: Omit<ReportSummary, 'position'>): string {
   const causes = lost.map(lossOf);
@@ -110,13 +109,20 @@ export function outcomeText({
     background
       ? part(background.count, 'in trouble without the change', reasonsText(background.routers, background.count))
       : [],
-    silent ? part(silent.count, 'silent without the change', namesText(silent.routers, silent.count)) : [],
+    withoutChangeText(troubled),
     part(counts.disabled ?? 0, 'disabled', ''),
     part(away, 'offline', namesText(offline.slice(0, away), away)),
     part(counts.unconcerned ?? 0, 'not concerned', ''),
     untried ? `not tried by ${namesText(untried.routers, untried.count)} (offline)` : [],
   ].flat();
   return parts.length === 0 ? 'no routers' : parts.join(', ');
+}
+
+/** `2 silent without the change (edge-2, edge-3)` */
+export function withoutChangeText({ silent, fallenIll }: Pick<ReportSummary, 'silent' | 'fallenIll'>): string[] {
+  return Object.entries({ silent, unhealthy: fallenIll }).flatMap(([state, all]) =>
+    all ? part(all.count, `${state} without the change`, namesText(all.routers, all.count)) : [],
+  );
 }
 
 export function asBeforeText({ unrecovered, rejecting }: Pick<ReportSummary, 'unrecovered' | 'rejecting'>): string[] {

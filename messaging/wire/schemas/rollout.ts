@@ -187,6 +187,8 @@ export const rolloutSchema = z.object({
   background: unhealthyRoutersSchema.optional(),
   /** In a staged rollout: routers outside the stages so far that have fallen silent since it started. */
   silent: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
+  /** In a staged rollout: routers outside the stages so far that have become unhealthy since it started. */
+  fallenIll: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
   /** In a staged rollout: offline routers of later stages whose new data no online router could test. */
   untried: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
   /** True if the change concerns routers, and none of them is online. */

@@ -19,7 +19,7 @@ function backgroundMaxOf(fleetSize: number): number {
 export function backgroundIn({ given, fleetSize, illAhead }: StageFacts): readonly GivenRouter[] {
   const ill = given.filter((each) => each.isIllWithoutChange && (isWorse(each) || isUndecided(each)));
   const failing = ill.filter(({ state, hasTime }) => state.type !== 'pending' || !hasTime);
-  if (failing.length + illAhead > backgroundMaxOf(fleetSize)) return [];
+  if (failing.length + illAhead.length > backgroundMaxOf(fleetSize)) return [];
 
   // Other routers must confirm the data that such a router has, or still be trying it.
   const witnesses = given.filter(({ isExcused }) => !isExcused);

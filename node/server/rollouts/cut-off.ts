@@ -1,9 +1,12 @@
 /** Notices that routers without the change fall silent, as they do if a canary stops forwarding for them. Pure. */
+import { idsOf } from '../../../messaging/rules/rollout-policy/admission.js';
 import { isPaused, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
+import type { Stage } from './participants.js';
 
 type Watched = StagedRollout['onlineAtStart'];
 type Report = Pick<Progress, 'id' | 'presence' | 'isSilent'>;
+type TimedReport = Report & Pick<Progress, 'heardAt'>;
 
 /** The record has room for this many routers. An even sample stands for a larger fleet. */
 const watchedMax = 1_000;
@@ -15,10 +18,40 @@ export function watchedAtStart(reports: readonly Report[]): Watched {
   return { count: routers.length, routers };
 }
 
-/** A pause can last all night, so the routers that have gone meanwhile are no longer watched. */
-export function watchedAfterPause(watched: Watched, reports: readonly Report[]): Watched {
-  const offline = new Set(reports.flatMap(({ id, presence }) => (presence === 'offline' ? id : [])));
-  return watched && { ...watched, routers: watched.routers.filter((id) => !offline.has(id)) };
+/**
+ * A rollout can be paused or stand still all night, so the routers that have gone meanwhile are no longer watched.
+ * @param sinceMs routers that were last heard before this time stay watched, because the change may have cut them off
+ */
+export function watchedAfterPause(watched: Watched, reports: readonly TimedReport[], sinceMs: number): Watched {
+  const gone = reports.filter(({ presence, heardAt }) => presence === 'offline' && heardAt >= sinceMs);
+  const ids = new Set(idsOf(gone));
+  return watched && { ...watched, routers: watched.routers.filter((id) => !ids.has(id)) };
+}
+
+/**
+ * A rollout that has lost its driver answers for one more bake time. A paused one has had its bake time.
+ * @param activeAtMs when the rollout was last driven or written
+ */
+export function pauseStartOf(rollout: StagedRollout, activeAtMs: number): number {
+  return isPaused(rollout) ? -Infinity : activeAtMs + rollout.bakeMs;
+}
+
+/**
+ * If an abandoned rollout has cut most routers off, its replacement must bring them back, or else the same harm would
+ * pass as their normal state. Any other replacement watches the routers that are online at its own start.
+ */
+export function watchedByReplacement(
+  { rollout, plan }: Omit<Stage, 'model'>,
+  reports: readonly TimedReport[],
+  sinceMs: number,
+): Watched {
+  const watched = watchedAfterPause(rollout.onlineAtStart, reports, sinceMs);
+  if (watched === undefined || rollout.halted !== undefined) return undefined;
+  const reached = new Set(plan.stages.slice(0, rollout.stage).flat());
+  for (const id of rollout.offline) reached.delete(id);
+  const byId = new Map(reports.map((each) => [each.id, each]));
+  const silent = silentWithoutChange({ ...rollout, onlineAtStart: watched }, byId, reached);
+  return isCutOff({ silent, onlineAtStart: watched.count }) ? watched : undefined;
 }
 
 /** @param reached the routers that have got the change */

@@ -7,7 +7,6 @@ import type { Progress } from '../routers/index.js';
 import type { RouterVerdict } from './command-changes.js';
 import { originalsIn, type Stage, stagedRoutersIn } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
-import { elsewhereMax } from './router-state.js';
 
 /** A rollout that stands still has failed. One that has merely lost its driver has not. */
 export function failuresOfStalled(stalled: Stage, policy: Pick<PolicyGuard, 'changeOf'>): FailedChange[] {
@@ -37,21 +36,6 @@ export function replacementOf(stalled: Stage, plan: RolloutPlan) {
   const { id, title, revision, halted } = stalled.rollout;
   const replaced = { id, title, revision, halted: halted !== undefined };
   return { replaced, holders: [...holders] };
-}
-
-/**
- * An abandoned rollout may have harmed routers that never got its data. Its replacement takes over their earlier
- * condition, or else the same harm would pass as their normal state.
- */
-export function conditionsBefore(
-  { rollout, plan }: Omit<Stage, 'model'>,
-  reports: readonly Pick<Progress, 'id' | 'applied'>[],
-): Pick<StagedRollout, 'onlineAtStart' | 'healthyElsewhere'> {
-  if (rollout.halted !== undefined || rollout.stage === 0) return {};
-  const wereHealthy = new Set([...plan.stages.slice(rollout.stage).flat(), ...(rollout.healthyElsewhere ?? [])]);
-  for (const id of rollout.unhealthy ?? []) wereHealthy.delete(id);
-  const victims = reports.filter(({ id, applied }) => wereHealthy.has(id) && applied?.health?.healthy === false);
-  return { onlineAtStart: rollout.onlineAtStart, healthyElsewhere: victims.slice(0, elsewhereMax).map(({ id }) => id) };
 }
 
 /** The routers of later stages that run staged data, although the rollout has not written any yet. */

@@ -88,7 +88,7 @@ function causeOf({ reason }: Rejection): string {
 }
 
 /** A change can harm routers that do not get it. The record has room for this many of them. */
-export const elsewhereMax = 1_000;
+const elsewhereMax = 1_000;
 
 /** A router that the record does not name, such as a new one, is ready. */
 export function conditionsIn(rollout: StagedRollout): (router: string) => Condition {
@@ -137,17 +137,14 @@ export function conditionsWith(
   const rejecting = reports.flatMap(({ id, applied }) =>
     applied?.rejectedCount && !exposed.includes(id) ? [[id, ...new Set(applied.rejected.map(causeOf))]] : [],
   );
-  // Before its first stage, a replacement has here the routers that fell ill during the rollout that it replaces.
-  const wereHealthy = new Set(rollout.healthyElsewhere);
-  const troubled = unhealthy.filter((id) => !wereHealthy.has(id));
   const healthy = others.flatMap(({ id, presence, applied }) =>
-    (presence === 'online' && applied?.health?.healthy) || wereHealthy.has(id) ? id : [],
+    presence === 'online' && applied?.health?.healthy ? id : [],
   );
   return {
     ...atStage,
     onlineAtStart: rollout.onlineAtStart ?? watchedAtStart(all),
-    ...(troubled.length > 0 && { unhealthy: troubled }),
+    ...(unhealthy.length > 0 && { unhealthy }),
     ...(rejecting.length > 0 && { rejecting }),
-    ...(healthy.length + wereHealthy.size > 0 && { healthyElsewhere: healthy.slice(0, elsewhereMax) }),
+    ...(healthy.length > 0 && { healthyElsewhere: healthy.slice(0, elsewhereMax) }),
   };
 }

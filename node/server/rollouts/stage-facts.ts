@@ -87,10 +87,10 @@ export function factsOf(
   // Before the rollout completes, routers outside it must be as healthy as they were.
   const judged = new Set(given.map(({ id }) => id));
   for (const id of stage < plan.stages.length ? [] : (rollout.healthyElsewhere ?? [])) {
-    const { presence, applied } = reports.get(id) ?? {};
-    if (presence !== 'online' || applied?.health?.healthy !== false || judged.has(id)) continue;
+    const seen = reports.get(id);
+    if (!isOnlineAndIll(seen) || judged.has(id)) continue;
     const condition = { ...conditionOf(id), unhealthyAtStage: true };
-    const report: RouterReport = { presence, applied, hasTime, verdict: { state: 'applied' } };
+    const report: RouterReport = { presence: 'online', applied: seen?.applied, hasTime, verdict: { state: 'applied' } };
     const router = { id, stage, condition, report, subjects: [], tests: [], renders: [], isHealthy: false };
     given.push({
       ...router,
@@ -123,7 +123,7 @@ export function factsOf(
     untriedMax,
     tolerate: rollout.tolerate,
     fleetSize: reached.size + othersOnline.length,
-    illAhead: ahead.filter((id) => isOnlineAndIll(reports.get(id)) && !conditionOf(id).wasUnhealthy).length,
+    illAhead: ahead.filter((id) => isOnlineAndIll(reports.get(id)) && !conditionOf(id).wasUnhealthy),
     silent: silentWithoutChange(rollout, reports, reached),
     onlineAtStart: rollout.onlineAtStart?.count ?? 0,
     later: others.map((each) => ({ ...routerOf(each), presence: presenceOf(each) })),

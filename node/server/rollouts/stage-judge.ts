@@ -202,14 +202,20 @@ function onlyNamed(
   facts: ReportedStage,
   background: ReadonlySet<string>,
   untried: readonly string[],
-): Pick<ReportSummary, 'untried' | 'background' | 'silent'> {
+): Pick<ReportSummary, 'untried' | 'background' | 'silent' | 'fallenIll'> {
   const listOf = (ids: readonly string[]) => ({ count: ids.length, routers: ids.slice(0, rolloutListedMax) });
   const named = new Set([...untried, ...facts.given.map(({ id }) => id)]);
   const silent = facts.silent.filter((id) => !named.has(id));
+  const awaited = facts.given.filter(
+    ({ id, state, isElsewhere, isExcused }) =>
+      isElsewhere && state.type === 'pending' && !isExcused && !background.has(id),
+  );
+  const fallenIll = [...facts.illAhead, ...awaited.map(({ id }) => id)];
   return {
     ...(untried.length > 0 && { untried: listOf(untried) }),
     ...(background.size > 0 && { background: withReasons(facts.given.filter(({ id }) => background.has(id))) }),
     ...(silent.length > 0 && { silent: listOf(silent) }),
+    ...(fallenIll.length > 0 && { fallenIll: listOf(fallenIll) }),
   };
 }
 

@@ -44,8 +44,8 @@ export interface StageFacts {
   readonly later: readonly LaterRouter[];
   /** The number of routers that are online, or have got the change. */
   readonly fleetSize: number;
-  /** The number of routers that have become unhealthy since the start, and are not judged in this stage. */
-  readonly illAhead: number;
+  /** The routers that have become unhealthy since the start, and are not judged in this stage. */
+  readonly illAhead: readonly string[];
   /** The watched routers that have fallen silent without the change, and the number of all watched ones. */
   readonly silent: readonly string[];
   readonly onlineAtStart: number;

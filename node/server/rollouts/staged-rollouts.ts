@@ -3,7 +3,7 @@
  * Any other moves only when its command polls, so it stands still as soon as that command is killed.
  */
 
-import { endOfRollout, rolloutEventOf } from '../../../messaging/rules/rollout/events.js';
+import { endOfRollout } from '../../../messaging/rules/rollout/events.js';
 import {
   isRefusedWrite,
   promotionRefusal,
@@ -17,7 +17,7 @@ import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { revertIdOf } from '../../../messaging/wire/identifiers.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
-import { formatPosition, type Position } from '../../../messaging/wire/position.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
 import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
 import {
   type FailedChange,
@@ -29,18 +29,17 @@ import {
   type StagedRollout,
 } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import { unlessPaused } from '../../member/callers/pause.js';
-import { propose, readBarrier, refusalOf, requireMeta } from '../../member/callers/requests.js';
+import { readBarrier, requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
-import { isGateRaised, type ModelStore, policyOf, positionOfRow, rolloutKey, writerOf } from '../../model/index.js';
-import { changesBack, firstOf } from '../changes/past-changes.js';
+import { isGateRaised, type ModelStore, policyOf, writerOf } from '../../model/index.js';
 import type { EventPublisher } from '../publish/events.js';
-import { watchedAfterPause } from './cut-off.js';
+import { pauseStartOf, watchedAfterPause, watchedByReplacement } from './cut-off.js';
 import { hasStalled, type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
-import { earlyWith, newcomersIn, participantsOf, type Stage, withCanaries } from './participants.js';
+import { earlyWith, newcomersIn, participantsOf, type Stage } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
-import { allowsReturn, conditionsBefore, failuresOfStalled, laterHoldersIn, replacementOf } from './replacement.js';
+import { allowsReturn, failuresOfStalled, laterHoldersIn, replacementOf } from './replacement.js';
 import { RollCall } from './roll-call.js';
+import { RolloutStore } from './rollout-store.js';
 import { conditionsWith } from './router-state.js';
 import { type JudgeContext, StageJudge } from './stage-judge.js';
 import { commandOf, type StageWriteDeps, StageWrites } from './stage-writes.js';
@@ -64,12 +63,11 @@ const driversMax = 16;
 const reasonCharactersMax = 2_000;
 
 export class StagedRollouts {
-  readonly #events: Deps['events'];
+  readonly #store: RolloutStore;
   readonly #storage: { readonly model: ModelStore };
   readonly #clock: Clock;
   readonly #judge: StageJudge;
   readonly #rollCall = new RollCall();
-  #plan: { readonly id: string; readonly plan: RolloutPlan } | undefined;
   readonly #failures = boundedCache<string, FailedChange[]>(1);
   /** When this leader first saw the current rollout. */
   #seen = { key: '', atMs: 0 };
@@ -77,7 +75,7 @@ export class StagedRollouts {
   readonly #queue = new SerialQueue();
 
   constructor({ storage, clock, events }: Deps) {
-    this.#events = events;
+    this.#store = new RolloutStore(storage, events);
     this.#storage = storage;
     this.#clock = clock;
     this.#judge = new StageJudge(storage, clock);
@@ -92,7 +90,7 @@ export class StagedRollouts {
   }
 
   #rolloutSummary(): Pick<NodeStatus, 'rollout' | 'lastRollout'> {
-    const rollout = this.#record();
+    const rollout = this.#store.current();
     if (rollout === undefined) return {};
     if (!isUnfinished(rollout)) return { lastRollout: endOfRollout(rollout) };
     const { title, startedBy, state, stage, stages } = rollout;
@@ -122,18 +120,20 @@ export class StagedRollouts {
         throw new QuorateError('gate-closed', 'a tolerance needs the feature rollout-policy, which is not enabled yet');
       checkPlan(plan);
       for (const planned of plan.writes) commandOf(planned, { requestId: given.id, at: startedAt, by: startedBy });
-      const found = this.#record();
+      const found = this.#store.current();
       if (found?.id === given.id) return found;
       const stalled = found?.id === replaces ? this.#stalled(leading) : undefined;
       const { replaced, holders } = stalled ? replacementOf(stalled, plan) : {};
       const failures = stalled ? this.#failuresOf(stalled, leading) : found?.failures;
       const admitted = leading.policy.admit({ ...given, plan, retry, holders }, failures, leading.overridesPolicy);
-      const inherited = stalled && conditionsBefore(stalled, [...leading.reports.progress()]);
+      const onlineAtStart =
+        stalled &&
+        watchedByReplacement(stalled, [...leading.reports.progress()], await this.#pausedSinceMs(stalled.rollout));
       const stages = plan.stages.map((routers) => routers.length);
       const begun = { revision: 1, state: 'running', stage: 0, written: 0, position: null } as const;
-      const rollout = await this.#put(
+      const rollout = await this.#store.put(
         leading,
-        { ...given, ...begun, ...admitted, ...inherited, replaced, startedBy, startedAt, stages, offline: [] },
+        { ...given, ...begun, ...admitted, onlineAtStart, replaced, startedBy, startedAt, stages, offline: [] },
         plan,
       );
       this.#judge.restart(leading, rollout);
@@ -143,7 +143,7 @@ export class StagedRollouts {
 
   advance(leading: LeaderContext, { id, stage, drive }: ApiParsedParams<'rollout.advance'>): Promise<StagedRollout> {
     return this.#inTurn(leading, async () => {
-      let rollout = this.#named(id);
+      let rollout = this.#store.named(id);
       if (rollout.state !== 'running') return rollout;
       if (stage > Math.min(rollout.written + 1, rollout.stages.length) && stage > rollout.stage) {
         if (this.#isBound(rollout) && !leading.overridesPolicy) await this.#permitted(leading, rollout, stage);
@@ -155,11 +155,15 @@ export class StagedRollouts {
         const drivers = [...new Set([leading.by, ...(rollout.drivers ?? [])])].slice(0, driversMax);
         // A client of 0.4.0 knows no pause, and drives to the end.
         const kept = rollout.drive && { ...rollout.drive, untilStage: undefined };
-        rollout = await this.#update(leading, rollout, {
+        rollout = await this.#store.update(leading, rollout, {
           drivers,
           drive: drive ?? kept,
-          ...(isPaused(rollout) && {
-            onlineAtStart: watchedAfterPause(rollout.onlineAtStart, [...leading.reports.progress()]),
+          ...((isPaused(rollout) || !this.#isDriven(rollout)) && {
+            onlineAtStart: watchedAfterPause(
+              rollout.onlineAtStart,
+              [...leading.reports.progress()],
+              await this.#pausedSinceMs(rollout),
+            ),
           }),
           halted: undefined,
           failedOn: undefined,
@@ -177,7 +181,7 @@ export class StagedRollouts {
     { id, as, reason, unlessFailing }: ApiParsedParams<'rollout.end'>,
   ): Promise<StagedRollout> {
     return this.#inTurn(leading, async () => {
-      const rollout = this.#named(id);
+      const rollout = this.#store.named(id);
       if (!isUnfinished(rollout)) return rollout;
       if (as === 'undone' || rollout.state === 'undoing') {
         // An abort must work even if the stage cannot be judged.
@@ -191,14 +195,14 @@ export class StagedRollouts {
 
   async view(leading: LeaderContext, { drives, details }: ApiParsedParams<'rollout.get'>): Promise<RolloutView> {
     await readBarrier(leading.replica);
-    const found = this.#record();
+    const found = this.#store.current();
     // Anybody may read, so only the polls of an operator who has advanced the rollout move it.
     const isDriver = drives && found?.drivers?.includes(leading.by) === true;
     const stepped = isDriver ? await this.#queue.run(() => this.#drive(leading, found.id)) : null;
-    const rollout = this.#record() ?? null;
+    const rollout = this.#store.current() ?? null;
     if (rollout === null || !isUnfinished(rollout)) return { rollout, driven: false, progress: null };
     if (isDriver) refuseHalted(rollout);
-    const { stages, writes } = this.#planOf(rollout);
+    const { stages, writes } = this.#store.planOf(rollout);
     const judged = isDriver ? stepped : await this.#judged(leading, rollout, drives && rollout.drivers === undefined);
     const stalled = details ? this.#stalled(leading) : undefined;
     const more = {
@@ -212,7 +216,7 @@ export class StagedRollouts {
 
   /** Drives a rollout that needs no client, in the name of the operator who last advanced it. */
   async attend(leadingAs: (operator: string) => LeaderContext): Promise<void> {
-    const rollout = this.#record();
+    const rollout = this.#store.current();
     if (rollout === undefined || !isUnfinished(rollout)) return;
     const leading = leadingAs(rollout.endedBy ?? rollout.drivers?.[0] ?? rollout.startedBy);
     this.#undrivenMs(leading, rollout);
@@ -221,11 +225,11 @@ export class StagedRollouts {
 
   /** The unfinished rollout, if another may replace it. */
   #stalled(leading: LeaderContext): Stage | undefined {
-    const rollout = this.#record();
+    const rollout = this.#store.current();
     const { model } = this.#storage;
     if (rollout === undefined || !isGateRaised(model, 'rollout-replacement')) return undefined;
     return hasStalled(rollout, this.#undrivenMs(leading, rollout))
-      ? { rollout, plan: this.#planOf(rollout), model }
+      ? { rollout, plan: this.#store.planOf(rollout), model }
       : undefined;
   }
 
@@ -245,7 +249,11 @@ export class StagedRollouts {
 
   /** Takes all steps that are due. Returns the judgement of the stage at which the rollout then waits. */
   async #drive(leading: LeaderContext, id: string): Promise<JudgedStage | null> {
-    for (let rollout = this.#record(); rollout?.id === id && isUnfinished(rollout); rollout = this.#record()) {
+    for (
+      let rollout = this.#store.current();
+      rollout?.id === id && isUnfinished(rollout);
+      rollout = this.#store.current()
+    ) {
       if (rollout.state === 'running' && rollout.stage === 0 && rollout.returning !== undefined) {
         const failed = await this.#judge.judgeReturn(leading, rollout);
         if (failed === null) return null;
@@ -259,7 +267,7 @@ export class StagedRollouts {
         return judged && { ...judged, progress: { ...judged.progress, state: 'baking' } };
       }
       await this.#take(leading, rollout, step).catch((error: unknown) => {
-        const now = this.#named(id);
+        const now = this.#store.named(id);
         if (!isRefusedWrite(error) || now.state !== 'running' || now.written === now.stage) throw error;
         return this.#undo(leading, now, `a write of stage ${now.stage} was refused: ${toQuorateError(error).message}`);
       });
@@ -272,21 +280,21 @@ export class StagedRollouts {
     const { replaced } = given;
     const { model } = this.#storage;
     if (replaced === undefined) return given;
-    const returning = given.returning ?? laterHoldersIn({ rollout: given, plan: this.#planOf(given), model });
+    const returning = given.returning ?? laterHoldersIn({ rollout: given, plan: this.#store.planOf(given), model });
     if (returning.length === 0) return given;
     // The record comes first, because the model no longer names these routers after the writes.
-    const rollout = await this.#update(leading, given, { returning });
+    const rollout = await this.#store.update(leading, given, { returning });
     await this.#writesOf(leading, rollout).returnToStable(replaced.id, new Set(returning));
-    return this.#update(leading, rollout, { position: await this.#lastWrite(revertIdOf(replaced.id)) });
+    return this.#store.update(leading, rollout, { position: await this.#store.lastWrite(revertIdOf(replaced.id)) });
   }
 
   /** The routers that have `failed` with the stable data join the first stage. */
   #endReturn(leading: LeaderContext, rollout: StagedRollout, failed: ReadonlySet<string>): Promise<StagedRollout> {
-    const stage = { rollout, plan: this.#planOf(rollout), model: this.#storage.model };
+    const stage = { rollout, plan: this.#store.planOf(rollout), model: this.#storage.model };
     const joining = participantsOf(stage, leading.reports.isInService).routers.filter(({ id }) => failed.has(id));
     const early = joining.length > 0 ? earlyWith({ ...rollout, stage: 1 }, joining) : undefined;
-    const stages = this.#planOf({ ...rollout, early }).stages.map((ids) => ids.length);
-    return this.#update(leading, rollout, { returning: undefined, early, stages });
+    const stages = this.#store.planOf({ ...rollout, early }).stages.map((ids) => ids.length);
+    return this.#store.update(leading, rollout, { returning: undefined, early, stages });
   }
 
   #awaitsRollCall({ reports, replica }: LeaderContext, rollout: StagedRollout, step: RolloutStep): boolean {
@@ -297,7 +305,7 @@ export class StagedRollouts {
   #routersAddedBy(step: RolloutStep, rollout: StagedRollout): readonly string[] {
     if (step.type === 'add-canaries') return idsOf(step.canaries);
     if (step.type !== 'write' || step.stage <= rollout.stage) return [];
-    const plan = this.#planOf(rollout);
+    const plan = this.#store.planOf(rollout);
     const newcomers = newcomersIn({ rollout: { ...rollout, stage: step.stage }, plan, model: this.#storage.model });
     return [...plan.stages.slice(rollout.stage, step.stage).flat(), ...newcomers];
   }
@@ -313,7 +321,7 @@ export class StagedRollouts {
       case 'undo':
         return this.#undo(leading, rollout, step.reason?.slice(0, reasonCharactersMax), step.failedOn);
       case 'halt':
-        return this.#update(leading, rollout, {
+        return this.#store.update(leading, rollout, {
           halted: step.reason,
           failedOn: step.failedOn?.slice(),
           drive: { timeoutMs: rollout.drive?.timeoutMs ?? 0 },
@@ -322,16 +330,16 @@ export class StagedRollouts {
         const { stage, results = [] } = rollout;
         const { routers, excused } = step.progress;
         const passing = { passed: stage, passedAt: this.#clock.now() };
-        return this.#update(leading, rollout, { ...passing, results: [...results, { stage, routers }], excused });
+        return this.#store.update(leading, rollout, { ...passing, results: [...results, { stage, routers }], excused });
       }
       case 'add-canaries': {
         const { stage, reservation } = rollout;
         const early = earlyWith(rollout, step.canaries);
-        const widened = await this.#update(leading, rollout, {
+        const widened = await this.#store.update(leading, rollout, {
           written: stage - 1,
           early,
           ...this.#conditionsWith(leading, rollout, idsOf(step.canaries)),
-          stages: this.#planOf({ ...rollout, early }).stages.map((ids) => ids.length),
+          stages: this.#store.planOf({ ...rollout, early }).stages.map((ids) => ids.length),
           reservation: reservation && { ...reservation, canaries: idsOf(step.canaries) },
         });
         return this.#writeThrough(leading, widened, stage);
@@ -341,7 +349,7 @@ export class StagedRollouts {
 
   async #complete(leading: LeaderContext, rollout: StagedRollout): Promise<StagedRollout> {
     const written = await this.#writeThrough(leading, rollout, rollout.stages.length);
-    return this.#update(leading, written, {
+    return this.#store.update(leading, written, {
       state: 'completed',
       endedBy: leading.by,
       halted: undefined,
@@ -359,7 +367,7 @@ export class StagedRollouts {
   ): Promise<StagedRollout> {
     const rollout =
       given.state === 'running'
-        ? await this.#update(leading, given, {
+        ? await this.#store.update(leading, given, {
             state: 'undoing',
             endedBy: leading.by,
             reason,
@@ -368,10 +376,10 @@ export class StagedRollouts {
           })
         : given;
     const kept = await this.#writesOf(leading, rollout).undo();
-    const position = await this.#lastWrite(writerOf(rollout));
-    const plan = this.#planOf(rollout);
+    const position = await this.#store.lastWrite(writerOf(rollout));
+    const plan = this.#store.planOf(rollout);
     const failures = failuresWith(rollout, plan, leading.policy.changeOf(plan));
-    return this.#update(leading, rollout, {
+    return this.#store.update(leading, rollout, {
       state: 'undone',
       returning: undefined,
       healthyElsewhere: undefined,
@@ -388,7 +396,7 @@ export class StagedRollouts {
    */
   async #permitted(leading: LeaderContext, rollout: StagedRollout, target: number): Promise<StagedRollout> {
     if (!this.#isBound(rollout)) return rollout;
-    if (leading.overridesPolicy) return this.#update(leading, rollout, { overridesPolicy: true });
+    if (leading.overridesPolicy) return this.#store.update(leading, rollout, { overridesPolicy: true });
     const refusal = skipRefusal(rollout, target);
     if (refusal !== null) throw refusal;
     if (target > rollout.stage) await this.#refuseFailing(leading, rollout);
@@ -405,7 +413,7 @@ export class StagedRollouts {
     const { progress } = await this.#judge.judge(
       leading,
       { ...rollout, stage: rollout.written },
-      this.#planOf(rollout),
+      this.#store.planOf(rollout),
       false,
     );
     const refusal = promotionRefusal({ rollout, progress });
@@ -416,8 +424,8 @@ export class StagedRollouts {
     let rollout = given;
     this.#judge.restart(leading, { ...rollout, stage });
     if (stage > rollout.stage) {
-      const added = this.#planOf(rollout).stages.slice(rollout.stage, stage).flat();
-      rollout = await this.#update(leading, rollout, {
+      const added = this.#store.planOf(rollout).stages.slice(rollout.stage, stage).flat();
+      rollout = await this.#store.update(leading, rollout, {
         stage,
         returning: undefined,
         ...this.#conditionsWith(leading, rollout, added),
@@ -426,73 +434,42 @@ export class StagedRollouts {
     if (rollout.written === stage) return rollout;
     await this.#writesOf(leading, rollout).writeStage();
     this.#judge.keepWatching();
-    return this.#update(leading, rollout, { written: stage, position: await this.#lastWrite(writerOf(rollout)) });
+    return this.#store.update(leading, rollout, {
+      written: stage,
+      position: await this.#store.lastWrite(writerOf(rollout)),
+    });
   }
 
   #conditionsWith({ reports }: LeaderContext, rollout: StagedRollout, joining: readonly string[]) {
-    const planned = this.#planOf(rollout).stages.flat();
+    const planned = this.#store.planOf(rollout).stages.flat();
     const exposed = rollout.stage <= 1 && !rollout.passed ? exposedTo(rollout.repeats) : [];
     return conditionsWith(rollout, { planned, joining }, [...reports.progress()], exposed);
   }
 
   async #judged(leading: LeaderContext, rollout: StagedRollout, drives: boolean): Promise<JudgedStage | null> {
     const isWritten = rollout.state === 'running' && rollout.stage > 0 && rollout.written === rollout.stage;
-    return isWritten ? this.#judge.judge(leading, rollout, this.#planOf(rollout), drives) : null;
+    return isWritten ? this.#judge.judge(leading, rollout, this.#store.planOf(rollout), drives) : null;
   }
 
   #isDriven(rollout: StagedRollout): boolean {
     return needsNoClient(rollout) || (rollout.halted === undefined && this.#judge.isDriven);
   }
 
-  /** Position of the newest write of the rollout or of its undo. The model's newest change may be somebody else's. */
-  async #lastWrite(writer: string): Promise<Position | null> {
-    const row = await firstOf(changesBack(this.#storage.model, { requestText: writer }));
-    return row === undefined ? null : positionOfRow(requireMeta(this.#storage.model), row.index);
-  }
-
-  #record(): StagedRollout | undefined {
-    return this.#storage.model.record('rollout', rolloutKey);
-  }
-
-  #named(id: string): StagedRollout {
-    const rollout = this.#record();
-    if (rollout?.id === id) return rollout;
-    throw new QuorateError('not-found', `there is no rollout ${id}`, { remedy: 'See `quorate rollout status`.' });
-  }
-
-  #planOf({ id, early }: StagedRollout): RolloutPlan {
-    const plan = this.#plan?.id === id ? this.#plan.plan : this.#storage.model.record('rolloutPlan', rolloutKey);
-    if (plan === undefined) throw new QuorateError('not-found', `the rollout ${id} has ended`);
-    this.#plan = { id, plan };
-    return withCanaries(plan, early);
+  /** The time from which the loss of a router says nothing about the change, on the monotonic clock. */
+  async #pausedSinceMs(rollout: StagedRollout): Promise<number> {
+    // A new leader has not seen the driver, but knows when the stage was written.
+    const writtenAt = (await this.#store.lastWriteAt(writerOf(rollout))) ?? rollout.startedAt;
+    const writtenAtMs = this.#clock.monotonicMs() - (this.#clock.now() - writtenAt);
+    return pauseStartOf(rollout, Math.max(writtenAtMs, this.#judge.drivenAtMs));
   }
 
   #writesOf({ schemas, write, by }: LeaderContext, rollout: StagedRollout): StageWrites {
     const deps = { model: this.#storage.model, schemas, write };
-    return new StageWrites(deps, rollout, this.#planOf(rollout), { at: this.#clock.now(), by });
+    return new StageWrites(deps, rollout, this.#store.planOf(rollout), { at: this.#clock.now(), by });
   }
 
   #inTurn<Result>({ replica }: LeaderContext, work: () => Promise<Result>): Promise<Result> {
     return this.#queue.run(() => readBarrier(replica).then(work));
-  }
-
-  #update(leading: LeaderContext, rollout: StagedRollout, changes: Partial<StagedRollout>): Promise<StagedRollout> {
-    return this.#put(leading, { ...rollout, ...changes, revision: rollout.revision + 1 }, null);
-  }
-
-  async #put({ replica }: LeaderContext, rollout: StagedRollout, plan: RolloutPlan | null): Promise<StagedRollout> {
-    const before = this.#record();
-    const entry = await propose(unlessPaused(replica, this.#storage.model), { type: 'rollout.put', rollout, plan });
-    if (entry.outcome.type !== 'rollout') throw refusalOf(entry.outcome);
-    const stored = this.#named(rollout.id);
-    const event = rolloutEventOf(before, stored);
-    if (event !== null)
-      this.#events.cluster(event.type, {
-        index: entry.index,
-        rollout: { id: stored.id, stage: stored.stage, stages: stored.stages.length },
-        message: event.message,
-      });
-    return stored;
   }
 }
 

@@ -174,7 +174,7 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
       fleetSize:
         given.filter(({ state }) => state.type !== 'offline').length +
         later.filter(({ presence }) => presence === 'able').length,
-      illAhead: later.filter(({ isHealthy, condition }) => !isHealthy && !condition.wasUnhealthy).length,
+      illAhead: later.filter(({ isHealthy, condition }) => !isHealthy && !condition.wasUnhealthy).map(({ id }) => id),
       silent: [],
       onlineAtStart: 0,
       latest: run.latest,

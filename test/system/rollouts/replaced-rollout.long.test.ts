@@ -76,5 +76,5 @@ test.serial('a promotion warns of routers that have become unhealthy without the
   await quorate(`apply -f ${fleet(95)} --stages @edge-1 --bake 1ms --until-stage 1`);
   dead.set('edge-3', [90]);
   await eventually(async () => (await leader()).routers.unhealthy?.count === 1, { what: 'an unhealthy router' });
-  t.regex((await quorate('rollout promote --yes')).stderr, /may harm routers that do not have it: 1 unhealthy/);
+  t.regex((await quorate('rollout promote --yes')).stderr, /may have harmed other routers: 1 unhealthy .*edge-3/);
 });

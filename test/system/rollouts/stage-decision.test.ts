@@ -1,10 +1,6 @@
 /** What the leader does with a stage, for each state of its routers. */
 import test from 'ava';
 import { outcomeText } from '../../../messaging/rules/rollout/reports.js';
-import { watchedAfterPause, watchedAtStart } from '../../../node/server/rollouts/cut-off.js';
-import { conditionsBefore } from '../../../node/server/rollouts/replacement.js';
-import { firstStage } from '../../support/reports.js';
-import { reporting } from './plan-fixtures.js';
 import { type Fleet, type Given, stageOf, timeoutMs } from './stage-fixtures.js';
 
 /** Lets time pass until the leader takes a step. `late` marks a step that has to wait for a timeout. */
@@ -354,6 +350,8 @@ test('the progress names the routers that are no evidence', (t) => {
     textOf({ rollout: last, start: { sick: 'c', rejects: 'd', offline: 'e' } }),
     '2 applied, 1 unhealthy as before (c: down), 1 rejecting as before (d: bad at 0), 1 offline (e)',
   );
+  t.is(textOf({ start: { sick: 'e' } }, { sick: 'bez' }), '1 applied, 2 unhealthy without the change (b, z)');
+  t.is(textOf({ rollout: last }, { sick: 'z' }), '5 applied, 1 pending (z), 1 unhealthy without the change (z)');
   t.is(textOf({}, { silent: 'z' }), '1 applied, 1 silent without the change (z)');
   t.is(
     textOf({ rollout: last, start: { sick: 'e' } }, { offline: 'e' }),
@@ -397,20 +395,7 @@ test('routers that return in time let the stage pass', (t) => {
   t.is(at(timeoutMs - 1, { silent: 'b' }).state, 'baking');
 });
 
-test('a large fleet is watched through a sample, without the routers that left during a pause', (t) => {
-  const fleet = Array.from({ length: 5_000 }, (_, at) => ({ id: `r${at}`, presence: 'online' }) as const);
-  const watched = watchedAfterPause(watchedAtStart(fleet), [{ id: 'r0', presence: 'offline' }]);
-  t.deepEqual([watched?.count, watched?.routers[0], watched?.routers.at(-1)], [1_000, 'r5', 'r4995']);
-});
-
-test('a replacement must end the indirect harm of the rollout that it replaces', (t) => {
-  const abandoned = { ...firstStage, unhealthy: ['e'], onlineAtStart: { count: 6, routers: [...'abcdez'] } };
-  const plan = { stages: [['a'], [...'bcde']], writes: [] };
-  const reports = [...'bcde'].map((id) => ({ id, applied: { ...reporting, health: { healthy: false } } }));
-  const rollout = conditionsBefore({ rollout: abandoned, plan }, reports);
-  t.deepEqual(rollout.healthyElsewhere, [...'bcd']);
-  t.is(outcomeOf({ rollout, start: { silent: 'bcde' } }, {}), 'late undo');
-  t.is(outcomeOf({ rollout, start: { silent: 'bcde' } }, { silent: '' }), 'pass');
-  t.is(outcomeOf({ rollout: { ...rollout, ...last }, start: { sick: 'bcde' } }, {}), 'undo');
-  t.is(outcomeOf({ rollout: { ...rollout, ...last }, start: { sick: 'bcde' } }, { sick: 'e' }), 'pass');
+test('a replacement that watches the victims of an abandoned rollout passes only if they return', (t) => {
+  const given = { rollout: { onlineAtStart: { count: 6, routers: [...'abcdez'] } }, start: { silent: 'bcde' } };
+  t.deepEqual([outcomeOf(given, {}), outcomeOf(given, { silent: '' })], ['late undo', 'pass']);
 });

@@ -111,6 +111,14 @@ test('a promotion is judged before its dialog, at the confirmation, and by the l
   t.regex(frameOf(late), /not done[\s\S]*health check fails on edge-1[\s\S]*Abort the rollout/u);
 });
 
+test('the screen names routers that have fallen ill without the change, and a promotion warns of them', (t) => {
+  const view = structuredClone(stagedView);
+  Object.assign(view.progress?.routers ?? {}, { fallenIll: { count: 1, routers: ['edge-7'] } });
+  t.regex(frameOf(watching(view)), /left; 1 unhealthy without the change \(edge-7\)/u);
+  t.regex(frameOf(beginRolloutAction(watching(view), 'promote')[0]), /may have harmed other routers: 1 unhealthy/u);
+  t.notRegex(frameOf(beginRolloutAction(watching(), 'promote')[0]), /may have harmed/u);
+});
+
 test('the undo key does nothing on the Rollout tab once the rollout has ended', (t) => {
   const ended = (['undone', 'completed'] as const).map((state) => afterRollout({ state }));
   for (const state of [...ended, healthyState()]) {

@@ -8,7 +8,7 @@ import { patchOf } from '../../../model-files/formats/entity-document.js';
 import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
 import { servingStatus } from '../../../presentation/rejections.js';
-import { causeText, sparedText, undoneText } from '../../../presentation/stages.js';
+import { causeText, indirectHarmWarnings, sparedText, undoneText } from '../../../presentation/stages.js';
 import type { Action } from '../../key-bindings.js';
 import { edited } from '../input/moves.js';
 import { flash, flashed, goTo, unconfirmed } from '../input/navigation.js';
@@ -100,7 +100,8 @@ export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'a
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
   const refusal = type === 'promote' ? shownRefusal(state) : null;
   if (refusal !== null) return [flash(state, 'warn', refusal.message, refusal.remedy), []];
-  return [opening(state, { type, rollout }, { step: 'shown' })[0], []];
+  const warnings = type === 'promote' ? indirectHarmWarnings(state.rollout.staged?.progress) : [];
+  return [opening(state, { type, rollout, warnings }, { step: 'shown' })[0], []];
 }
 
 /** Judges a promotion by the reports on the screen. A leader of 0.4.0 does not judge it again when it writes. */

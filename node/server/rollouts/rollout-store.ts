@@ -1,0 +1,81 @@
+/** Reads the rollout's record and plan from the model, writes them through the log, and publishes their events. */
+
+import { rolloutEventOf } from '../../../messaging/rules/rollout/events.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Position } from '../../../messaging/wire/position.js';
+import type { RolloutPlan, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import { unlessPaused } from '../../member/callers/pause.js';
+import { propose, refusalOf, requireMeta } from '../../member/callers/requests.js';
+import type { Replica } from '../../member/replica.js';
+import { type ModelStore, positionOfRow, rolloutKey } from '../../model/index.js';
+import { changesBack, firstOf } from '../changes/past-changes.js';
+import type { EventPublisher } from '../publish/events.js';
+import { withCanaries } from './participants.js';
+
+interface Leader {
+  readonly replica: Replica;
+}
+
+export class RolloutStore {
+  readonly #storage: { readonly model: ModelStore };
+  readonly #events: Pick<EventPublisher, 'cluster'>;
+  #plan: { readonly id: string; readonly plan: RolloutPlan } | undefined;
+
+  constructor(storage: { readonly model: ModelStore }, events: Pick<EventPublisher, 'cluster'>) {
+    this.#storage = storage;
+    this.#events = events;
+  }
+
+  /** The unfinished rollout, or else the most recent one. */
+  current(): StagedRollout | undefined {
+    return this.#storage.model.record('rollout', rolloutKey);
+  }
+
+  /** @throws QuorateError `not-found` */
+  named(id: string): StagedRollout {
+    const rollout = this.current();
+    if (rollout?.id === id) return rollout;
+    throw new QuorateError('not-found', `there is no rollout ${id}`, { remedy: 'See `quorate rollout status`.' });
+  }
+
+  /** Routers that have gone early are in the stage that they joined. @throws QuorateError `not-found` */
+  planOf({ id, early }: StagedRollout): RolloutPlan {
+    const plan = this.#plan?.id === id ? this.#plan.plan : this.#storage.model.record('rolloutPlan', rolloutKey);
+    if (plan === undefined) throw new QuorateError('not-found', `the rollout ${id} has ended`);
+    this.#plan = { id, plan };
+    return withCanaries(plan, early);
+  }
+
+  /** Position of the newest write of the rollout or of its undo. The model's newest change may be somebody else's. */
+  async lastWrite(writer: string): Promise<Position | null> {
+    const row = await this.#lastRow(writer);
+    return row === undefined ? null : positionOfRow(requireMeta(this.#storage.model), row.index);
+  }
+
+  async lastWriteAt(writer: string): Promise<number | undefined> {
+    return (await this.#lastRow(writer))?.at;
+  }
+
+  update(leader: Leader, rollout: StagedRollout, changes: Partial<StagedRollout>): Promise<StagedRollout> {
+    return this.put(leader, { ...rollout, ...changes, revision: rollout.revision + 1 }, null);
+  }
+
+  async put({ replica }: Leader, rollout: StagedRollout, plan: RolloutPlan | null): Promise<StagedRollout> {
+    const before = this.current();
+    const entry = await propose(unlessPaused(replica, this.#storage.model), { type: 'rollout.put', rollout, plan });
+    if (entry.outcome.type !== 'rollout') throw refusalOf(entry.outcome);
+    const stored = this.named(rollout.id);
+    const event = rolloutEventOf(before, stored);
+    if (event !== null)
+      this.#events.cluster(event.type, {
+        index: entry.index,
+        rollout: { id: stored.id, stage: stored.stage, stages: stored.stages.length },
+        message: event.message,
+      });
+    return stored;
+  }
+
+  #lastRow(writer: string) {
+    return firstOf(changesBack(this.#storage.model, { requestText: writer }));
+  }
+}

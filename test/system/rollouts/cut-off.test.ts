@@ -1,0 +1,73 @@
+/** Which routers a rollout watches for silence. Each letter is a router. */
+import test from 'ava';
+import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import {
+  pauseStartOf,
+  watchedAfterPause,
+  watchedAtStart,
+  watchedByReplacement,
+} from '../../../node/server/rollouts/cut-off.js';
+import { firstStage } from '../../support/reports.js';
+
+const activeAtMs = 5_000;
+const soonMs = activeAtMs + firstStage.bakeMs - 1;
+const laterMs = soonMs + 1;
+const onlineAtStart = { count: 5, routers: [...'abcde'] };
+const plan = { stages: [['a'], [...'bcd'], ['e']], writes: [] };
+const running = { ...firstStage, stages: [1, 3, 1], onlineAtStart };
+const paused = { passed: 1, drive: { timeoutMs: 1, untilStage: 1 } };
+
+const reportsWith = (silent: string, lostAtMs: number) =>
+  onlineAtStart.routers.map((id) =>
+    silent.includes(id)
+      ? ({ id, presence: 'offline', isSilent: true, heardAt: lostAtMs } as const)
+      : ({ id, presence: 'online', heardAt: laterMs } as const),
+  );
+
+test('a large fleet is watched through an even sample', (t) => {
+  const fleet = Array.from({ length: 5_000 }, (_, at) => ({ id: `r${at}`, presence: 'online' }) as const);
+  const watched = watchedAtStart(fleet);
+  t.deepEqual([watched?.count, watched?.routers[1], watched?.routers.at(-1)], [1_000, 'r5', 'r4995']);
+});
+
+const resumptions: readonly [title: string, Partial<StagedRollout>, lostAtMs: number, watched: string][] = [
+  ['forgets the routers that were lost in a pause', paused, soonMs, 'ae'],
+  ['forgets those that were lost long after its driver', {}, laterMs, 'ae'],
+  ['watches those that were lost within a bake time of its driver', {}, soonMs, 'abcde'],
+];
+
+for (const [title, given, lostAtMs, watched] of resumptions)
+  test(`a resumed rollout ${title}`, (t) => {
+    const sinceMs = pauseStartOf({ ...running, ...given }, activeAtMs);
+    t.deepEqual(watchedAfterPause(onlineAtStart, reportsWith('bcd', lostAtMs), sinceMs), {
+      count: 5,
+      routers: [...watched],
+    });
+  });
+
+const replacements: readonly [
+  title: string,
+  Partial<StagedRollout>,
+  silent: string,
+  lostAtMs: number,
+  awaits: boolean,
+][] = [
+  ['that the abandoned rollout has cut off', {}, 'bcd', soonMs, true],
+  ['that it had cut off before their stage', { stage: 2, offline: [...'bcd'] }, 'bcd', soonMs, true],
+  ['that have closed since', {}, 'bcd', laterMs, false],
+  ['that are a minority', {}, 'bc', soonMs, false],
+  ['that had the abandoned data', { stage: 2 }, 'bcd', soonMs, false],
+  ['if the rollout stands still', { halted: 'failed' }, 'bcd', soonMs, false],
+  ['if an earlier release began the rollout', { onlineAtStart: undefined }, 'bcd', soonMs, false],
+];
+
+for (const [title, given, silent, lostAtMs, awaits] of replacements)
+  test(`a replacement ${awaits ? 'awaits' : 'does not await'} silent routers ${title}`, (t) => {
+    const rollout = { ...running, ...given };
+    const watched = watchedByReplacement(
+      { rollout, plan },
+      reportsWith(silent, lostAtMs),
+      pauseStartOf(rollout, activeAtMs),
+    );
+    t.deepEqual(watched, awaits ? onlineAtStart : undefined);
+  });
