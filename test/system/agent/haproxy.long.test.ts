@@ -109,6 +109,7 @@ step('a site value changes only its site', async (t) => {
 step('a certificate fails the check without its key, and takes one reload with it', async (t) => {
   const { said } = await apply([berlin.config('second', 'first')], '--wait');
   t.regex(said, /check failed.*private key/);
+  await reports(/"step": ?"check"/);
   t.like(await apply([berlin.config('second')], '--wait'), { code: 0 });
   t.deepEqual(await berlin.answersUntil('second blue berlin'), ['first blue berlin']);
   t.is(berlin.reloads(), 2);

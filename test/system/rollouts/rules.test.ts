@@ -51,6 +51,13 @@ test('a troubled router is harmed only by a rejection that its earlier fault doe
     const report = { ...reportOf(now, isHealthy), verdict, isSettled: true, hasTime: true };
     t.is(stateOf(conditionsIn({ ...begun, ...recorded })('a'), report).type, expected, now[0].reason);
   }
+
+  const rejection = of('web', 'reload is not possible');
+  const verdict = { state: 'rejected', rejection, final: true } as const;
+  const applied = { ...reportOf([rejection], false).applied, ignoresOtherTypes: undefined };
+  const sick = conditionsIn({ ...firstStage, unhealthy: ['a'] })('a');
+  const state = stateOf(sick, { presence: 'online', applied, verdict, isSettled: true, hasTime: true });
+  t.is(state.type, 'harmed', 'only the wording of an agent is read');
 });
 
 test('a rollout of 0.6.0 keeps what it has recorded of its unhealthy routers', (t) => {

@@ -200,6 +200,7 @@ const table: readonly [title: string, Given, now: Fleet, outcome: string][] = [
   ['all may say goodbye', {}, { offline: 'bcdez' }, 'pass'],
   ['or have been silent before', { start: { silent: 'bcdez' } }, {}, 'pass'],
   ['one silent router is never most', { stages: 'a' }, { silent: 'z' }, 'pass'],
+  ['even if no other was online', { stages: 'a', start: { offline: 'a' } }, { offline: '', silent: 'z' }, 'pass'],
   [
     'a pause does not count',
     { rollout: { passed: 1, drive: { timeoutMs, untilStage: 1 } } },
@@ -381,6 +382,19 @@ test('a halt waits for further reports of the same harm, and the stage stays fai
     return [at(0, { sick: 'a' }), at(500, later), at(1_000, later)].map(({ step }) => step.type).join();
   };
   t.deepEqual([stepsWith({ sick: 'ab' }), stepsWith({})], ['wait,undo,undo', 'wait,wait,halt']);
+});
+
+test('a halt does not wait if routers need the change in any case', (t) => {
+  t.is(stageOf({ rollout: { ...last, replaced }, atStage: { sick: 'e' } })(0, { sick: 'a' }).step.type, 'halt');
+});
+
+test('an ill router is background only if another one vouches for its data', (t) => {
+  const backgroundWith = (sites: string, excused: string) => {
+    const rollout = { ...last, tolerate: '1', excused: [...excused].map((router) => ({ router })) };
+    const at = stageOf({ rollout, sites, atStage: { sick: 'e' } });
+    return at(timeoutMs / 2, { sick: 'e', pending: 'e' }).routers.background?.count ?? 0;
+  };
+  t.deepEqual([backgroundWith('de', ''), backgroundWith('e', ''), backgroundWith('de', 'd')], [1, 0, 0]);
 });
 
 test('a background router that has recovered is judged like any other', (t) => {
