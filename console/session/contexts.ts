@@ -101,14 +101,19 @@ export function changeContexts<Changed extends Contexts>(
   });
 }
 
-/**
- * Adds or replaces a context. If no context is in use, this one is selected. Returns the name of the context in use.
- */
+/** Adds or replaces a context. If no context is in use, this one is selected. */
+export function withEntry({ current, byName }: Contexts, name: string, context: Context) {
+  return { current: current ?? name, byName: { ...byName, [name]: context } };
+}
+
+/** Adds or replaces a context in the file, and returns the name of the context in use. */
 export function storeContext(path: string, name: string, context: Context): string {
-  return changeContexts(path, ({ current, byName }) => ({
-    current: current ?? name,
-    byName: { ...byName, [name]: context },
-  })).current;
+  return changeContexts(path, (contexts) => withEntry(contexts, name, context)).current;
+}
+
+/** Whether the context trusts the certificate authority of this key folder. */
+export function isOfStore(context: Context, store: { readonly authorityFile: string }): boolean {
+  return context['tls.caFile'] === store.authorityFile;
 }
 
 /**

@@ -13,7 +13,7 @@ import {
   contextsPath,
   labelSchema,
   readContexts,
-  storeContext,
+  withEntry,
 } from '../../session/contexts.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
 import { type Column, tableLines } from '../../terminal/table.js';
@@ -106,15 +106,16 @@ const addCommand = defineCommand({
     if (args.some((word) => /^(?:-c|--config)(?:=|$)/.test(word)))
       out.warn('a context takes nothing from --config; give the servers with --nats, and the credentials as options');
     const path = contextsPath(env);
-    const contexts = readContexts(path);
-    if (Object.hasOwn(contexts.byName, values.name) && !values.replace)
-      throw usageError(`there is a context ${values.name} already`, 'Give --replace to replace it.');
     const context = {
       ...contextFrom(values),
       ...(values.nats === undefined && recordedServers(env)),
       ...markFrom(values),
     };
-    const current = storeContext(path, values.name, context);
+    const { current } = changeContexts(path, (contexts) => {
+      if (Object.hasOwn(contexts.byName, values.name) && !values.replace)
+        throw usageError(`there is a context ${values.name} already`, 'Give --replace to replace it.');
+      return withEntry(contexts, values.name, context);
+    });
     out.result(
       { name: values.name, current: current === values.name, context },
       () => `Context ${values.name} is saved in ${path}${current === values.name ? ', and is now in use' : ''}.`,

@@ -1,10 +1,9 @@
 /** `quorate auth` chooses its cluster by a key folder, whatever context or cluster name is selected. */
-import { resolve } from 'node:path';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { serversOf } from '../../auth/deployment.js';
 import { AuthStore } from '../../auth/store.js';
-import { contextsPath, readContexts } from '../../session/contexts.js';
+import { contextsPath, isOfStore, readContexts } from '../../session/contexts.js';
 import { folderSetting, reachSetting } from '../flags/deployment.js';
 import { clientSettings } from './common.js';
 import { resolveSettings, type Sources, sourceOf } from './resolve.js';
@@ -31,7 +30,7 @@ function targetIn(sources: Sources, selected: Sources): FolderTarget {
   const deployment = store.read();
   const [context] =
     Object.entries(readContexts(contextsPath(sources.env)).byName).find(
-      ([, each]) => each.cluster === deployment.cluster && each['tls.caFile'] === resolve(store.authorityFile),
+      ([, each]) => each.cluster === deployment.cluster && isOfStore(each, store),
     ) ?? [];
   const nats = shellOption('nats', (servers ?? serversOf(deployment)).join(','));
   const options =

@@ -8,7 +8,10 @@ import { settingsOf } from './clusters.js';
 import { clientSettings } from './common.js';
 import { authoritiesIn, isSameSet, type Route } from './route.js';
 
-/** Removes the variables that describe another cluster. As in `settingsOf`, the secrets and `insecure` still apply. */
+/**
+ * Removes the variables that describe another cluster, and keeps the secrets. The result is for whole commands, so unlike
+ * `settingsOf`, this also keeps QUORATE_INSECURE and the variables that do not concern the connection.
+ */
 export function withoutConnection(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const { password: _password, token: _token, insecure: _insecure, ...choosing } = clientSettings;
   const names = Object.values(choosing).map((setting) => setting.env);

@@ -12,7 +12,7 @@ import { isUnicast } from '../../auth/host.js';
 import { openKeys, operatorMode } from '../../auth/keys.js';
 import { type HostsPlan, readHostsPlan } from '../../auth/plan-file.js';
 import type { AuthStore } from '../../auth/store.js';
-import { type Context, contextsPath, readContexts, storeContext } from '../../session/contexts.js';
+import { contextsPath, isOfStore, readContexts, storeContext } from '../../session/contexts.js';
 import type { ClientSettings } from '../../session/session.js';
 import { type CommandContext, inTarget, usageError } from '../../terminal/context.js';
 import type { Output } from '../../terminal/output.js';
@@ -50,8 +50,6 @@ export function warnOfAuthority(out: Output, store: AuthStore): void {
 export const admin = { role: 'operator', name: 'admin', access: 'admin' } as const;
 
 type Environment = Pick<CommandContext, 'env'>;
-
-const isOfStore = (context: Context, store: AuthStore): boolean => context['tls.caFile'] === store.authorityFile;
 
 /** @throws QuorateError `already-exists` if a context of this name leads to another deployment. */
 export function refuseForeignContext({ env }: Environment, store: AuthStore, cluster: string): void {

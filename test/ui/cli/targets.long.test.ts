@@ -1,10 +1,12 @@
 /** With two clusters of one name, a command and its suggestions act on the chosen one, however it was chosen. */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import test from 'ava';
 import { settingsOf } from '../../../console/cli/config/clusters.js';
 import { splitWords } from '../../../console/local/split-words.js';
 import { suggestedCommands } from '../../../console/presentation/suggested-commands.js';
+import { contextsPath, readContexts, storeContext } from '../../../console/session/contexts.js';
 import { callQuorate, callWorkflow } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { runQuorate } from '../../support/process.js';
@@ -123,6 +125,29 @@ test.serial('contexts that are added at the same time are all kept, and no other
   );
   t.is((await run('quorate context use constructor')).code, 2);
   t.regex((await run(`quorate context add f -c ${home}/staging.yaml --cluster edge`)).text, /nothing from --config/);
+});
+
+test.serial('a context is refused if another command adds its name just before it gets the lock', async (t) => {
+  const env = { XDG_CONFIG_HOME: temporaryDirectory('contexts') };
+  const path = contextsPath(env);
+  const original = fs.mkdirSync;
+  const replaceMkdir = (replacement: typeof original): void => {
+    Object.assign(fs, { mkdirSync: replacement });
+    syncBuiltinESMExports();
+  };
+  t.teardown(() => replaceMkdir(original));
+  // Real processes rarely meet in this short interval.
+  replaceMkdir(((folder, options) => {
+    if (folder === `${path}.lock`) {
+      replaceMkdir(original);
+      storeContext(path, 'same', { cluster: 'first' });
+    }
+    return original(folder, options);
+  }) as typeof original);
+  const { code, stderr } = await callQuorate(['context', 'add', 'same', '--cluster', 'second'], { env });
+  t.is(code, 2);
+  t.regex(stderr, /there is a context same already/);
+  t.deepEqual(readContexts(path).byName, { same: { cluster: 'first' } });
 });
 
 test.serial('auth warns if its key folder is not that of the selected cluster', async (t) => {
