@@ -3,7 +3,7 @@
 import { judgeHealth } from '../../messaging/rules/health/judge.js';
 import { type ClusterFacts, configurationOf, heard, membershipIn } from '../../messaging/rules/health/members.js';
 import { spareVoters, spareVotersWithout } from '../../messaging/rules/health/voters.js';
-import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
+import { fail, ok, warn, withVariant } from '../../messaging/rules/operations/finding.js';
 import { hasServerFault } from '../../messaging/rules/operations/server-versions.js';
 import { listed, plural } from '../../messaging/util/words.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
@@ -30,14 +30,10 @@ export function keyLossFindings({ id, statuses, unreachable, revoked, remedy }: 
     return [warn('cluster-heard', sentence, 'Check `quorate status`; use --nats to try other addresses.')];
   }
   const own = statuses.find(({ node }) => node === id);
-  if (own?.state === 'standalone')
-    return [
-      fail(
-        'quorum-remains',
-        `${id} is a standalone controller: without its key, the routers have no controller.`,
-        remedy,
-      ),
-    ];
+  if (own?.state === 'standalone') {
+    const sentence = `${id} is a standalone controller: without its key, the routers have no controller.`;
+    return [withVariant('standalone', fail('quorum-remains', sentence, remedy))];
+  }
   const facts = factsOf(statuses);
   const configuration = configurationOf(facts)?.configuration ?? null;
   const membership = membershipIn(configuration, id);
@@ -58,9 +54,8 @@ export function keyLossFindings({ id, statuses, unreachable, revoked, remedy }: 
     return [stays, ok('quorum-remains', `The others keep the quorum, and survive ${plural(spare, 'more failure')}.`)];
   const unable = configuration.voters.filter((voter) => voter !== id && !able.includes(voter));
   const before = unable.length === 0 ? '' : `Bring back or remove ${listed(unable)} to restore the quorum first. `;
-  return [
-    fail('quorum-remains', `Without ${id}, the cluster would have no quorum and accept no writes.`, before + remedy),
-  ];
+  const sentence = `Without ${id}, the cluster would have no quorum and accept no writes.`;
+  return [withVariant(`unable:${unable.join()}`, fail('quorum-remains', sentence, before + remedy))];
 }
 
 /**

@@ -9,7 +9,7 @@ import {
   spareVoters,
   spareVotersWithout,
 } from '../../messaging/rules/health/voters.js';
-import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
+import { fail, ok, warn, withVariant } from '../../messaging/rules/operations/finding.js';
 import { inOrder } from '../../messaging/util/words.js';
 import { toQuorateError } from '../../messaging/wire/errors.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
@@ -22,7 +22,7 @@ export const downtimeAdvice = 'To continue although writes may stop, give --acce
 /** Turns a refusal into a warning if the operator has given --accept-downtime. */
 export function withAcceptedDowntime(finding: Finding, acceptsDowntime: boolean): Finding {
   return acceptsDowntime && finding.outcome === 'fail'
-    ? warn(finding.check, finding.sentence, 'Writes may stop.')
+    ? withVariant('accepted-downtime', warn(finding.check, finding.sentence, 'Writes may stop.'))
     : finding;
 }
 
@@ -69,9 +69,15 @@ export function quorumFinding(
   if (configuration === undefined) return ok(check, 'no controller that answers is a member of a cluster');
   const voters = [...new Set(majoritiesOf(configuration).flat())];
   if (voters.every((voter) => voter === id))
-    return warn(check, `${id} is the only voter, so writes stop while it is down`, 'Three hosts avoid that.');
+    return withVariant(
+      'only-voter',
+      warn(check, `${id} is the only voter, so writes stop while it is down`, 'Three hosts avoid that.'),
+    );
   if (spareVoters(configuration, (voter) => able.includes(voter)) < 0)
-    return warn(check, 'the cluster has already lost its quorum', '`quorate status` says what to do.');
+    return withVariant(
+      'quorum-lost',
+      warn(check, 'the cluster has already lost its quorum', '`quorate status` says what to do.'),
+    );
   if (stopsLastServer)
     return fail(check, 'this host has the only NATS server that answers', `Start the others first. ${downtimeAdvice}`);
   if (spareVotersWithout(configuration, id, (voter) => able.includes(voter), statuses) >= 0)

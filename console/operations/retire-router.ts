@@ -3,7 +3,7 @@
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { referencesOf } from '../../messaging/rules/model/rules.js';
 import { worseFindings } from '../../messaging/rules/operations/confirmed-plan.js';
-import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
+import { fail, ok, warn, withVariant } from '../../messaging/rules/operations/finding.js';
 import { isValidKey, listKeys } from '../../messaging/rules/registers/key-register.js';
 import { keysOfRouter, retiredTag } from '../../messaging/rules/registers/revocation.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
@@ -116,9 +116,7 @@ async function findingsOf(client: ApiClient, access: Access | null, id: string):
           `Policies refer to it: ${listed([...referring.slice(0, 3), ...more])}.`,
           `Remove @${id} from them first. To cut the router off now: \`quorate auth revoke router ${shellOperands(id, access === null ? '' : flagsOf(access).dirAndNats)}\`.`,
         ),
-    presence?.online === true
-      ? warn('not-online', 'It is online.', access === null ? await stopAdvice(client) : 'It will be cut off.')
-      : ok('not-online', 'It is not online.'),
+    presence?.online === true ? await onlineFinding(client, access) : ok('not-online', 'It is not online.'),
     ...(losesKeys
       ? [fail('key-revoked', '`quorate auth` manages its key, which would stay valid.', 'Leave out --keep-key.')]
       : []),
@@ -126,11 +124,14 @@ async function findingsOf(client: ApiClient, access: Access | null, id: string):
 }
 
 /** A rollout takes a router that stops for a failure, unless that router is already retired. */
-async function stopAdvice(client: ApiClient): Promise<string> {
+async function onlineFinding(client: ApiClient, access: Access | null): Promise<Finding> {
+  const online = (remedy: string): Finding => warn('not-online', 'It is online.', remedy);
+  if (access !== null) return online('It will be cut off.');
   const { rollout } = await client.request('status.get', {}, { node: 'leader' });
-  return rollout === undefined
-    ? 'Stop it first, or it will reappear.'
-    : 'Retire it before you stop it, or the unfinished rollout may be undone. If it reappears, retire it again once it has stopped.';
+  if (rollout === undefined) return online('Stop it first, or it will reappear.');
+  const remedy =
+    'Retire it before you stop it, or the unfinished rollout may be undone. If it reappears, retire it again once it has stopped.';
+  return withVariant('during-rollout', online(remedy));
 }
 
 function hasKeyIn({ deployment }: Access, id: string): boolean {

@@ -41,13 +41,15 @@ export function aimedText(text: string, aim: Aim | undefined): string {
   }, text);
 }
 
+/** As in "run `quorate check nats` on its host". Remedies, also those of released controllers, have no field for this. */
+const isForAnotherHost = (textAfterCommand: string): boolean => textAfterCommand.startsWith('` on ');
+
 function aimedWords({ words }: SuggestedCommand, after: string, aim: Aim): readonly string[] {
   const known = aim.commands
     .filter(({ path }) => ['quorate', ...path].every((word, at) => words[at] === word))
     .sort((a, b) => b.path.length - a.path.length)[0];
   if (known === undefined || known.connectionFlags.length === 0) return words;
-  // As in "run `quorate check nats` on its host".
-  if (known.readsHostConfig && after.startsWith('` on ')) return words;
+  if (known.readsHostConfig && isForAnotherHost(after)) return words;
   const optionsEnd = [...words, '--'].findIndex((word) => /^(?:--|[|<>]|&&)$/.test(word));
   const own = words.slice(0, optionsEnd);
   const isOurs = (word: string, at: number): boolean =>

@@ -123,8 +123,10 @@ type Log = Pick<Survivor, 'node' | 'lastTerm' | 'lastIndex'>;
 export function survivorDifferences(shown: readonly Log[], now: readonly Log[]): readonly string[] {
   const text = ({ node, lastTerm, lastIndex }: Log) =>
     `${node} survives with a log up to index ${lastIndex} of term ${lastTerm}`;
+  const wasShown = ({ node, lastTerm, lastIndex }: Log) =>
+    shown.some((each) => each.node === node && each.lastTerm === lastTerm && each.lastIndex === lastIndex);
   return [
-    ...now.map(text).filter((each) => !shown.map(text).includes(each)),
+    ...now.filter((each) => !wasShown(each)).map(text),
     ...shown.flatMap(({ node }) => (now.some((each) => each.node === node) ? [] : `${node} is no longer reachable`)),
   ];
 }

@@ -5,6 +5,7 @@
  */
 
 import { effectDifferences, worseFindings } from '../../../messaging/rules/operations/confirmed-plan.js';
+import { fromLeader } from '../../../messaging/rules/operations/finding.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding, KeyParameters, OperationPlan } from '../../../messaging/wire/schemas/operations.js';
@@ -65,7 +66,7 @@ export async function planKeyLoss(
     : plan;
   return {
     parameters,
-    findings: mergeFindings(own, plan.findings),
+    findings: mergeFindings(own, plan.findings.map(fromLeader)),
     operation,
     again: () => planKeyLoss(context, access, wanted),
   };

@@ -2,7 +2,7 @@
 
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { withRenewalIn } from '../../../messaging/nats/authority-renewal.js';
-import { fail, warn } from '../../../messaging/rules/operations/finding.js';
+import { fail, fromLeader, warn, withVariant } from '../../../messaging/rules/operations/finding.js';
 import { inOrder, plural } from '../../../messaging/util/words.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
@@ -109,10 +109,13 @@ export async function findingsOf(
   }
   if (isStandalone(members, first.id)) {
     const sentence = `${first.id} is standalone, so it pauses while it restarts, and accepts no writes`;
-    return [...findings, warn('quorum-without-it', sentence, 'Routers keep their model meanwhile.')];
+    return [
+      ...findings,
+      withVariant('standalone', warn('quorum-without-it', sentence, 'Routers keep their model meanwhile.')),
+    ];
   }
   const plan = await planRestart(session, first.id, target === null);
-  if (plan.before.voters > plan.before.quorum) return [...findings, ...plan.findings];
+  if (plan.before.voters > plan.before.quorum) return [...findings, ...plan.findings.map(fromLeader)];
   const sentence = `a cluster of ${plural(plan.before.voters, 'voter')} loses its quorum during a restart`;
   return [...findings, fail('quorum-without-it', sentence, `Add hosts first, or ${manualProcedure}`)];
 }

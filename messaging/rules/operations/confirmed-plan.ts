@@ -8,6 +8,7 @@ import {
   type OperationPlan,
   operationPlanSchema,
 } from '../../wire/schemas/operations.js';
+import { variantOf } from './finding.js';
 
 /** The checks of a restore that become worse while clients write. */
 const writeChecks: readonly string[] = ['what-is-lost', 'routers-affected'];
@@ -51,11 +52,14 @@ export function planChangeOf({ code, details }: Pick<WireError, 'code' | 'detail
   return code === 'plan-changed' ? (planChangeSchema.safeParse(details).data ?? null) : null;
 }
 
-/** Describes the findings that are new, worse, or need another remedy. Sentences contain measurements, so they may differ. */
+/** Describes the findings that are new, worse, or of another variant. Their texts contain measurements, so they may differ. */
 export function worseFindings(shown: readonly Finding[], now: readonly Finding[]): readonly string[] {
-  const count = (findings: readonly Finding[], { check, outcome, remedy }: Finding): number =>
+  const count = (findings: readonly Finding[], like: Finding): number =>
     findings.filter(
-      (each) => each.check === check && each.remedy === remedy && severity(each.outcome) >= severity(outcome),
+      (each) =>
+        each.check === like.check &&
+        variantOf(each) === variantOf(like) &&
+        severity(each.outcome) >= severity(like.outcome),
     ).length;
   return now
     .filter((each) => each.outcome !== 'ok' && count(now, each) > count(shown, each))

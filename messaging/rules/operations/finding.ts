@@ -1,4 +1,4 @@
-/** Constructors for the result of a named check, one for each outcome. */
+/** Constructors for the result of a named check, one for each outcome, and the variants of a result. */
 import type { Finding } from '../../wire/schemas/operations.js';
 
 export const ok = (check: string, sentence: string): Finding => ({ check, outcome: 'ok', sentence, remedy: '' });
@@ -16,3 +16,19 @@ export const fail = (check: string, sentence: string, remedy: string): Finding =
   sentence,
   remedy,
 });
+
+/** A symbol, because findings are printed as JSON, and the variant is not part of that output. */
+const variantKey = Symbol('variant');
+type LocalFinding = Finding & { readonly [variantKey]?: string };
+
+/**
+ * Names the situation, for a check that has the same outcome in several. The confirmation of one variant does not cover
+ * another, so a variant must not contain a measurement.
+ */
+export const withVariant = (variant: string, finding: Finding): LocalFinding => ({ ...finding, [variantKey]: variant });
+
+export const variantOf = (finding: LocalFinding): string | undefined => finding[variantKey];
+
+/** Released leaders have no field for the operation that is in the way. Their remedy names it, and is compared whole. */
+export const fromLeader = (finding: Finding): Finding =>
+  finding.check === 'no-operation-running' ? withVariant(finding.remedy, finding) : finding;

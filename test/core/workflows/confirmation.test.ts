@@ -8,6 +8,7 @@ import {
   type ShownPlan,
   worseFindings,
 } from '../../../messaging/rules/operations/confirmed-plan.js';
+import { fromLeader, withVariant } from '../../../messaging/rules/operations/finding.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { inWords, workflows } from '../../../node/workflows/all.js';
 import { judgeCancel } from '../../../node/workflows/engine/control.js';
@@ -96,11 +97,21 @@ for (const [title, shown, now, ...verdicts] of rows)
     t.deepEqual([changeOf(shown, now, false), changeOf(shown, now, true)], verdicts);
   });
 
-test('local findings are worse if they are new, more frequent, or need another remedy', (t) => {
+test('local findings are worse if they are new, more frequent, or of another variant', (t) => {
   const warning = finding('a', 'warn');
-  t.deepEqual(worseFindings([warning], [{ ...warning, sentence: '12 ms' }, finding('b', 'ok')]), []);
-  for (const now of [[finding('a', 'fail')], [finding('b', 'warn')], [warning, warning], [finding('a', 'warn', 'x')]])
+  t.deepEqual(
+    worseFindings([warning], [{ ...warning, sentence: '12 ms', remedy: 'Wait 3 s.' }, finding('b', 'ok')]),
+    [],
+  );
+  for (const now of [[finding('a', 'fail')], [finding('b', 'warn')], [warning, warning], [withVariant('x', warning)]])
     t.not(worseFindings([warning], now).length, 0);
+  t.is(JSON.stringify(withVariant('x', warning)), JSON.stringify(warning));
+});
+
+test('a confirmation that overrides one running operation does not cover another', (t) => {
+  const running = (id: string) => [fromLeader(finding('no-operation-running', 'fail', `Wait for ${id}.`))];
+  t.is(worseFindings(running('a'), running('a')).length, 0);
+  t.is(worseFindings(running('a'), running('b')).length, 1);
 });
 
 test('a removal that was confirmed as 3 → 2 does not leave one voter, until that is confirmed', async (t) => {

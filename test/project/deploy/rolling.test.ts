@@ -13,7 +13,7 @@ import { hostOperatorCreds } from '../../../console/deploy/host-operator.js';
 import { newHostFinding } from '../../../console/deploy/new-host.js';
 import { readPackageFile } from '../../../console/deploy/package-file.js';
 import { firstPlan } from '../../../console/deploy/plan.js';
-import { quorumFinding } from '../../../console/deploy/quorum-check.js';
+import { quorumFinding, withAcceptedDowntime } from '../../../console/deploy/quorum-check.js';
 import { type HostFacts, RemoteHost } from '../../../console/deploy/remote-host.js';
 import {
   hostFinding,
@@ -27,6 +27,7 @@ import { recordRenewed, renewedHosts } from '../../../console/deploy/rolling/ren
 import { type Members, recoveryProblem } from '../../../console/deploy/rolling/restart.js';
 import { installThroughSsh, runSsh } from '../../../console/deploy/ssh.js';
 import { withRenewalIn } from '../../../messaging/nats/authority-renewal.js';
+import { worseFindings } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { gateToRaise } from '../../../node/server/leader/gate-keeper.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -161,6 +162,17 @@ test('a host must match the folder, and may be down only if it was named or left
   t.is(withServers(['ctrl1'], ['ctrl1']).outcome, 'ok', 'the new bundle replaces an expired certificate');
   t.is(withServers(['ctrl1'], []).outcome, 'fail');
   t.regex(withServers(['ctrl1', 'ctrl2'], ['ctrl1']).remedy, /quorate deploy plan/);
+});
+
+test('the confirmation of one warning about the quorum does not cover another', (t) => {
+  const judged = (voters: string, able: string) => {
+    const configuration = { voters: [...voters], votersOutgoing: [], learners: [], learnersNext: [], removed: [] };
+    return withAcceptedDowntime(quorumFinding('a', configuration, [...able], [], false), true);
+  };
+  const warnings = [judged('a', 'a'), judged('abc', 'a'), judged('abc', 'ab')];
+  for (const shown of warnings)
+    for (const present of warnings) t.is(worseFindings([shown], [present]).length, shown === present ? 0 : 1);
+  t.deepEqual(worseFindings([judged('abc', 'ab')], [judged('abc', 'ac')]), []);
 });
 
 test('an ssh session that hangs is ended, even if it ignores SIGTERM and its input', async (t) => {
