@@ -14,7 +14,9 @@ export type Marked = 'disabled' | 'was-disabled';
 /** Disables the router in the model, and invalidates its token. */
 export async function markRevoked(client: ApiClient, router: string, now: number): Promise<Marked> {
   const tags = { [revokedTag]: new Date(now).toISOString() };
-  const [kind, id, spec] = ['router', router, { disabled: true }] as const;
+  const kind = 'router';
+  const id = router;
+  const spec = { disabled: true };
   const before = await routerEntity(client, router);
   if (before === null) {
     const isNameTaken = (await routerEntity(client, router, 'name')) !== null;

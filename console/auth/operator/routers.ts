@@ -76,7 +76,8 @@ export async function issueToken(
     );
     if (hasKey) throw routerHasKey(router);
     const { entity } = found;
-    const [kind, id] = ['router', entity?.id ?? router] as const;
+    const kind = 'router' as const;
+    const id = entity?.id ?? router;
     const scope = nextScope(heldBy(entries, { role: kind, name: id }), wanted);
     if (scope !== undefined && registerError !== undefined)
       throw new QuorateError(

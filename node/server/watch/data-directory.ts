@@ -38,7 +38,8 @@ export class DataDirectoryWatch {
       : 'Then put the directory back, or restart the controller, so that it receives the data from a healthy majority. If no majority has its data, stop all controllers';
     const message = `${nodeId} is out of service, because ${found}`;
     const remedy = `Do not stop it yet: first save its model with \`quorate snapshot create ${shellOption('node', nodeId)}\`. ${next} and begin from the newest saved file: \`quorate restore --from FILE ${shellOption('id', nodeId)} --data-dir ${shellWord(dataDirectory)}\`.`;
-    const [code, summary] = ['data-dir-lost', 'the data directory is gone: out of service'] as const;
+    const code = 'data-dir-lost';
+    const summary = 'the data directory is gone: out of service';
     alarms.raise(code, { code, severity: 'error', message, remedy, summary, fields: { found } });
   }
 
@@ -62,7 +63,8 @@ export class DataDirectoryWatch {
   /** Only a warning, because writes continue in the space that the files have. `storage-full` replaces it when one fails. */
   #reportSpace(isFull: boolean): void {
     const { nodeId, dataDirectory, alarms } = this.#context;
-    const [code, summary] = ['no-free-space', 'the disk has no free space'] as const;
+    const code = 'no-free-space';
+    const summary = 'the disk has no free space';
     if (!isFull || alarms.list().some((alarm) => alarm.code === 'storage-full')) return alarms.clear(code);
     const message = `the disk of ${nodeId} is full: backups fail, and the next write may fail too`;
     const remedy = `Free space on the disk of ${dataDirectory}.`;
@@ -80,7 +82,8 @@ export class DataDirectoryWatch {
     if (problem === undefined) return alarms.clear('cannot-open-files');
     const { message: found, remedy } = problem;
     const message = `${nodeId} cannot open new files, which snapshots and backups need: ${found}`;
-    const [code, summary] = ['cannot-open-files', 'new files cannot be opened'] as const;
+    const code = 'cannot-open-files';
+    const summary = 'new files cannot be opened';
     alarms.raise(code, { code, severity: 'warning', message, remedy, summary, fields: { found } });
   }
 }

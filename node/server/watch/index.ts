@@ -95,7 +95,8 @@ export class Watches {
 
 /** Raises an alarm while the NATS credentials are about to expire. Returns a function that stops watching. */
 function watchExpiry({ config, clock, alarms }: Context): () => void {
-  const [code, summary] = ['credentials-expire', 'the NATS credentials are about to expire'] as const;
+  const code = 'credentials-expire';
+  const summary = 'the NATS credentials are about to expire';
   const watch = new ExpiryWatch({
     files: config.nats,
     now: clock.now,

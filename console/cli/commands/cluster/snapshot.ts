@@ -151,7 +151,7 @@ const snapshotVerifyCommand = defineCommand({
   },
   async run(context, given) {
     const { out } = context;
-    const tell = (found: Verified): void => {
+    const printVerified = (found: Verified): void => {
       const where = found.node === null ? '' : ` on ${found.node}`;
       out.result(found, () => [
         `${out.style('good', '✔')} ${clean(found.path)}${where} is complete and undamaged  ${out.style('dim', `${formatBytes(found.sizeBytes)}, position ${formatPosition(found.position)}`)}`,
@@ -166,13 +166,13 @@ const snapshotVerifyCommand = defineCommand({
           `Verifying the file on ${node}`,
           work,
         );
-        tell({ node, path, sizeBytes, sha256, position, createdAt, createdBy, origin });
+        printVerified({ node, path, sizeBytes, sha256, position, createdAt, createdBy, origin });
       });
     }
     const { inspectSnapshot } = await import('../../../../node/storage/snapshots/inspect.js');
     const { path, sizeBytes, sha256, manifest } = inspectSnapshot(resolve(given.file));
     const { createdAt, createdBy, origin, meta } = manifest;
-    tell({ node: null, path, sizeBytes, sha256, position: meta.position, createdAt, createdBy, origin });
+    printVerified({ node: null, path, sizeBytes, sha256, position: meta.position, createdAt, createdBy, origin });
   },
 });
 
