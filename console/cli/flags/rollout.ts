@@ -31,7 +31,7 @@ export const waitSettings = {
   waitTimeoutMs: setting({
     flag: 'wait-timeout',
     placeholder: 'TIME',
-    describe: 'Wait for the routers, and fail after this time; --undo-on-reject doubles the default',
+    describe: 'Wait for the routers, and fail after this time; stages or --undo-on-reject double the default',
     defaultText: exactDuration(waitDefaultMs),
     schema: durationMs(1, 86_400_000).optional(),
   }),
