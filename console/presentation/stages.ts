@@ -1,7 +1,7 @@
 /** Describes a staged rollout, for the command line and the console. Pure. */
 
 import { excusedText } from '../../messaging/rules/rollout/report-verdict.js';
-import { outcomeText, withoutChangeText } from '../../messaging/rules/rollout/reports.js';
+import { namesText, outcomeText, withoutChangeText } from '../../messaging/rules/rollout/reports.js';
 import { policyText } from '../../messaging/rules/rollout-policy/settings.js';
 import type { StagedRollout, StageProgress } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
@@ -16,6 +16,11 @@ export function stageText(stage: number, stages: number): string {
 
 /** Routers with long keepalive intervals must answer before they get a change. */
 export const rollCallText = 'checking that the routers of the first stage are online';
+
+/** Precedes the first stage of a replacement. */
+export function returnText(routers: readonly string[]): string {
+  return `returning to the stable data, for one bake time: ${namesText(routers, routers.length)}`;
+}
 
 /** `1 applied, 1 offline (edge-9); baking, 42 s left` */
 export function progressText(progress: StageProgress, isDriven = true): string {

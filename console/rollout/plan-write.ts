@@ -23,6 +23,7 @@ import type { FailedChange } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { settledRouters } from '../model-files/cluster/read-routers.js';
+import { blindSpotWarnings } from './blind-spots.js';
 import type { DriveSettings } from './drive.js';
 import type { Change } from './edit-plan.js';
 import { type LostServices, lossText, lostServices } from './lost-services.js';
@@ -141,7 +142,11 @@ export async function planWrite(state: RolloutState, change: Change, options: Wr
         planned,
         replaces: replacement?.replaces,
       };
-      return withLoss({ staged, warnings: policy === null ? stageWarnings(planned, routers) : [] });
+      const warnings = [
+        ...(policy === null ? stageWarnings(planned, routers) : []),
+        ...blindSpotWarnings(planned.plan.stages, { stages: staging.sizes.length, bakeMs: staging.bakeMs }, routers),
+      ];
+      return withLoss({ staged, warnings });
     }
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;

@@ -23,6 +23,7 @@ import {
   indirectHarmWarnings,
   pausedText,
   progressText,
+  returnText,
   sparedText,
   stageText,
   undoneText,
@@ -164,6 +165,7 @@ export function statusLines(
   return [
     `${head}: ${how}, ${bakeText(rollout.bakeMs)}`,
     ...rows,
+    ...(rollout.returning && stage === 0 ? [`  ${returnText(rollout.returning)}`] : []),
     ...(progress === null ? [] : [`  ${clean(progressText(progress, driven))}`]),
     ...(failure === undefined ? [] : [`  ${out.style('bad', '✖')} ${clean(failure)}`]),
     ...(isPaused(rollout) ? [`Continue it: ${rolloutCommand(context, 'resume')}`] : []),

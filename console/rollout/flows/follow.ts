@@ -7,7 +7,15 @@ import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js'
 import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
 import { earlyRouters, isPaused, isUnfinished, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { plural } from '../../presentation/format.js';
-import { causeText, progressText, rollCallText, sparedText, stageText, undoneText } from '../../presentation/stages.js';
+import {
+  causeText,
+  progressText,
+  returnText,
+  rollCallText,
+  sparedText,
+  stageText,
+  undoneText,
+} from '../../presentation/stages.js';
 import { clean } from '../../presentation/text.js';
 import { type CommandContext, followUp, inTarget } from '../../terminal/context.js';
 import { StatusLine } from '../../terminal/progress.js';
@@ -60,7 +68,7 @@ export async function followRollout(
     } else if (event.type === 'roll-call') {
       print(`  ${rollCallText}`);
     } else if (event.type === 'return') {
-      print(`  returning to the stable data, for one bake time: ${namesText(event.routers, event.routers.length)}`);
+      print(`  ${returnText(event.routers)}`);
     } else if (event.type === 'return-failed') {
       print(`  adding the routers that fail with the stable data: ${namesText(event.routers, event.routers.length)}`);
     } else if (event.type === 'stage') {
@@ -128,10 +136,14 @@ function adviceAfterUndo(
 export async function followUndo(
   { out, signal }: Context,
   client: ApiClient,
-  { position, stage, early, kept = [] }: StagedRollout,
+  { position, stage, early, replaced, kept = [] }: StagedRollout,
   stages: readonly (readonly string[])[],
 ): Promise<{ readonly text: string; readonly routers: ReportSummary | null; readonly isConfirmed: boolean }> {
   for (const cause of kept) out.warn(`not undone: ${clean(cause)}`);
+  if (replaced !== undefined)
+    out.warn(
+      `if the replaced rollout of ${clean(replaced.title)} changed routers or their own configs, that stays; to take it back, apply the earlier files`,
+    );
   if (position === null) return { text: 'Nothing had been written.', routers: null, isConfirmed: true };
   const following = followWrite(client, {
     position,

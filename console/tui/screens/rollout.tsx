@@ -15,7 +15,14 @@ import {
   type StagedRollout,
 } from '../../../messaging/wire/schemas/stages.js';
 import { formatCount, formatTime, plural } from '../../presentation/format.js';
-import { causeText, pausedText, rollCallText, stageStateText, stageText } from '../../presentation/stages.js';
+import {
+  causeText,
+  pausedText,
+  returnText,
+  rollCallText,
+  stageStateText,
+  stageText,
+} from '../../presentation/stages.js';
 import { glyphs } from '../../presentation/tones.js';
 import { outcomeRows } from '../state/layout.js';
 import { type RolloutState, rolloutLevels } from '../state/lists/rollout-rows.js';
@@ -124,7 +131,7 @@ function stateSpans({ rollout, driven, progress }: RolloutView, nowMs: number): 
       'info',
       `Paused${pausedText(rollout, nowMs)}: the stage has passed${excused}. The palette can continue it.`,
     );
-  if (rollout.returning && rollout.stage === 0) return line('info', 'routers are returning to the stable data');
+  if (rollout.returning && rollout.stage === 0) return line('info', returnText(rollout.returning));
   if (rollout.stage === 0) return line('info', rollCallText);
   if (progress === null) return line('info', 'writing');
   return line('info', [stageStateText(progress) + excused, ...withoutChangeText(progress.routers)].join('; '));

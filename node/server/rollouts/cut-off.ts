@@ -1,12 +1,11 @@
 /** Notices that routers without the change fall silent, as they do if a canary stops forwarding for them. Pure. */
 import { idsOf } from '../../../messaging/rules/rollout-policy/admission.js';
-import { isPaused, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import { isPaused, type RolloutPlan, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
-import type { Stage } from './participants.js';
 
 type Watched = StagedRollout['onlineAtStart'];
 type Report = Pick<Progress, 'id' | 'presence' | 'isSilent'>;
-type TimedReport = Report & Pick<Progress, 'heardAt'>;
+type TimedReport = Report & Pick<Progress, 'heardAt' | 'keepaliveMs'>;
 
 /** The record has room for this many routers. An even sample stands for a larger fleet. */
 const watchedMax = 1_000;
@@ -20,10 +19,13 @@ export function watchedAtStart(reports: readonly Report[]): Watched {
 
 /**
  * A rollout can be paused or stand still all night, so the routers that have gone meanwhile are no longer watched.
- * @param sinceMs routers that were last heard before this time stay watched, because the change may have cut them off
+ * @param sinceMs routers that were lost before this time stay watched, because the change may have cut them off
  */
 export function watchedAfterPause(watched: Watched, reports: readonly TimedReport[], sinceMs: number): Watched {
-  const gone = reports.filter(({ presence, heardAt }) => presence === 'offline' && heardAt >= sinceMs);
+  // A router with a long keepalive interval may have lived that long after its last message, and may be gone unnoticed.
+  const gone = reports.filter(({ presence, heardAt, keepaliveMs }) =>
+    presence === 'offline' ? heardAt + (keepaliveMs ?? 0) >= sinceMs : keepaliveMs !== undefined,
+  );
   const ids = new Set(idsOf(gone));
   return watched && { ...watched, routers: watched.routers.filter((id) => !ids.has(id)) };
 }
@@ -41,7 +43,7 @@ export function pauseStartOf(rollout: StagedRollout, activeAtMs: number): number
  * pass as their normal state. Any other replacement watches the routers that are online at its own start.
  */
 export function watchedByReplacement(
-  { rollout, plan }: Omit<Stage, 'model'>,
+  { rollout, plan }: { readonly rollout: StagedRollout; readonly plan: RolloutPlan },
   reports: readonly TimedReport[],
   sinceMs: number,
 ): Watched {

@@ -45,6 +45,14 @@ for (const [title, given, lostAtMs, watched] of resumptions)
     });
   });
 
+test('a resumed rollout watches a metered router only if it was certainly lost before the pause', (t) => {
+  const watchedWith = (lostAtMs: number) => {
+    const reports = reportsWith('bcd', lostAtMs).map((each) => ({ ...each, keepaliveMs: 60_000 }));
+    return watchedAfterPause(onlineAtStart, reports, laterMs)?.routers.join('');
+  };
+  t.deepEqual([watchedWith(soonMs), watchedWith(soonMs - 60_000)], ['', 'bcd']);
+});
+
 const replacements: readonly [
   title: string,
   Partial<StagedRollout>,

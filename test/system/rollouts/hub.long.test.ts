@@ -84,7 +84,7 @@ test('a replacement that leaves the victims of an abandoned rollout cut off is u
   const { quorate, online, abandon } = await startHubFleet(t);
   await abandon(blocking);
   const failed = await quorate(`apply -f ${fleet(blocking + 1)} --stages 1 --bake 1ms --wait-timeout 10s`);
-  t.regex(failed.stderr, /may have harmed other routers: 2 silent.*stopped and undone/s);
+  t.regex(failed.stderr, /may have harmed other routers: 2 silent.*apply the earlier files.*stopped and undone/s);
   await online(3);
 });
 

@@ -87,6 +87,12 @@ test('the Rollout screen shows the stages and the bake time left, and says when 
   t.regex(frameOf(watching({ ...stagedView, rollout: dated })), /Paused \(5 min so far\)/u);
 });
 
+test('the Rollout screen lists the routers that return to the stable data', (t) => {
+  const rollout = { ...stagedRollout, stage: 0, returning: ['edge-1'] };
+  const frame = frameOf(watching({ ...stagedView, rollout, progress: null }));
+  t.regex(frame, /returning to the stable data.*: edge-1[\s\S]*edge-1 .*returns to the stable data/u);
+});
+
 test('the undo key aborts a staged rollout, after the name of the cluster is typed', (t) => {
   const asking = stateAfter(watching(), ...keys('u'));
   t.regex(frameOf(asking), /Abort the rollout of config web-proxy[\s\S]*2 routers/u);

@@ -52,6 +52,7 @@ const cached = new WeakMap<
 export function rolloutRows(state: State): readonly RolloutRow[] {
   const { value, staged } = state.rollout;
   const { views } = state.routers;
+  if (staged?.rollout?.returning && staged.rollout.stage === 0) return returningRows(views, staged.rollout.returning);
   if (value === null) return noRows;
   const known = cached.get(value);
   if (known?.views === views) return known.rows;
@@ -72,6 +73,19 @@ export function rolloutRows(state: State): readonly RolloutRow[] {
 }
 
 const neverConnected = { state: 'offline', detail: 'has not connected yet' } as const;
+
+/** The leader has no summary before the first stage, so these rows show only the routers' own reports. */
+function returningRows(views: readonly RouterView[], returning: readonly string[]): readonly RolloutRow[] {
+  const ids = new Set(returning);
+  return views
+    .filter(({ id }) => ids.has(id))
+    .map(({ id, online, applied }): RolloutRow => {
+      if (!online) return { id, state: 'offline', detail: 'is not connected' };
+      const reason = applied?.rejected[0]?.reason;
+      const state = reason === undefined ? 'waiting' : 'rejected';
+      return { id, state, detail: reason ?? 'returns to the stable data', health: applied?.health };
+    });
+}
 
 function plainRows(views: readonly RouterView[], rollout: ReportSummary): readonly RolloutRow[] {
   const listed = new Set(views.map(({ id }) => id));
