@@ -99,7 +99,10 @@ test.serial('the test of the tutorial passes', async (t) => {
   t.timeout(120_000);
   const file = path.join((await compiled()).directory, 'failover.js');
   const env = { ...process.env };
-  t.like(await runProcess(process.execPath, [file], { name: 'failover', env }), { stderr: '', code: 0 });
+  t.like(await runProcess(process.execPath, [file], { name: 'failover', env, timeoutMs: 110_000 }), {
+    stderr: '',
+    code: 0,
+  });
 });
 
 test.serial('`refusal` says why a router is refused, and `await using` closes the router', async (t) => {

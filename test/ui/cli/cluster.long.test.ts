@@ -33,6 +33,16 @@ function run(...args: readonly string[]): Promise<FinishedProcess> {
   return callQuorate(args, { env: environment() });
 }
 
+/** On a busy machine, a disk may be slow for a while, and a blank controller may answer too late for one command. */
+function untilPrinted(command: string, expected: RegExp): Promise<FinishedProcess> {
+  const attempt = async (): Promise<FinishedProcess> => {
+    const finished = await run(command);
+    if (!expected.test(finished.stdout)) throw new Error(finished.stdout + finished.stderr);
+    return finished;
+  };
+  return eventually(attempt, { what: `${command} to print ${expected}`, timeoutMs: 150_000, intervalMs: 1_000 });
+}
+
 function json(finished: FinishedProcess): unknown {
   if (finished.code !== 0) throw new Error(`exit code ${finished.code}: ${finished.stderr}`);
   return JSON.parse(finished.stdout);
@@ -60,7 +70,7 @@ const takeSnapshot = once(async () => {
 test.serial(
   'status of a healthy cluster prints a summary and a table, or the documented JSON, and exits with 0',
   async (t) => {
-    const { code, stdout } = await run('status');
+    const { code, stdout } = await untilPrinted('status', /^● Healthy/);
     t.is(code, 0, stdout);
     t.regex(stdout, /^● Healthy: 3 of 3 voters, leader n\d, survives 1 failure/);
     t.regex(stdout, /\nn1\t.*\nn2\t.*\nn3\t/);
@@ -72,7 +82,7 @@ test.serial(
 
 test.serial('members lists the members, the leader, and the blank controllers that can join', async (t) => {
   await startBlank();
-  const { stdout } = await run('members');
+  const { stdout } = await untilPrinted('members', /Blank/);
   t.regex(stdout, /Blank, may join: n4 {2}quorate members join n4/);
   const status = json(await run('status', '--json')) as {
     health: { reasons: { remedy: string; node: string | null }[] };

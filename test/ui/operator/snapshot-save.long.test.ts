@@ -73,6 +73,7 @@ test.serial('a snapshot that is damaged on its way is not saved', async (t) => {
   const connection = await openConnection({ servers: [cluster.natsUrl], name: 'damaging' });
   t.teardown(() => connection.close());
   await cluster.restart('n1');
+  await cluster.settles();
   const api = createApiClient({ connection, cluster: cluster.name, from: 'test' });
   const status = await api.request('status.get', {}, { node: 'n1' });
   const results: Readonly<Record<string, unknown>> = {
