@@ -1,9 +1,7 @@
 /** Warns if the stages of a plan cannot protect most of the fleet. Pure. */
-import type { RouterView } from '../../messaging/wire/schemas/router.js';
+import { isMostOfFleet } from '../../messaging/rules/rollout/fleet-share.js';
+import { heartbeatsMissedMax, type RouterView } from '../../messaging/wire/schemas/router.js';
 import { formatDuration, plural } from '../presentation/format.js';
-
-/** A router counts as offline after this many keepalive intervals. */
-const intervalsUntilOffline = 3;
 
 /** @param asked the number of stages that the operator or the policy gave, and their bake time */
 export function blindSpotWarnings(
@@ -16,18 +14,16 @@ export function blindSpotWarnings(
   const online = routers.filter((each) => each.online);
   const away = routers.filter((each) => !each.online && last.has(each.id));
   const unwatched = online.filter(
-    ({ id, keepaliveMs = 0 }) => !planned.has(id) && keepaliveMs * intervalsUntilOffline > asked.bakeMs * stages.length,
+    ({ id, keepaliveMs = 0 }) => !planned.has(id) && keepaliveMs * heartbeatsMissedMax > asked.bakeMs * stages.length,
   );
   const warnings: string[] = [];
-  if (stages.length < asked.stages && isMost(away.length, planned.size))
+  if (stages.length < asked.stages && isMostOfFleet(away.length, planned.size))
     warnings.push(
       `${plural(away.length, 'router')} are offline, so the plan has fewer stages; they get the change together with the last one, even if they return earlier`,
     );
-  if (isMost(unwatched.length, online.length))
+  if (isMostOfFleet(unwatched.length, online.length))
     warnings.push(
       `${plural(unwatched.length, 'router')} without the change have a long keepalive interval; a bake time of ${formatDuration(asked.bakeMs)} cannot show if the change cuts them off`,
     );
   return warnings;
 }
-
-const isMost = (count: number, total: number): boolean => count >= 2 && count > total / 2;

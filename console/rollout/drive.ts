@@ -2,7 +2,13 @@
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { isRefusedWrite, refuseHalted } from '../../messaging/rules/rollout/report-verdict.js';
 import { toQuorateError } from '../../messaging/wire/errors.js';
-import { earlyRouters, isPaused, isUnfinished, type StagedRollout } from '../../messaging/wire/schemas/stages.js';
+import {
+  earlyRouters,
+  isPaused,
+  isReturning,
+  isUnfinished,
+  type StagedRollout,
+} from '../../messaging/wire/schemas/stages.js';
 import { driveStage, failRollout } from './client-drive.js';
 import { type DriveEvent, type DriveOptions, endedElsewhereError, requestTimeoutMs } from './drive-options.js';
 import { pollReports } from './poll-reports.js';
@@ -62,7 +68,7 @@ export async function followLeader(
   const { signal, onEvent, detach, untilStage = Infinity } = options;
   const isOver = (now: StagedRollout): boolean => !isUnfinished(now) || (isPaused(now) && now.stage >= untilStage);
   let known: StagedRollout = { ...begun, passed: begun.stage - 1, drive: undefined };
-  if (begun.stage === 0 && begun.returning) onEvent?.({ type: 'return', routers: begun.returning });
+  if (isReturning(begun)) onEvent?.({ type: 'return', routers: begun.returning });
   // The leader may still be finding out which routers of the first stage are alive.
   else onEvent?.(begun.stage === 0 ? { type: 'roll-call' } : { type: 'stage', rollout: begun });
   while (!isOver(known)) {
@@ -99,8 +105,7 @@ function eventsBetween(before: StagedRollout, now: StagedRollout): readonly Driv
     const routers = now.results?.find((result) => result.stage === stage)?.routers;
     if (stage > before.stage) events.push({ type: 'stage', rollout });
     const added = earlyRouters(now, stage).slice(earlyRouters(before, stage).length);
-    if (added.length > 0)
-      events.push({ type: before.stage === 0 && before.returning ? 'return-failed' : 'canaries', routers: added });
+    if (added.length > 0) events.push({ type: isReturning(before) ? 'return-failed' : 'canaries', routers: added });
     if (routers !== undefined && stage > (before.passed ?? 0))
       events.push({ type: 'passed', rollout, progress: { state: 'passed', bakeLeftMs: 0, routers } });
   }

@@ -12,6 +12,7 @@ import { shellOption } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import {
   isPaused,
+  isReturning,
   isUnfinished,
   type RolloutView,
   type StagedRollout,
@@ -165,7 +166,7 @@ export function statusLines(
   return [
     `${head}: ${how}, ${bakeText(rollout.bakeMs)}`,
     ...rows,
-    ...(rollout.returning && stage === 0 ? [`  ${returnText(rollout.returning)}`] : []),
+    ...(isReturning(rollout) ? [`  ${returnText(rollout.returning)}`] : []),
     ...(progress === null ? [] : [`  ${clean(progressText(progress, driven))}`]),
     ...(failure === undefined ? [] : [`  ${out.style('bad', '✖')} ${clean(failure)}`]),
     ...(isPaused(rollout) ? [`Continue it: ${rolloutCommand(context, 'resume')}`] : []),

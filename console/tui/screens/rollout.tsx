@@ -10,6 +10,7 @@ import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
 import {
   type EndedRollout,
   isPaused,
+  isReturning,
   isUnfinished,
   type RolloutView,
   type StagedRollout,
@@ -131,7 +132,7 @@ function stateSpans({ rollout, driven, progress }: RolloutView, nowMs: number): 
       'info',
       `Paused${pausedText(rollout, nowMs)}: the stage has passed${excused}. The palette can continue it.`,
     );
-  if (rollout.returning && rollout.stage === 0) return line('info', returnText(rollout.returning));
+  if (isReturning(rollout)) return line('info', returnText(rollout.returning));
   if (rollout.stage === 0) return line('info', rollCallText);
   if (progress === null) return line('info', 'writing');
   return line('info', [stageStateText(progress) + excused, ...withoutChangeText(progress.routers)].join('; '));

@@ -14,6 +14,8 @@ export const endpointNameMax = 256;
 export const predecessorsMax = 32;
 /** The longest interval of keepalives that a router can ask for. */
 export const keepaliveMaxMs = 300_000;
+/** A router counts as offline after this many intervals of its heartbeats or keepalives. */
+export const heartbeatsMissedMax = 3;
 
 export const endpointSchema = z.object({
   id: identifierSchema,

@@ -193,6 +193,11 @@ export function isPaused(rollout: StagedRollout): boolean {
   );
 }
 
+/** Whether the first stage waits for routers to return from the data of a replaced rollout to the stable data. */
+export function isReturning(rollout: StagedRollout): rollout is StagedRollout & { returning: string[] } {
+  return rollout.stage === 0 && rollout.returning !== undefined;
+}
+
 export const stageProgressSchema = z.object({
   /**
    * `waiting` until every router has applied the change and is healthy, then `baking`. `passed` once the bake time is

@@ -1,4 +1,5 @@
 /** Notices that routers without the change fall silent, as they do if a canary stops forwarding for them. Pure. */
+import { isMostOfFleet } from '../../../messaging/rules/rollout/fleet-share.js';
 import { idsOf } from '../../../messaging/rules/rollout-policy/admission.js';
 import { isPaused, type RolloutPlan, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
@@ -68,5 +69,5 @@ export function silentWithoutChange(
 
 /** A smaller loss is only named, because sites close at night. */
 export function isCutOff({ silent, onlineAtStart }: { silent: readonly string[]; onlineAtStart: number }): boolean {
-  return silent.length >= 2 && silent.length > onlineAtStart / 2;
+  return isMostOfFleet(silent.length, onlineAtStart);
 }

@@ -22,6 +22,7 @@ import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
 import {
   type FailedChange,
   isPaused,
+  isReturning,
   isUnfinished,
   type RolloutPlan,
   type RolloutView,
@@ -170,7 +171,7 @@ export class StagedRollouts {
         });
       }
       const isLeftToLeader = drive !== undefined && rollout.drive !== undefined && rollout.stage === 0;
-      if (isLeftToLeader && rollout.returning !== undefined) return rollout;
+      if (isLeftToLeader && isReturning(rollout)) return rollout;
       if (isLeftToLeader && this.#awaitsRollCall(leading, rollout, { type: 'write', stage })) return rollout;
       return stage < rollout.stage ? rollout : this.#writeThrough(leading, rollout, stage);
     });
@@ -254,7 +255,7 @@ export class StagedRollouts {
       rollout?.id === id && isUnfinished(rollout);
       rollout = this.#store.current()
     ) {
-      if (rollout.state === 'running' && rollout.stage === 0 && rollout.returning !== undefined) {
+      if (rollout.state === 'running' && isReturning(rollout)) {
         const failed = await this.#judge.judgeReturn(leading, rollout);
         if (failed === null) return null;
         rollout = await this.#endReturn(leading, rollout, failed);

@@ -1,7 +1,9 @@
+import { heartbeatsMissedMax } from '../../../messaging/wire/schemas/router.js';
+
 /** Limits and intervals of the router service. */
 export const serviceLimits = {
   heartbeatMs: 5_000,
-  heartbeatsMissedMax: 3,
+  heartbeatsMissedMax,
   /** Grace period in which thousands of routers can reconnect after a NATS server has come back. */
   reconnectGraceMs: 10_000,
   /** The routers of a large fleet spread their attempts to reconnect over this time for each of them. */

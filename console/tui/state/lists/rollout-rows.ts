@@ -1,6 +1,7 @@
 import { hasReached } from '../../../../messaging/rules/rollout/reports.js';
 import type { ReportSummary, RouterHealth } from '../../../../messaging/wire/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
+import { isReturning, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import { type Column, stateCell } from '../../../presentation/columns/column.js';
 import { applyLevels } from '../../../presentation/columns/routers.js';
 import type { Level } from '../../../presentation/tones.js';
@@ -45,21 +46,37 @@ export interface RolloutRow {
 const noRows: readonly RolloutRow[] = [];
 /** Caches the rows, so that thousands of routers are not evaluated again for every frame. */
 const cached = new WeakMap<
-  ReportSummary,
+  ReportSummary | StagedRollout,
   { readonly views: readonly RouterView[]; readonly rows: readonly RolloutRow[] }
 >();
 
 export function rolloutRows(state: State): readonly RolloutRow[] {
   const { value, staged } = state.rollout;
   const { views } = state.routers;
-  if (staged?.rollout?.returning && staged.rollout.stage === 0) return returningRows(views, staged.rollout.returning);
-  if (value === null) return noRows;
-  const known = cached.get(value);
+  const rollout = staged?.rollout;
+  if (rollout && isReturning(rollout)) return cachedRows(rollout, views, () => returningRows(views, rollout.returning));
+  return value === null ? noRows : cachedRows(value, views, () => summaryRows(state, value));
+}
+
+function cachedRows(
+  source: ReportSummary | StagedRollout,
+  views: readonly RouterView[],
+  compute: () => readonly RolloutRow[],
+): readonly RolloutRow[] {
+  const known = cached.get(source);
   if (known?.views === views) return known.rows;
+  const rows = compute();
+  cached.set(source, { views, rows });
+  return rows;
+}
+
+function summaryRows(state: State, summary: ReportSummary): readonly RolloutRow[] {
+  const { staged } = state.rollout;
+  const { views } = state.routers;
   const stages = staged?.details?.stages;
   const heard = views.filter((view) => view.missing !== true);
   const all =
-    stages === undefined ? plainRows(heard, value) : stagedRows(heard, value, stages, staged?.rollout?.stage ?? 0);
+    stages === undefined ? plainRows(heard, summary) : stagedRows(heard, summary, stages, staged?.rollout?.stage ?? 0);
   const named = followsUndo(state)
     ? all.map((row): RolloutRow => (row.state === 'applied' ? { ...row, state: 'undone' } : row))
     : all;
@@ -67,9 +84,7 @@ export function rolloutRows(state: State): readonly RolloutRow[] {
   const byState = Map.groupBy(named, (row) =>
     row.health?.healthy === false && row.state !== 'rejected' ? 'lost' : row.state,
   );
-  const rows = order.flatMap((each) => byState.get(each) ?? []);
-  cached.set(value, { views, rows });
-  return rows;
+  return order.flatMap((each) => byState.get(each) ?? []);
 }
 
 const neverConnected = { state: 'offline', detail: 'has not connected yet' } as const;
