@@ -123,9 +123,10 @@ function adviceAfterUndo(
   retryFlag: string,
 ): string {
   // By rule 6, a hub that needs the change keeps it, even if that cuts the others off. Only a correction on it helps.
+  // Its report does not say whether it went back to the change, or to data that is older than the restored one.
   const keeper = restored?.rejections.find(({ reverted }) => reverted)?.router;
   if (keeper !== undefined)
-    return `${keeper} still runs the change, because it fails without it. If that harms other routers, correct the change, and begin \`--stages\` with \`@${keeper}\`. Otherwise, remove the cause, and make the change again${retryFlag}.`;
+    return `${keeper} fails with the restored data, so it may still run the change. If that harms other routers, correct the change, and begin \`--stages\` with \`@${keeper}\`. Otherwise, remove the cause, and make the change again${retryFlag}.`;
   const hadNoHealthyCanary = reason !== undefined && stage === 1 && canaries.every((id) => unhealthy.includes(id));
   return hadNoHealthyCanary
     ? `Correct the change. If these routers have a fault of their own, repeat it${retryFlag}, and begin \`--stages\` with the name of another (\`@ID\`).`

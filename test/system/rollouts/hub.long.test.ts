@@ -73,7 +73,7 @@ test('a hub that needs the change keeps it, and the advice brings the others bac
   await eventually(async () => (await routers()).unhealthy?.count === 1, { what: 'an unhealthy hub' });
   const failed = await quorate(`apply -f ${fleet(blocking)} --stages @edge-1 --bake 2m --wait-timeout 10s`);
   t.regex(failed.stdout, /most routers have fallen silent/);
-  t.regex(failed.stderr, /edge-1 still runs the change.*begin `--stages` with `@edge-1`/);
+  t.regex(failed.stderr, /edge-1 fails .* may still run the change.*begin `--stages` with `@edge-1`/);
   t.is(hub.port, blocking);
   const corrected = await quorate(`apply -f ${fleet(81)} --stages @edge-1 --bake 1ms`);
   t.is(corrected.code, 0, corrected.stderr);
