@@ -9,8 +9,13 @@ const table: readonly [title: string, stages: string, Given, warning: RegExp][] 
   ['most routers are offline, and a stage is lost', 'a bcde', { offline: 'bcde' }, /^4 routers are offline/],
   ['most are offline, but all stages remain', 'a b cde', { offline: 'cde' }, /^$/],
   ['a minority is offline', 'a bcde', { offline: 'de' }, /^$/],
+  ['exactly half are offline', 'a bcd', { offline: 'cd' }, /^$/],
+  ['the only router of the plan is offline', 'a', { offline: 'a' }, /^$/],
+  ['the offline routers are outside the plan', 'a b', { offline: 'cde' }, /^$/],
   ['most routers are metered, and outside the plan', 'a', { metered: 'bcde' }, /^4 routers without the change/],
   ['the bake time is long enough for them', 'a', { metered: 'bcde', bakeMs: 180_000 }, /^$/],
+  ['two bake times are long enough together', 'a b', { metered: 'cde', bakeMs: 90_000 }, /^$/],
+  ['the metered routers are already offline', 'a', { metered: 'cde', offline: 'cde' }, /^$/],
   ['metered routers of the plan answer before their stage', 'a bcde', { metered: 'bcde' }, /^$/],
 ];
 
