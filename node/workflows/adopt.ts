@@ -54,6 +54,7 @@ export const adopt: Workflow<ParametersOf<'adopt'>> = {
     const epoch = routers.reduce((highest, each) => Math.max(highest, each.epoch), 0);
     return { ...given, clusterIds: [...clusterIds].slice(0, clusterIdsMax).sort(), epoch };
   },
+  setByLeader: ['clusterIds', 'epoch'],
   impact: (_parameters, facts) => impactNow(facts),
   checks: [
     cluster.leaderCommittedInTerm,

@@ -38,6 +38,8 @@ export interface Workflow<Parameters extends OperationParameters = OperationPara
   readonly needs?: 'mode' | 'restore' | 'adoption';
   /** Fills in the parameters that the request left open. They are recorded, so a new leader uses the same values. */
   settle?(parameters: Parameters, facts: Facts, target: string): Parameters;
+  /** The parameters that `settle` may overwrite or drop even if the request has a value. A retry need not match them. */
+  readonly setByLeader?: readonly string[];
   /** The first few entities that the workflow would change, for display in the plan. */
   entities?(facts: Facts): OperationPlan['entities'];
   /** If set, a failed operation cannot be resumed, and this sentence says how to repeat it. */

@@ -97,6 +97,7 @@ export const replace: Workflow<ParametersOf<'replace'>> = {
     ...given,
     role: configuration.learners.includes(given.node) ? 'learner' : 'voter',
   }),
+  setByLeader: ['role'],
   impact: ({ node, with: comes }, facts) =>
     impactWith(facts, isVoter(facts.configuration, node) ? { goes: node, comes } : {}),
   checks: [

@@ -171,6 +171,7 @@ export const upgrade: Workflow<ParametersOf<'upgrade'>> = {
     from: runningNow(facts, given.node),
     ...(restartOnly === true && facts.gates.some(({ gate }) => gate === 'member-restart') ? { restartOnly } : {}),
   }),
+  setByLeader: ['from', 'restartOnly'],
   impact: (_parameters, facts) => impactNow(facts),
   checks: [
     cluster.leaderCommittedInTerm,

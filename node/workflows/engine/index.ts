@@ -8,7 +8,6 @@
 import { refuseChanged } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
-import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
 import {
   type ConfirmedPlan,
@@ -29,6 +28,7 @@ import { judgeCancel, judgeResume, type Requester, resumed } from './control.js'
 import { handOn, isKnown } from './hand-on.js';
 import { checkFailed, leftOf, planFrom } from './plan.js';
 import { newOperation } from './record.js';
+import { isRetryOf } from './retry.js';
 import { Run } from './run.js';
 
 export type ResumePlan = ApiResult<'operation.plan-resume'>;
@@ -308,17 +308,11 @@ const generalChecks: ReadonlySet<Check> = new Set([
 ]);
 
 /**
- * Returns the existing operation for a repeated request if the parameters match, apart from those that the leader
- * chose.
- * @throws QuorateError `invalid-request`
+ * Returns the existing operation for a repeated request.
+ * @throws QuorateError `invalid-request` if another request has used the id
  */
 function repeated(operation: Operation, given: WorkflowParameters): Operation {
-  const held: Readonly<Record<string, unknown>> = operation.parameters;
-  const chosen = new Set(given.workflow === 'replace' ? ['role'] : ['from']);
-  const isSame = Object.entries(given).every(
-    ([key, value]) => chosen.has(key) || value == null || canonicalJson(value) === canonicalJson(held[key]),
-  );
-  if (isSame) return operation;
+  if (isRetryOf(operation.parameters, given)) return operation;
   throw new QuorateError(
     'invalid-request',
     `the request id ${operation.id} was used before, for another operation (${operation.parameters.workflow})`,

@@ -86,7 +86,10 @@ test('routers wait for their own cluster, and follow another only after an adopt
   t.regex(plan.stdout, /running will replace 3 entities with the 2 of this cluster/);
   t.not((await quorate(cluster, 'routers', 'adopt', '--yes')).code, 0, 'a script must name the cluster');
   t.is(namesIn(running), 'a b c');
-  const adopted = await quorate(cluster, 'routers', 'adopt', '--yes', '--i-understand', cluster.name);
+  const adopt = ['routers', 'adopt', '--yes', '--i-understand', cluster.name, '--request-id', 'adoption-1'];
+  const adopted = await quorate(cluster, ...adopt);
+  const repeated = await quorate(cluster, ...adopt);
+  t.is(repeated.code, 0, repeated.stderr);
   t.is(adopted.code, 0, adopted.stderr);
   t.is(namesIn(running), 'new newer');
   const returned = await startRouter(cluster, 'stopped', stoppedIn);
