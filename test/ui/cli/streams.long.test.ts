@@ -71,7 +71,7 @@ const withFullDevice = existsSync('/dev/full') ? test.serial : test.serial.skip;
 withFullDevice(
   'a command whose output goes to a full disk finishes its changes, and fails with the cause',
   async (t) => {
-    for (const line of ['export', '--help', 'members --watch', `model create -q -f ${fileOfServices('full', 20)}`]) {
+    for (const line of ['export -q', '--help', 'members --watch', `model create -q -f ${fileOfServices('full', 20)}`]) {
       const { code, stderr } = await inShell(`quorate ${line} >/dev/full`);
       t.is(code, 1, line);
       t.regex(stderr, /^error: standard output cannot be written: .*no space.*\n {2}.*\n$/i, line);

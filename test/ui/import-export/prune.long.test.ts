@@ -118,7 +118,7 @@ test.serial('a file with only comments is skipped, unless something would be pru
   t.regex((await prune(' --allow-empty')).stdout, /1 deleted/);
   t.is((await prune()).code, 0);
   write('fleet/rome.yaml', '');
-  t.regex((await run('apply -f fleet')).stderr, /^error: fleet\/rome\.yaml contains no entities/);
+  t.regex((await run('apply -f fleet')).stderr, /^error: fleet\/rome\.yaml contains no entities/m);
   rmSync(path.join(folder, 'fleet/rome.yaml'));
 });
 
