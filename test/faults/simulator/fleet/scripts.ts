@@ -86,7 +86,7 @@ export const scripts: readonly Script[] = [
     bug: {
       name: 'a controller blames the others for its own loss of NATS',
       file: 'node/server/replica/local-replica.js',
-      find: 'this.#context.outage.facts',
+      find: '() => this.#context.outage.facts',
       replace: 'undefined',
       why: 'A new leader compares all members and routers while the fleet is still returning.',
     },
