@@ -14,6 +14,7 @@ export const commits = {
   '0.5.0': '8cfd55f5',
   '0.6.0': '72305b33',
   '0.7.0': 'ee7f4f4d',
+  '0.8.0': '4f285d6d',
 } as const;
 export type Release = keyof typeof commits;
 
