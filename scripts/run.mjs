@@ -35,6 +35,7 @@ const programs = {
     kill: { file: 'dist/test/faults/kill/main.js' },
     fuzz: { file: 'dist/test/faults/fuzz/main.js' },
     upgrade: { file: 'dist/test/project/released/upgrade.js' },
+    routes: { file: 'dist/test/faults/simulator/routes/main.js' },
     hosts: { file: 'dist/test/project/hosts/main.js' },
   },
 };

@@ -1,10 +1,12 @@
 /** Connections of `quorate auth` to the NATS servers of a deployment, and through them to its controllers. */
-import { type ApiClient, type ApiClientOptions, createApiClient } from '../../messaging/clients/api/client.js';
+
+import type { ApiClient, ApiClientOptions } from '../../messaging/clients/api/client.js';
 import { addressOf } from '../../messaging/nats/address.js';
 import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
 import { isToLeafNode, openPastLeafNodes } from '../../messaging/nats/past-leaf-nodes.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
+import { sessionClientOf } from '../session/session-client.js';
 import { type Deployment, type Identity, registrarName, serversOf } from './deployment.js';
 import { type FolderFlags, folderFlags } from './folder-flags.js';
 import { modeOf } from './mode.js';
@@ -105,8 +107,11 @@ type Asker = Pick<Identity, 'role' | 'name'>;
 export const registrar: Asker = { role: 'registrar', name: registrarName };
 
 export function connectAs(access: Access, who: Asker, waitForServer = false): Promise<NatsConnection> {
-  const inbox = subjectsOf(access.deployment.cluster).inbox(who.role, who.name);
-  return connectWith(access, { ...keyFileOf(access, who), inbox, waitForServer });
+  return connectWith(access, { ...loginOf(access, who), waitForServer });
+}
+
+function loginOf(access: Access, who: Asker): KeyFile & { readonly inbox: string } {
+  return { ...keyFileOf(access, who), inbox: subjectsOf(access.deployment.cluster).inbox(who.role, who.name) };
 }
 
 interface ClientOptions extends Pick<ApiClientOptions, 'origin' | 'timeoutMs'> {
@@ -126,7 +131,11 @@ export async function withControllers<T>(
   try {
     const connection = await connectAs(access, who);
     try {
-      return await work(createApiClient({ connection, cluster, from: who.name, origin, timeoutMs }), connection);
+      const dialled = { ...commonOptions(access), ...loginOf(access, who), servers: access.servers };
+      return await work(
+        sessionClientOf(connection, dialled, { cluster, from: who.name, origin, timeoutMs }),
+        connection,
+      );
     } finally {
       await connection.close();
     }

@@ -2,6 +2,7 @@
 
 import { judgeHealth } from '../../messaging/rules/health/judge.js';
 import { type ClusterFacts, configurationOf, heard, membershipIn } from '../../messaging/rules/health/members.js';
+import { splitQuorumWarning } from '../../messaging/rules/health/route-reasons.js';
 import { spareVoters, spareVotersWithout } from '../../messaging/rules/health/voters.js';
 import { fail, ok, warn, withVariant } from '../../messaging/rules/operations/finding.js';
 import { hasServerFault } from '../../messaging/rules/operations/server-versions.js';
@@ -50,6 +51,10 @@ export function keyLossFindings({ id, statuses, unreachable, revoked, remedy }: 
     .map(({ node }) => node)
     .filter((node) => ableVoters.length === 0 || ableVoters.includes(node));
   const spare = spareVotersWithout(configuration, id, (voter) => able.includes(voter), statuses);
+  const remaining = configuration.voters.filter((voter) => voter !== id && able.includes(voter));
+  const split = splitQuorumWarning(statuses, remaining, configuration.voters.length);
+  if (spare >= 0 && split !== null)
+    return [stays, warn('quorum-remains', `Without ${id}, ${split.sentence}.`, split.remedy)];
   if (spare >= 0)
     return [stays, ok('quorum-remains', `The others keep the quorum, and survive ${plural(spare, 'more failure')}.`)];
   const unable = configuration.voters.filter((voter) => voter !== id && !able.includes(voter));

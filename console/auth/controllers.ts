@@ -8,6 +8,7 @@ import { shellOperands } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import type { ApiParams, ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import { statusesNearLeader } from '../session/cluster-view.js';
 import { type Access, keyPathOf, registrar, withControllers } from './access.js';
 import { wasRevoked } from './deployment.js';
 import { FolderError } from './folder-flags.js';
@@ -70,7 +71,7 @@ async function askAs(access: Access, id: string, who: typeof registrar): Promise
  * quorum.
  */
 async function collectStatuses(client: ApiClient): Promise<readonly NodeStatus[]> {
-  const first = await client.collectStatus(collectMs);
+  const first = await statusesNearLeader(client, () => client.collectStatus(collectMs));
   const voters = first.flatMap(({ raft }) => raft?.configuration.voters ?? []);
   const isComplete = first.length > 0 && voters.every((voter) => first.some(({ node }) => node === voter));
   return isComplete ? first : client.collectStatus(collectAgainMs);

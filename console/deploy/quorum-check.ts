@@ -2,6 +2,7 @@
 
 import { configurationOf } from '../../messaging/rules/health/members.js';
 import { statusesOf } from '../../messaging/rules/health/places.js';
+import { splitQuorumWarning } from '../../messaging/rules/health/route-reasons.js';
 import {
   isFullBy,
   lacksSpace,
@@ -80,8 +81,16 @@ export function quorumFinding(
     );
   if (stopsLastServer)
     return fail(check, 'this host has the only NATS server that answers', `Start the others first. ${downtimeAdvice}`);
-  if (spareVotersWithout(configuration, id, (voter) => able.includes(voter), statuses) >= 0)
-    return ok(check, `the cluster keeps its quorum without ${id}`);
+  if (spareVotersWithout(configuration, id, (voter) => able.includes(voter), statuses) >= 0) {
+    const split = splitQuorumWarning(
+      statuses,
+      voters.filter((voter) => voter !== id && able.includes(voter)),
+      voters.length,
+    );
+    return split === null
+      ? ok(check, `the cluster keeps its quorum without ${id}`)
+      : withVariant('route-lost', warn(check, `without ${id}, ${split.sentence}`, split.remedy));
+  }
   const down = voters.filter((voter) => !able.includes(voter));
   const sentence = `stopping ${id} would cost the cluster its quorum`;
   const others = statuses.filter(({ node }) => node !== id && voters.includes(node));

@@ -5,6 +5,8 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { membersAt } from '../../messaging/rules/health/route-reasons.js';
+import { lostRoutesAmong } from '../../messaging/rules/health/routes.js';
 import { existingClusterRemedy } from '../../messaging/rules/health/two-clusters.js';
 import { planChanged } from '../../messaging/rules/operations/confirmed-plan.js';
 import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
@@ -22,6 +24,8 @@ import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { allRouters } from '../model-files/cluster/read-routers.js';
 import { countsInWords, formatTime, listed, plural } from '../presentation/format.js';
 import { mayBeLost } from '../presentation/recovery.js';
+import { leads } from '../session/leader-choice.js';
+import type { SessionClient } from '../session/leader-search.js';
 
 /** How long to collect statuses. This is longer than a round trip needs, because an overlooked controller could have newer data. */
 export const collectMs = 1_500;
@@ -63,6 +67,22 @@ export async function lossesOf(client: ApiClient, view: RecoveryView, chosen: Su
   return mayBeLost(view, chosen, Date.now(), routers);
 }
 
+/** The warning for members that a recovery would remove although they run; empty if none is found. */
+export async function runningElsewhere(
+  client: SessionClient,
+  statuses: readonly NodeStatus[],
+): Promise<readonly string[]> {
+  const elsewhere = (await client.search?.membersElsewhere(statuses)) ?? [];
+  const reported = membersAt(lostRoutesAmong(statuses)).filter((id) => !statuses.some(({ node }) => node === id));
+  const ids = [...new Set([...elsewhere.map(({ node }) => node), ...reported])].sort();
+  if (ids.length === 0) return [];
+  const leader = elsewhere.find(leads);
+  const writes = leader === undefined ? '' : `, where ${leader.node} leads and would keep accepting writes`;
+  return [
+    `${listed(ids)} ${ids.length === 1 ? 'answers' : 'answer'} through another NATS server${writes}. Fix the routes between the servers instead, which loses nothing: \`quorate check nats\`.`,
+  ];
+}
+
 function planOf(given: Omit<BeginningPlan, 'after' | 'mayRun' | 'steps'>, steps: readonly string[]): BeginningPlan {
   return {
     ...given,
@@ -77,13 +97,15 @@ function planOf(given: Omit<BeginningPlan, 'after' | 'mayRun' | 'steps'>, steps:
 
 /** Always chooses the survivor with the newest log. Only the command line can leave one behind. */
 async function planRecovery(client: ApiClient, asked: Of<'recover'>): Promise<BeginningPlan> {
-  const view = viewOfRecovery(await client.collectStatus(collectMs));
+  const statuses = await client.collectStatus(collectMs);
+  const view = viewOfRecovery(statuses);
   const chosen = chooseSurvivor(view, undefined);
   const { node } = chosen;
   const voters = view.survivors.filter(({ membership }) => membership === 'voter').length;
   const others = [...view.missing, ...view.survivors.map((each) => each.node).filter((id) => id !== node)];
   const lost = `Only if ${listed(view.missing)} will never return. Otherwise start them: nothing is lost then.`;
   const findings = [
+    ...(await runningElsewhere(client, statuses)).map((sentence) => warn('members-elsewhere', sentence, '')),
     view.obstacle === null
       ? warn(
           'quorum-is-lost',

@@ -21,7 +21,7 @@ import { type ConfirmFlags, confirm, namedInScript, type Question, refuseUnnamed
 import { type CommandContext, followUp } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
 import { tableLines } from '../terminal/table.js';
-import { chooseSurvivor, collectMs, lossesOf, recoveryMaxMs, untilItLeads } from './leaderless.js';
+import { chooseSurvivor, collectMs, lossesOf, recoveryMaxMs, runningElsewhere, untilItLeads } from './leaderless.js';
 
 export interface RecoverOptions extends ConfirmFlags {
   readonly node: string | undefined;
@@ -49,7 +49,7 @@ export async function recoverOnline(context: CommandContext, given: RecoverOptio
   const view = viewOfRecovery(statuses);
   const chosen = chooseSurvivor(view, earlier ?? given.node);
   const behind = view.survivors.filter((each) => isMoreUpToDate(each, chosen));
-  const losses = await lossesOf(client, view, chosen);
+  const losses = (await Promise.all([runningElsewhere(client, statuses), lossesOf(client, view, chosen)])).flat();
   const leaveBehind = given.leaveBehind ?? [];
   if (earlier === null) showSurvivors(out, given, view, chosen, losses);
   if (earlier === null && view.obstacle !== null) throw new QuorateError(view.obstacle.code, view.obstacle.message);

@@ -7,15 +7,17 @@ import { resolve } from 'node:path';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { renameDurably } from '../../messaging/files/atomic-file.js';
 import { saveFromDisk } from '../../messaging/rules/health/copies.js';
+import { membersOf } from '../../messaging/rules/health/members.js';
 import { shellOption } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { newRequestId } from '../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import { type ApiResult, sinceOf } from '../../messaging/wire/schemas/api.js';
 import { formatBytes } from '../presentation/format.js';
-import { readCluster } from '../session/cluster-view.js';
+import { factsOf, statusesNearLeader } from '../session/cluster-view.js';
 import { isReadOnly } from '../session/read-only.js';
 import { type ClientSettings, withSession } from '../session/session.js';
+import { collectStatuses } from '../session/statuses.js';
 import { type CommandContext, inTarget, usageError } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
 import { ProgressLine } from '../terminal/progress.js';
@@ -130,7 +132,8 @@ async function chooseController(
   wanted: string | undefined,
   since: number,
 ): Promise<string> {
-  const heard = (await readCluster(client, cluster)).rows.filter(({ record }) => record !== null);
+  const statuses = await (wanted === undefined ? statusesNearLeader(client) : collectStatuses(client));
+  const heard = membersOf(factsOf(statuses, cluster)).filter(({ record }) => record !== null);
   if (heard.length === 0) throw new QuorateError('no-responders');
   const row = heard.find(({ id, leads, record }) =>
     wanted === undefined ? leads || record?.status.state === 'standalone' : id === wanted,

@@ -1,6 +1,5 @@
 /** The cluster as the command line sees it: the collected statuses, and the health that the console also shows. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import type { NatsConnection } from '../../messaging/nats/connection.js';
 import { exceededLimitOf, natsFailureOf } from '../../messaging/nats/failure.js';
@@ -17,6 +16,9 @@ import {
 import { currentMoment, steadyNow } from '../../messaging/util/steady-time.js';
 import type { OperationView } from '../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import type { SessionClient } from './leader-search.js';
+import type { Session } from './session.js';
+import { collectStatuses, roundTripMaxMs } from './statuses.js';
 
 export interface ClusterView {
   readonly facts: ClusterFacts;
@@ -24,13 +26,8 @@ export interface ClusterView {
   readonly rows: readonly MemberRow[];
 }
 
-/** How long to collect statuses. Controllers answer within a round trip, so one that takes longer counts as absent. */
-export const roundTripMaxMs = 500;
-/**
- * How long to wait for the first status. A standalone controller on a slow disk answers only between two syncs, each of
- * which may take two seconds.
- */
-const firstAnswerMaxMs = 3_000;
+export { roundTripMaxMs };
+
 const operationsMax = 5;
 /**
  * Timeout for listing operations. A leader without a quorum does not answer that request, so the status is then shown
@@ -38,23 +35,28 @@ const operationsMax = 5;
  */
 const operationsMaxMs = 1_000;
 
-export async function readCluster(client: ApiClient, cluster: string): Promise<ClusterView> {
-  return viewOf(factsOf(await collectStatuses(client), cluster));
+/** The controllers that requests can reach. If no leader is among them, the client first looks for it at its other addresses. */
+export async function readCluster(client: SessionClient, cluster: string): Promise<ClusterView> {
+  return viewOf(factsOf(await statusesNearLeader(client), cluster));
 }
 
-/**
- * Collects statuses for `roundTripMaxMs`, and keeps waiting after that only until the first one arrives. If there are no
- * subscribers at all, NATS reports that immediately.
- */
-async function collectStatuses(client: ApiClient): Promise<readonly NodeStatus[]> {
-  const found = new Map<string, NodeStatus>();
-  const first = Promise.withResolvers<void>();
-  const collecting = client.collectStatus(firstAnswerMaxMs, (status) => {
-    found.set(status.node, status);
-    first.resolve();
-  });
-  await Promise.race([collecting, Promise.all([first.promise, sleep(roundTripMaxMs)])]);
-  return [...found.values()].sort((one, other) => (one.node < other.node ? -1 : 1));
+export async function statusesNearLeader(
+  client: SessionClient,
+  collect = collectStatuses,
+): Promise<readonly NodeStatus[]> {
+  const here = await collect(client);
+  return (await client.search?.moveToLeader(here)) === true ? collect(client) : here;
+}
+
+/** For display: also has the members that answer only at the client's other addresses. */
+export async function readWholeCluster({ client, connection }: Session, cluster: string): Promise<ClusterView> {
+  const here = await statusesNearLeader(client);
+  const all = [...here, ...((await client.search?.membersElsewhere(here)) ?? [])];
+  const facts = factsOf(
+    all.sort((one, other) => (one.node < other.node ? -1 : 1)),
+    cluster,
+  );
+  return viewOf({ ...facts, connection: { ...facts.connection, maxPayloadBytes: connection.info?.max_payload } });
 }
 
 /** Turns statuses that were collected just now into facts for judging the cluster's health. */

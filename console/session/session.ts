@@ -2,7 +2,6 @@
 
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { sortOutAddresses } from '../../messaging/nats/address.js';
 import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
@@ -16,10 +15,12 @@ import { folderFlags } from '../auth/folder-flags.js';
 import { originOf } from '../local/user.js';
 import { refuseWrongName } from '../terminal/confirm.js';
 import type { CommandContext } from '../terminal/context.js';
+import type { SessionClient } from './leader-search.js';
+import { boundNameLookups } from './name-lookups.js';
 import { refuseReadOnly } from './read-only.js';
 
 export interface Session {
-  readonly client: ApiClient;
+  readonly client: SessionClient;
   readonly connection: NatsConnection;
 }
 
@@ -53,9 +54,9 @@ export async function withSession<T>(
 ): Promise<T> {
   refuseWrongName(given.overridePolicy, given.cluster);
   // Loaded on demand, so that `--help` and completion start faster.
-  const [{ openPastLeafNodes }, { createApiClient }, { withRequestIds }, { withPatience }] = await Promise.all([
+  const [{ openPastLeafNodes }, { sessionClientOf }, { withRequestIds }, { withPatience }] = await Promise.all([
     import('../../messaging/nats/past-leaf-nodes.js'),
-    import('../../messaging/clients/api/client.js'),
+    import('./session-client.js'),
     import('./request-ids.js'),
     import('./patience.js'),
   ]);
@@ -77,8 +78,7 @@ export async function withSession<T>(
     .during(what, (context.out.io.connect ?? openPastLeafNodes)(options))
     .catch((error: unknown) => Promise.reject(withLostHostsAdvice(error, given.tlsCa)));
   try {
-    const client = createApiClient({
-      connection,
+    const client = sessionClientOf(connection, options, {
       cluster: given.cluster,
       from: given.as,
       origin: originOf(),
@@ -108,16 +108,6 @@ function withLostHostsAdvice(error: unknown, authorityFile: string | undefined):
   const plan = `quorate deploy plan --hosts HOST,... --i-understand CLUSTER${dir}`;
   const remedy = `${error.remedy} Start the hosts if they are down. If they have new addresses, move them with their data: \`${move}\`. Only if all are lost, plan new hosts, to be filled from a disk, a backup or the routers: \`${plan}\`. With --ssh USER, both commands also install the hosts.`;
   return Object.assign(error, { remedy });
-}
-
-/**
- * Limits the time for DNS lookups. A process cannot exit during a lookup, which takes 10 s or more if no name server
- * answers. The C library reads its limits from RES_OPTIONS; a value set by the user is kept.
- */
-function boundNameLookups(timeoutMs: number): void {
-  const attempts = 2;
-  const seconds = Math.min(5, Math.max(1, Math.floor(timeoutMs / 1_000 / attempts)));
-  process.env['RES_OPTIONS'] ??= `timeout:${seconds} attempts:${attempts}`;
 }
 
 /** @throws QuorateError `insecure`, or `invalid-config` if the credentials contradict each other or a file cannot be read. */

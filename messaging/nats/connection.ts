@@ -26,6 +26,8 @@ import { expiriesOf } from './expiry.js';
 import { exceededLimitOf, isInboxRefused, NoServerAnswers, natsFailureOf, refusedInboxRemedy } from './failure.js';
 import { isHangUp, refusalAfterGreeting } from './hang-up.js';
 import { leaveLameDucks } from './lame-duck.js';
+import { withLookupTime } from './lookup-time.js';
+import { withMoves } from './move.js';
 import { publicKeyOf, signText } from './nkeys.js';
 import type { ConnectionOptions } from './options.js';
 import { explainOutages } from './outage.js';
@@ -99,8 +101,10 @@ export async function openConnection(options: ConnectionOptions): Promise<NatsCo
 }
 
 export async function connect(given: NatsOptions): Promise<NatsConnection> {
-  const options = withMonotonicDelay(given);
-  return usesWebSockets([options.servers ?? []].flat()) ? connectWebSocket(options) : connectTcp(options);
+  let connection: NatsConnection | undefined;
+  const options = withLookupTime(withMonotonicDelay(withMoves(given, () => connection)));
+  connection = await (usesWebSockets([options.servers ?? []].flat()) ? connectWebSocket(options) : connectTcp(options));
+  return connection;
 }
 
 /** Makes a trial connection to one server, and returns its error; null if the server accepted it. */
@@ -409,7 +413,11 @@ export function asRequestError(error: unknown, what: string): QuorateError {
     case 'timeout':
       return new QuorateError('timeout', `timed out waiting for an answer to ${what}`, { cause: error });
     case 'too-large':
-      return new QuorateError('too-large', `${what} is larger than the NATS server accepts`, { cause: error });
+      return new QuorateError('too-large', `${what} is larger than the NATS server accepts`, {
+        remedy:
+          'Split the request into smaller ones, or raise max_payload of the NATS servers if `quorate check nats` finds it too low.',
+        cause: error,
+      });
     case 'not-permitted':
       if (isInboxRefused(error))
         return new QuorateError('nats-refused', `the credentials do not allow receiving the answer to ${what}`, {

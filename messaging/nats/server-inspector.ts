@@ -1,4 +1,5 @@
 /** Finds the state of a NATS server and the expiry of its certificates, without logging in. */
+
 import type { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { createSecureContext, type SecureContext } from 'node:tls';
@@ -6,6 +7,7 @@ import { readTextFile } from '../files/text-file.js';
 import type { NatsServerStatus } from '../wire/schemas/hosts.js';
 import { addressOf } from './address.js';
 import { certificatesOf, expiryOf } from './certificates.js';
+import { maxPayloadNeededBytes } from './needs.js';
 import type { ConnectionOptions } from './options.js';
 import { probeServer } from './server-probe.js';
 
@@ -56,6 +58,7 @@ export class ServerInspector {
       name: info.server_name || info.server_id,
       cluster: info.cluster || undefined,
       state: isTrusted ? 'up' : 'untrusted',
+      ...(info.max_payload < maxPayloadNeededBytes && { maxPayloadBytes: info.max_payload }),
       ...expiriesIn(tls?.chain ?? [], this.#trust?.authorities ?? []),
     };
     return { status, peers: info.connect_urls, id: info.server_id };

@@ -60,6 +60,7 @@ export interface TlsGiven {
 /** Maximum number of bytes to read for the INFO line. No server sends a longer one. */
 const infoBytesMax = 64 * 1024;
 const chainMax = 8;
+const lookupTimeFactor = 4;
 
 class Silence extends Error {}
 
@@ -105,7 +106,13 @@ async function probeSocket(url: string, tls: TlsGiven | undefined, timeoutMs: nu
   const { host: hostname, port, scheme } = address;
   const socket = connect({ host: hostname, port });
   const sockets = [socket];
-  const timer = setTimeout(() => sockets.at(-1)?.destroy(new Silence(`no answer within ${timeoutMs} ms`)), timeoutMs);
+  const giveUp = (): void => void sockets.at(-1)?.destroy(new Silence(`no answer within ${timeoutMs} ms`));
+  // A slow name server says nothing about the NATS server, whose time therefore begins after the lookup.
+  let timer = setTimeout(giveUp, isIP(hostname) === 0 ? lookupTimeFactor * timeoutMs : timeoutMs);
+  socket.once('lookup', () => {
+    clearTimeout(timer);
+    if (!socket.destroyed) timer = setTimeout(giveUp, timeoutMs);
+  });
   const secured = async (): Promise<TLSSocket> => {
     const made = secureSocket(socket, hostname, tls);
     sockets.push(made);

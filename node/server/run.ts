@@ -10,6 +10,7 @@ import {
   openConnection,
 } from '../../messaging/nats/connection.js';
 import { denialOf, exceededLimitOf } from '../../messaging/nats/failure.js';
+import { limitRemedies } from '../../messaging/nats/needs.js';
 import { lackSentence, lacksOf } from '../../messaging/nats/security.js';
 import { ownFirst } from '../../messaging/nats/server-order.js';
 import { LogOutput } from '../../messaging/util/log-output.js';
@@ -319,8 +320,12 @@ async function watch(
     if (status.type === NatsEvents.Error) {
       const denied = denialOf(status.error);
       if (denied !== undefined) controller.permissionDenied(denied.subject);
-      if (exceededLimitOf(status.error) === 'subscriptions') controller.subscriptionRefused(name);
-      log.warn('nats-error', 'NATS reports an error', { error: status.error.message });
+      const limit = exceededLimitOf(status.error);
+      if (limit === 'subscriptions') controller.subscriptionRefused(name);
+      log.warn('nats-error', 'NATS reports an error', {
+        error: status.error.message,
+        remedy: limit && limitRemedies[limit],
+      });
     }
   }
 }

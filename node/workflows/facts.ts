@@ -257,13 +257,15 @@ export function heardNow({ heard }: Facts): readonly Heard[] {
   return heard.filter(({ ageMs }) => ageMs <= statusFreshMs);
 }
 
+export const statusesNow = (facts: Facts): readonly NodeStatus[] => heardNow(facts).map(({ status }) => status);
+
 export function isMemberNow(facts: Facts, id: string): boolean {
   return membersOf(facts.configuration).includes(id);
 }
 
 /** The remedy for this cluster and another of the same name. Undefined if no controller of such a cluster is heard. */
 export function rivalRemedy(facts: Facts, rivalId: string | null = null): string | undefined {
-  const statuses = heardNow(facts).map(({ status }) => status);
+  const statuses = statusesNow(facts);
   const isRival = rivalId !== facts.clusterId && statuses.some(({ clusterId }) => clusterId === rivalId);
   return isRival ? remedyAmong(statuses, facts.clusterId, rivalId) : undefined;
 }

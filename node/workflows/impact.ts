@@ -1,9 +1,11 @@
 /** The effect of an operation in numbers: the failures that the cluster tolerates before and after it, and its losses. */
+
 import { createHash } from 'node:crypto';
 import type { Impact } from '../../messaging/index.js';
+import { lostRoutesAmong, spareVotersOver } from '../../messaging/rules/health/routes.js';
 import { impactOf } from '../../messaging/rules/operations/impact.js';
 import { membersOf, votersOf } from '../raft/index.js';
-import { type Facts, isHealthy, isMemberNow } from './facts.js';
+import { type Facts, isHealthy, isMemberNow, statusesNow } from './facts.js';
 
 export { impactOf };
 
@@ -14,7 +16,11 @@ export function impactNow(facts: Facts): Impact {
 /** The effect of disconnecting a controller. A voter stays in the configuration, so the quorum size does not change. */
 export function impactWithout(facts: Facts, node: string): Impact {
   const voters = votersOf(facts.configuration);
-  return impactOf(voters.length, voters.filter((id) => id !== node && isHealthy(facts, id)).length);
+  return impactAmong(
+    facts,
+    voters.length,
+    voters.filter((id) => id !== node && isHealthy(facts, id)),
+  );
 }
 
 /** The effect of adding a voter, removing one, or both. A new controller counts as healthy if it answered. */
@@ -29,7 +35,16 @@ export function impactWith(
       change.comes,
       isMemberNow(facts, change.comes) ? isHealthy(facts, change.comes) : facts.probe.type === 'answered',
     );
-  return impactOf(voters.size, [...voters.values()].filter(Boolean).length);
+  return impactAmong(
+    facts,
+    voters.size,
+    [...voters.keys()].filter((id) => voters.get(id)),
+  );
+}
+
+function impactAmong(facts: Facts, voters: number, healthy: readonly string[]): Impact {
+  const spare = spareVotersOver(lostRoutesAmong(statusesNow(facts)), healthy, voters);
+  return { ...impactOf(voters, healthy.length), failuresSurvived: Math.max(0, spare) };
 }
 
 /** Identifies each loss, by the check that warns of it. A loss can change while its size stays the same. */

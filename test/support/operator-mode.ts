@@ -1,3 +1,4 @@
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { serversOf } from '../../console/auth/deployment.js';
 import { createOperatorDeployment, natsHostFiles } from '../../console/auth/operator/index.js';
@@ -26,7 +27,13 @@ export async function startFromFolder(folder: string, program = toolPath('nats-s
   return running;
 }
 
-export async function startOperatorServers(cluster: string, count: number, program?: string): Promise<OperatorServers> {
+/** @param edit changes the configuration of each server before its first start */
+export async function startOperatorServers(
+  cluster: string,
+  count: number,
+  program?: string,
+  edit?: (text: string, host: string, clusterPort: number) => Promise<string>,
+): Promise<OperatorServers> {
   const root = temporaryDirectory('operator-mode');
   const store = new AuthStore(path.join(root, 'auth'));
   const hosts = Array.from({ length: count }, (_, index) => `127.0.0.${index + 1}`);
@@ -39,6 +46,8 @@ export async function startOperatorServers(cluster: string, count: number, progr
     if (!running.has(host)) {
       const { files, state } = natsHostFiles(store, { host, folder, stateFolder: folder }, Date.now());
       writeFiles(store, folder, [...files, ...state]);
+      const file = path.join(folder, 'nats-server.conf');
+      if (edit !== undefined) writeFileSync(file, await edit(readFileSync(file, 'utf8'), host, clusterPort));
     }
     running.set(host, await startFromFolder(folder, program));
   };

@@ -21,7 +21,8 @@ function controllerCell({ controller, member }: HostRow, facts: ClusterFacts): C
     : stateCell('info', controller, 'dim');
 }
 
-function serverCell({ natsServer }: HostRow, { connection }: ClusterFacts): Cell {
+function serverCell({ natsServer, noRouteTo }: HostRow, { connection }: ClusterFacts): Cell {
+  if (connection.up && noRouteTo.length > 0) return stateCell('warn', 'no route');
   if (natsServer === null || !connection.up) return unknown;
   return stateCell(natsServer.state === 'up' ? 'ok' : 'bad', natsServer.state);
 }

@@ -1,6 +1,8 @@
 /** The machines of the controllers, each with its NATS server, disk, certificates and backups. */
+
 import type { HostRow } from '../../../messaging/rules/health/hosts.js';
 import { natsServersOf } from '../../../messaging/rules/health/nats-servers.js';
+import { lostRoutesOf } from '../../../messaging/rules/health/route-reasons.js';
 import { pickColumns } from '../../presentation/columns/column.js';
 import { hostColumns } from '../../presentation/columns/hosts.js';
 import { listed, plural } from '../../presentation/format.js';
@@ -25,9 +27,11 @@ export function hostsInfo(facts: Facts): Spans {
   const servers = natsServersOf(facts);
   if (servers.length === 0) return [dim('no controller reports its NATS servers')];
   const missing = servers.flatMap(({ address, state }) => (state === 'up' ? [] : address));
+  const lost = lostRoutesOf(facts).map((route) => route.map(({ node }) => node).join(' to '));
   return [
     dim(`${servers.length - missing.length} of ${plural(servers.length, 'NATS server')} up`),
     { text: missing.length === 0 ? '' : `  ${glyphs.bad} ${listed(missing)}`, tone: 'bad' },
+    { text: lost.length === 0 ? '' : `  ${glyphs.warn} no route: ${lost.join(', ')}`, tone: 'warn' },
   ];
 }
 
@@ -40,7 +44,12 @@ export function hostFields(facts: Facts, row: HostRow): readonly Field[] {
 }
 
 /** Problems of NATS servers and certificates, which belong to no single controller. */
-export const hostCodes: readonly string[] = ['nats-server-missing', 'certificate-expires', 'authority-expires'];
+export const hostCodes: readonly string[] = [
+  'nats-route-lost',
+  'nats-server-missing',
+  'certificate-expires',
+  'authority-expires',
+];
 
 export function hostLines({ width, keyOf }: Viewport, facts: Facts, row: HostRow): readonly Spans[] {
   const { reasons } = healthOf(facts, keyOf('palette'));

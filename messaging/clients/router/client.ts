@@ -308,6 +308,7 @@ class NatsRouterClient implements RouterClient {
       connection: { ...options.credentials, tlsNamesOf: (host) => this.#servers.tlsNamesOf(host) },
       keepaliveMs: options.keepaliveMs,
       origin: () => this.#origin,
+      controllers: () => this.#state.endpoints?.controllers.map(({ id }) => id) ?? [],
       servers: (random = () => this.#clock.random()) => this.#servers.toTry(this.#state.endpoints, random),
       clock: this.#clock,
       handlers: {
@@ -323,11 +324,16 @@ class NatsRouterClient implements RouterClient {
           this.#dispatch({ input: 'disconnected' });
         },
         congested: () => this.#sendWholeHeartbeat(),
+        leaderless: () =>
+          this.#log('warn', 'no leader answers through this NATS server, so the router tries its others', {
+            code: 'router.leader.silent' satisfies RouterLogCodeName,
+          }),
         unreachable: (error) => {
           this.#unreachable = error.message;
           this.#log('warn', error.message, { code: 'router.nats.unreachable' satisfies RouterLogCodeName });
         },
         change: (change) => {
+          this.#link.leaderSearch.end();
           if ('put' in change && change.reportAfterMs !== undefined) this.#reporter.hold(change.reportAfterMs);
           this.#dispatch({ input: 'change', change });
           this.#wake();
@@ -338,6 +344,8 @@ class NatsRouterClient implements RouterClient {
           this.#wake();
         },
         direct: (direct) => {
+          // Followers ask for heartbeats too.
+          if (direct.what !== 'heartbeat-again') this.#link.leaderSearch.end();
           this.#onDirect(direct);
           this.#wake();
           this.#reporter.hurry();
@@ -608,6 +616,7 @@ class NatsRouterClient implements RouterClient {
     const outgoing = session && this.#heartbeats.pass(heartbeat, session, this.#clock.now());
     if (outgoing === null) return;
     this.#link.report(outgoing, session?.keepaliveMs);
+    if (heartbeat.quiet && this.phase === 'live') this.#link.leaderSearch.askedLeader();
     this.#isPositionWatched = false;
   }
 
@@ -663,6 +672,8 @@ class NatsRouterClient implements RouterClient {
     if (reply?.ok) this.#link.spread.agree(reply.reconnectSpreadMs);
     this.#dispatch({ input: 'hello-answered', request, reply });
     if (reply === null || this.#state.session === null) this.#link.searchIfDue(body).catch(() => {});
+    if (this.#closing === null && (this.#state.session !== null || reply?.ok === false))
+      this.#link.leaderSearch.afterHello(reply === null || reply.leaderless === true);
   }
 
   async #ask(request: number, want: SyncRequest['want'], controller: string | null): Promise<void> {

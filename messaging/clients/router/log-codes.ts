@@ -17,6 +17,11 @@ export const routerLogCodes = {
       'The router is connected to NATS, but no controller of its cluster answers. It keeps its model, which may be outdated, and keeps asking.',
     remedy: 'Check the controllers with `quorate status`. If the router uses a leaf node, check the link of that node.',
   },
+  'router.leader.silent': {
+    meaning:
+      'Controllers answer through the NATS server of the router, but no leader does, so changes may not arrive. The router moves to another of its servers if the leader answers there.',
+    remedy: '`quorate status` names the cause: a lost quorum, or a lost route between NATS servers.',
+  },
   'router.message.failed': {
     meaning: 'A message from a controller could not be handled because of an error in the client; it was dropped.',
     remedy: 'Report the error, and include this log line. The router requests any data that it missed.',

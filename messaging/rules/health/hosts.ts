@@ -7,6 +7,8 @@ import { clusterTime, daysUntil } from './certificates.js';
 import { type ClusterFacts, type MemberRow, membersOf } from './members.js';
 import { natsServersOf } from './nats-servers.js';
 import { placeOf, statusesOf } from './places.js';
+import { lostRoutesOf, membersAt } from './route-reasons.js';
+import { endsAt } from './routes.js';
 
 export { placeOf };
 
@@ -18,6 +20,8 @@ export interface HostRow {
   readonly version: string | null;
   /** The server on this host, or else the one that the controller prefers. */
   readonly natsServer: NatsServerStatus | null;
+  /** The running controllers to whose NATS servers the route is lost. */
+  readonly noRouteTo: readonly string[];
   readonly freeBytes: number | null;
   /** Days until the certificate of that server expires; negative once it has expired. */
   readonly certificateDays: number | null;
@@ -28,6 +32,7 @@ export interface HostRow {
 
 export function hostsOf(facts: ClusterFacts): readonly HostRow[] {
   const servers = natsServersOf(facts);
+  const lost = lostRoutesOf(facts);
   const recorded = statusesOf(facts).flatMap(({ members }) => members);
   const days = (at: number | undefined) => (at === undefined ? null : daysUntil(at, clusterTime(facts)));
   return membersOf(facts).map((member) => {
@@ -44,6 +49,7 @@ export function hostsOf(facts: ClusterFacts): readonly HostRow[] {
       platform: place?.platform ?? null,
       version: last?.version ?? recorded.find(({ id }) => id === member.id)?.version ?? null,
       natsServer: natsServer ?? null,
+      noRouteTo: membersAt(lost.filter((route) => endsAt(route, member.id))).filter((id) => id !== member.id),
       freeBytes: recent?.host?.freeBytes ?? null,
       certificateDays: days(natsServer?.certificateExpiresAt),
       authorityDays: days(natsServer?.authorityExpiresAt),

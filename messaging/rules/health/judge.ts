@@ -6,8 +6,7 @@
 
 import { joinPhrases, type Phrase, volatile } from '../../util/phrase.js';
 import { formatClock, formatCount, formatDuration, inOrder, listed, plural } from '../../util/words.js';
-import type { ConfigurationView, NodeStatus } from '../../wire/schemas/status.js';
-import { callBackAdvice } from './call-back.js';
+import type { NodeStatus } from '../../wire/schemas/status.js';
 import { certificateReasons } from './certificates.js';
 import { type RemedyCommands, shellCommands } from './commands.js';
 import { insecureReasons } from './insecurity.js';
@@ -19,16 +18,15 @@ import {
   ageOf,
   type ClusterFacts,
   configurationOf,
-  isFresh,
   type Leader,
   leaderOf,
   type MemberRow,
   membersOf,
   withoutSilent,
 } from './members.js';
-import { missingServerReasons, spareNatsServers } from './nats-servers.js';
+import { missingServerReasons, payloadReasons, spareNatsServers } from './nats-servers.js';
 import { noMemberReason } from './no-member.js';
-import { type Statement, statementOf } from './reason.js';
+import { statementOf } from './reason.js';
 import {
   alarmReasons,
   configurationReasons,
@@ -38,40 +36,21 @@ import {
   rivalReasons,
   routerReasons,
 } from './reasons.js';
+import { type Health, noWrites, result, weight, worstFirst } from './result.js';
+import { adviceForAbsent, routeReasons, spareOverRoutes } from './route-reasons.js';
 import { surroundingReasons } from './surroundings.js';
 import {
-  awaitedMembers,
   type Inability,
   inabilitiesInWords,
   inabilityOf,
-  isFullBy,
-  isRecovering,
   lacksSpace,
   majoritiesOf,
   majority,
   spareVoters,
 } from './voters.js';
+import { electionTakes, followerAmong, withoutLeader } from './without-leader.js';
 
-export interface Health extends Statement {
-  readonly level: Level;
-  /** The sentence without the name of the leader, for narrow screens; absent if it has no shorter form. */
-  readonly brief?: string;
-  /** Worst first. */
-  readonly reasons: readonly Reason[];
-  /** Number of voters or NATS servers that may still fail before writes stop; null while unknown. */
-  readonly failuresSurvived: number | null;
-  /**
-   * Voters that could keep the cluster available: they are in contact with the leader, have free disk space and
-   * acknowledge entries. Empty if there is no leader.
-   */
-  readonly ableVoters: readonly string[];
-  /** Whether a write would be accepted and committed now; null while unknown. */
-  readonly takesWrites: boolean | null;
-}
-
-const electionTakes = 'An election takes up to two election timeouts.';
-
-const weight: Readonly<Record<Level, number>> = { bad: 3, warn: 2, info: 1, ok: 0 };
+export { type Health, worstFirst };
 
 export function judgeHealth(remembered: ClusterFacts, commands = shellCommands): Health {
   if (!remembered.connection.up) return cutOff(remembered);
@@ -86,11 +65,18 @@ export function judgeHealth(remembered: ClusterFacts, commands = shellCommands):
   const known = configurationOf(facts);
   if (known === null) return noCluster(remembered, rows, commands);
   const leader = leaderOf(facts);
+  const level: Level = leader?.raft.hasQuorum === true || followerAmong(facts, rows) !== undefined ? 'warn' : 'bad';
+  const routes = [
+    ...routeReasons(facts, level),
+    ...missingServerReasons(facts, true).map((each) => ({ ...each, level })),
+  ];
   const reasons = [
+    ...routes,
     ...rivalReasons(facts, leader),
     ...memberReasons(facts, rows, leader, commands),
     ...insecureReasons(facts),
-    ...missingServerReasons(facts),
+    ...missingServerReasons(facts, false),
+    ...payloadReasons(facts),
     ...certificateReasons(facts),
     ...alarmReasons(facts),
     ...surroundingReasons(facts),
@@ -99,27 +85,12 @@ export function judgeHealth(remembered: ClusterFacts, commands = shellCommands):
     ...routerReasons(leader, commands),
     ...instabilityReasons(facts),
   ];
-  return leader === null
-    ? withoutLeader(facts, known.configuration, rows, reasons, commands)
-    : withLeader(facts, leader, reasons, commands);
-}
-
-export function worstFirst(reasons: readonly Reason[]): readonly Reason[] {
-  return [...reasons].sort((a, b) => weight[b.level] - weight[a.level]);
-}
-
-type Writes = Pick<Health, 'ableVoters' | 'takesWrites'>;
-const writesUnknown: Writes = { ableVoters: [], takesWrites: null };
-const noWrites: Writes = { ableVoters: [], takesWrites: false };
-
-function result(
-  level: Level,
-  sentence: string | Phrase,
-  reasons: readonly Reason[],
-  failuresSurvived: number | null,
-  writes = writesUnknown,
-): Health {
-  return { level, ...statementOf(sentence), reasons: worstFirst(reasons), failuresSurvived, ...writes };
+  const health =
+    leader === null
+      ? withoutLeader(facts, known.configuration, rows, reasons, commands)
+      : withLeader(facts, leader, reasons, commands);
+  // A lost route comes before the findings that it causes.
+  return { ...health, reasons: worstFirst([...new Set([...routes, ...health.reasons])]) };
 }
 
 function cutOff(facts: ClusterFacts): Health {
@@ -193,7 +164,9 @@ function noCluster(remembered: ClusterFacts, rows: readonly MemberRow[], command
     ...memberReasons(facts, rows, null, commands),
     ...insecureReasons(facts),
     ...alarmReasons(facts),
-    ...missingServerReasons(facts),
+    ...missingServerReasons(facts, true),
+    ...missingServerReasons(facts, false),
+    ...payloadReasons(facts),
     ...certificateReasons(facts),
   ].filter((reason) => reason.code !== 'waits-to-join');
   const standalone = rows.filter((row) => row.record?.status.state === 'standalone');
@@ -235,107 +208,6 @@ function refusedWrites(
   return result(level, sentence, all, spare, { ableVoters, takesWrites: false });
 }
 
-function withoutLeader(
-  facts: ClusterFacts,
-  configuration: ConfigurationView,
-  rows: readonly MemberRow[],
-  reasons: readonly Reason[],
-  commands: RemedyCommands,
-): Health {
-  const heard = new Set(
-    rows.filter((row) => !row.silent && row.record?.status.state === 'member').map((row) => row.id),
-  );
-  const voters = [...new Set(majoritiesOf(configuration).flat())];
-  const up = voters.filter((id) => heard.has(id)).length;
-  const followed = rows.find(
-    (row) =>
-      row.record !== null &&
-      isFresh(facts, row.record) &&
-      row.raft?.hasQuorum === true &&
-      row.raft.leader !== null &&
-      row.raft.leader !== row.id,
-  );
-  if (followed?.raft?.leader != null) {
-    const id = followed.raft.leader;
-    const reason: Reason = {
-      code: 'leader-unheard',
-      level: 'warn',
-      sentence: `${followed.id} follows ${id}, but this console receives no status from ${id}.`,
-      remedy: `Check the NATS connection of ${id}: its status does not arrive.`,
-      node: id,
-    };
-    return result(
-      'warn',
-      `DEGRADED: no status from leader ${id}, but others follow it; ${up} of ${voters.length} voters reachable`,
-      [reason, ...reasons],
-      null,
-    );
-  }
-  const running = rows.flatMap(({ silent, record }) => (silent ? [] : (record?.status ?? [])));
-  const callBack = (ids: readonly string[]) =>
-    callBackAdvice(ids, running, (stopped) => howToStart(facts, stopped, commands));
-  if (spareVoters(configuration, (id) => heard.has(id)) < 0) {
-    const isRemoved = (id: string) => facts.nodes.get(id)?.status.state === 'removed';
-    const away = voters.filter((id) => !heard.has(id) && !isRemoved(id));
-    const reason: Reason = {
-      code: 'no-quorum',
-      level: 'bad',
-      sentence: 'No writes until a majority of the voters is back.',
-      remedy: `${callBack(away)} If they are permanently lost, run ${commands.recover}.`.trim(),
-      node: away[0] ?? null,
-    };
-    return result(
-      'bad',
-      `NO QUORUM: ${up} of ${voters.length} voters reachable, ${majority(configuration.voters.length)} needed; no writes`,
-      [reason, ...reasons],
-      null,
-      noWrites,
-    );
-  }
-  const awaited = awaitedMembers(
-    configuration,
-    rows.flatMap((row) => (heard.has(row.id) ? (row.record?.status ?? []) : [])),
-  );
-  const mayVote = (id: string): boolean => heard.has(id) && !isRecovering(facts.nodes.get(id)?.status);
-  if (awaited.length > 0 && spareVoters(configuration, mayVote) < 0) {
-    const recovering = voters.filter((id) => heard.has(id) && !mayVote(id));
-    const reason: Reason = {
-      code: 'no-quorum',
-      level: 'bad',
-      sentence: `${inOrder(recovering)} may lack log entries, and must not vote without an answer from ${inOrder(awaited)}.`,
-      remedy: `${callBack(awaited)} If that is permanently lost, run ${commands.recover}.`,
-      node: awaited[0] ?? null,
-    };
-    const count = `${voters.filter(mayVote).length} of ${voters.length} voters may vote`;
-    const sentence = `NO QUORUM: ${count}, ${majority(configuration.voters.length)} needed; no writes`;
-    return result('bad', sentence, [reason, ...reasons], null, noWrites);
-  }
-  const since = Math.max(
-    ...[...facts.nodes.values()]
-      .filter((record) => !rows.find((row) => row.id === record.status.node)?.silent)
-      .map((record) => record.roleSince.at),
-  );
-  const full = voters.filter((id) => heard.has(id) && isFullBy(facts.nodes.get(id)?.status));
-  const forText = Number.isFinite(since) ? ` for ${formatDuration(facts.now - since)}` : '';
-  const reason: Reason = {
-    code: 'no-leader',
-    level: 'bad',
-    sentence: 'There is no leader; writes are waiting for an election.',
-    remedy:
-      full.length === 0
-        ? `${electionTakes} If this continues, check the network between the voters.`
-        : `A voter whose disk is full may be unable to vote: free space on ${inOrder(full)}, or bring the others back.`,
-    node: null,
-  };
-  return result(
-    'bad',
-    volatile(forText, (time) => `NO LEADER${time}: ${up} of ${voters.length} voters reachable, an election is due`),
-    [reason, ...reasons],
-    null,
-    noWrites,
-  );
-}
-
 function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reason[], commands: RemedyCommands): Health {
   const { record, raft } = leader;
   const id = record.status.node;
@@ -347,15 +219,16 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
   const ableVoters = voters.filter(isAble);
   const count = `${ableVoters.length} of ${plural(voters.length, 'voter')}`;
   if (!raft.hasQuorum && age <= staleAfterMs) {
+    const away = voters.filter((voter) => inabilities.get(voter) === 'away');
     const reason: Reason = {
       code: 'no-quorum',
       level: 'bad',
       sentence: `${id} leads term ${formatCount(raft.term)} but does not reach a majority: nothing can be committed.`,
-      remedy: `Start the unreachable voters${howToStart(
+      remedy: adviceForAbsent(
         facts,
-        voters.filter((voter) => inabilities.get(voter) === 'away'),
-        commands,
-      )}. If they are permanently lost, run ${commands.recover}.`,
+        away,
+        `Start the unreachable voters${howToStart(facts, away, commands)}. If they are permanently lost, run ${commands.recover}.`,
+      ),
       node: id,
     };
     return result(
@@ -381,7 +254,8 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
       takesWrites: false,
     });
   }
-  const dependable = spareVoters(
+  const dependable = spareOverRoutes(
+    facts,
     configuration,
     (voter) => isAble(voter) && !lacksSpace(facts.nodes.get(voter)?.status),
   );

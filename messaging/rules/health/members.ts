@@ -33,6 +33,8 @@ export interface Connection {
   readonly lastHeardAt: number | null;
   /** The NATS server whose connection was lost, as HOST:PORT. */
   readonly server?: string | undefined;
+  /** The size limit of messages, as the server has just told this process. */
+  readonly maxPayloadBytes?: number | undefined;
   /** The latest refusal by a NATS server since the connection was last established. */
   readonly refusal?: { readonly cause: LoginRefusal; readonly at: number } | undefined;
 }

@@ -1,4 +1,6 @@
 /** Combines what the controllers report about the NATS servers: which are missing, and how many more may fail. */
+
+import { limitRemedies, maxPayloadNeededBytes, payloadProblem } from '../../nats/needs.js';
 import { isLoopback } from '../../nats/security.js';
 import { byText } from '../../util/words.js';
 import type { NatsServerStatus, Place } from '../../wire/schemas/hosts.js';
@@ -46,24 +48,35 @@ export function spareNatsServers(facts: ClusterFacts): number | 'uncounted' | nu
   return Math.max(0, servers.filter(isUp).length - 1);
 }
 
-export function missingServerReasons(facts: ClusterFacts): readonly Reason[] {
+/** @param isIsolated chooses between the servers that lack their routes, and those with any other problem */
+export function missingServerReasons(facts: ClusterFacts, isIsolated: boolean): readonly Reason[] {
   const servers = natsServersOf(facts);
   const up = servers.filter(isUp).length;
   const configuration = configurationOf(facts)?.configuration;
   const areEnough = up > (configuration === undefined ? 0 : spareVoters(configuration, () => true));
   return servers
-    .filter((server) => !isUp(server))
+    .filter((server) => !isUp(server) && (server.state === 'isolated') === isIsolated)
     .map((server) => {
       const { problem, remedy } = serverProblemOf(server, placeOfServer(facts, server.address));
       return {
         code: 'nats-server-missing',
         // A server that no setting names may have been removed on purpose.
-        level: server.discovered === true && areEnough ? 'info' : 'warn',
+        level: server.discovered === true && areEnough && !isIsolated ? 'info' : 'warn',
         sentence: `${problem}; ${up} of ${servers.length} ${up === 1 ? 'is' : 'are'} usable.`,
         remedy,
         node: null,
       };
     });
+}
+
+/** A server tells only new connections that its limit was lowered, so the controllers may have raised no alarm yet. */
+export function payloadReasons(facts: ClusterFacts): readonly Reason[] {
+  const code = 'nats-max-payload';
+  const limits = [facts.connection, ...serverReportsOf(facts)].map((each) => each.maxPayloadBytes ?? Infinity);
+  const bytes = Math.min(...limits);
+  const isSaid = statusesOf(facts).some(({ alarms }) => alarms.some((alarm) => alarm.code === code));
+  if (bytes >= maxPayloadNeededBytes || isSaid) return [];
+  return [{ code, level: 'bad', sentence: `${payloadProblem(bytes)}.`, remedy: limitRemedies.payload, node: null }];
 }
 
 /** Describes a server that is not up. */

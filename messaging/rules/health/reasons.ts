@@ -25,6 +25,7 @@ import { placeOf } from './places.js';
 import { type Reason, statementOf } from './reason.js';
 import { howTo, replaceCommand } from './remedies.js';
 import { isLeftBehind, leftBehindRemedy } from './removed.js';
+import { behindLostRoute, mayRunAdvice } from './route-reasons.js';
 import { versionReasons } from './version-reasons.js';
 import { isStalled, isUnheard } from './voters.js';
 
@@ -239,7 +240,8 @@ function insiderReasons(
   commands: RemedyCommands,
 ): readonly Reason[] {
   if (hasLostFiles(row)) return [];
-  const found = [contactReason(row, leader, howToStart(facts, [row.id], commands), retirement), catchUpReason(row)];
+  const contact = contactReason(row, leader, howToStart(facts, [row.id], commands), retirement);
+  const found = [contact && givenLostRoutes(facts, row, contact), catchUpReason(row)];
   const { record } = row;
   if (record?.status.state === 'damaged') {
     found.push(
@@ -265,6 +267,15 @@ function insiderReasons(
   }
   const reasons = found.filter((reason) => reason !== null);
   return retirement.place?.platform === undefined ? reasons : reasons.map((reason) => ({ ...reason, shellOnly: true }));
+}
+
+const silenceCodes: readonly string[] = ['member-silent', 'status-missing', 'out-of-contact'];
+
+/** A lost route has its own reason, which replaces or precedes the report of the silence that it causes. */
+function givenLostRoutes(facts: ClusterFacts, row: MemberRow, reason: Reason): Reason | null {
+  const behind = silenceCodes.includes(reason.code) ? behindLostRoute(facts, row.id) : null;
+  if (behind === null) return reason;
+  return behind === 'runs' ? null : { ...reason, level: 'warn', remedy: mayRunAdvice([row.id]), shellOnly: true };
 }
 
 /** Reports a member that this process or the leader cannot reach, or that answers too slowly. */

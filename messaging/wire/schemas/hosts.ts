@@ -28,6 +28,8 @@ export const natsServerStatusSchema = z.object({
   state: orNewer(z.enum(['up', 'down', 'isolated', 'untrusted'])),
   /** True if the controller knows the server only because other servers have announced it. */
   discovered: z.boolean().optional(),
+  /** The server's `max_payload`, if it is less than controllers need. */
+  maxPayloadBytes: z.number().optional(),
   /** Expiry of the server's certificate, in milliseconds since 1970. */
   certificateExpiresAt: z.number().optional(),
   /** Earliest expiry of the authorities behind that certificate, as the server or the controller holds them. */

@@ -99,6 +99,11 @@ export const helloRequestSchema = z.object({
 });
 export type HelloRequest = z.infer<typeof helloRequestSchema>;
 
+const leaderless = {
+  /** True if the controller knows no leader. Absent otherwise, and before 0.9.0. */
+  leaderless: z.boolean().optional(),
+};
+
 export const helloReplySchema = z.discriminatedUnion('ok', [
   z.object({
     v: messageVersionSchema,
@@ -110,6 +115,7 @@ export const helloReplySchema = z.discriminatedUnion('ok', [
     keepaliveMs: z.number().optional(),
     /** Present in a large fleet. While NATS is down, a router tries to reconnect once in this time, at a random offset. */
     reconnectSpreadMs: z.number().optional(),
+    ...leaderless,
     /**
      * The list of controllers. It is validated separately, so that an invalid list does not invalidate the whole
      * answer. Absent if the router has a newer list.
@@ -122,7 +128,7 @@ export const helloReplySchema = z.discriminatedUnion('ok', [
     /** For a directed router: no change after `position`, up to this index, concerns its part. */
     reachIndex: z.int().nonnegative().optional(),
   }),
-  z.object({ v: messageVersionSchema, ok: z.literal(false), error: wireErrorSchema }),
+  z.object({ v: messageVersionSchema, ok: z.literal(false), error: wireErrorSchema, ...leaderless }),
 ]);
 export type HelloReply = z.infer<typeof helloReplySchema>;
 
@@ -225,6 +231,14 @@ export type UndoQuestion = z.infer<typeof undoQuestionSchema>;
 /** A refusal lacks the field. */
 export const undoAnswerSchema = z.object({ automatic: z.boolean().optional() });
 
+export const leadershipAnswerSchema = z.object({
+  controller: identifierSchema,
+  /** The leader that this controller knows. A standalone controller names itself. */
+  leader: identifierSchema.nullable(),
+  /** The cluster and the timeline of the controller, as in a refused hello. */
+  by: z.unknown(),
+});
+
 /**
  * Requests missing data: either the changes after a position, or the model in pages. Any controller may answer the
  * request for the first page. Later pages are requested from the same controller
@@ -243,6 +257,8 @@ export const syncRequestSchema = z.object({
   encoding: z.string().max(16).optional(),
   /** If present, the answer is `{ v, automatic }`. Older controllers ignore the field, and answer `want`. */
   undo: undoQuestionSchema.optional(),
+  /** If true, the answer is `{ v, controller, leader, by }`. Older controllers ignore the field, and answer `want`. */
+  leadership: z.boolean().optional(),
   want: z.discriminatedUnion('what', [
     z.object({ what: z.literal('changes'), after: positionSchema }),
     z.object({

@@ -91,6 +91,16 @@ export type Held = z.infer<typeof heldSchema>;
 export const silentMemberSchema = heldSchema.extend({ node: nodeIdSchema, heardAt: z.number() });
 export type SilentMember = z.infer<typeof silentMemberSchema>;
 
+/** Whether the statuses of another member arrive. */
+const peerSchema = z.object({
+  node: z.string(),
+  /** True if they have been arriving for several seconds, and false if none has arrived for that long. */
+  heard: z.boolean(),
+  /** The name of the NATS server in its last status. */
+  server: z.string().optional(),
+});
+export type Peer = z.infer<typeof peerSchema>;
+
 export const nodeStateSchema = z.enum(['starting', 'blank', 'standalone', 'member', 'removed', 'damaged', 'stopping']);
 export type NodeState = z.infer<typeof nodeStateSchema>;
 
@@ -175,6 +185,8 @@ export const nodeStatusSchema = z.object({
   copied: z.boolean().optional(),
   /** Members that have stopped publishing their status, with the state of their logs in the last status. */
   silent: z.array(silentMemberSchema).default([]),
+  /** Whom this member hears. A member that has just appeared or fallen silent is left out. Absent before 0.9.0. */
+  peers: z.array(peerSchema).optional(),
   raft: z
     .object({
       role: orNewer(raftRoleSchema),

@@ -1,6 +1,8 @@
 /** Gathers a controller's status, and the facts for health and metrics, from its parts. */
 
 import { judgeHealth } from '../../../messaging/rules/health/judge.js';
+import { lostRoutesOf } from '../../../messaging/rules/health/route-reasons.js';
+import { otherMembersOf } from '../../../messaging/rules/health/routes.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { requestsMax } from '../api/index.js';
 import type { ScheduledBackups } from '../backups/schedule.js';
@@ -87,6 +89,7 @@ export class Report {
       ...this.#context.hostWatch?.status(),
       clusterId: state.clusterId(),
       instability: status.raft === null ? undefined : replica.member?.instability(),
+      peers: status.raft === null ? undefined : watches.board.peers.report(otherMembersOf(status)),
       uninstalled: watches.uninstalled.ids,
       untestedLeaves: serverAudit.untestedLeaves(),
       leftovers: this.#deps.leftovers.of(status),
@@ -99,6 +102,7 @@ export class Report {
     const { watches, services, api, snapshotServer } = this.#deps;
     const replica = state.hasModel ? this.#deps.replica.current : undefined;
     const { routers } = services;
+    const heard = watches.board.facts(config.cluster, !connections.service.isClosed());
     return {
       status: this.status(),
       raft: replica?.status() ?? null,
@@ -108,7 +112,8 @@ export class Report {
       api: { queue: { depth: api.running, max: requestsMax }, refused: api.refusedBy },
       transport: { dropped: transport.dropped, backlogBytes: transport.backlogBytes() },
       statusesUndecodable: watches.board.undecodable,
-      health: judgeHealth(watches.board.facts(config.cluster, !connections.service.isClosed())),
+      health: judgeHealth(heard),
+      routesLost: lostRoutesOf(heard).length,
       routers: routers && {
         counters: routers.counters(),
         states: routers.states(),

@@ -150,6 +150,7 @@ export class Services {
       readBarrier: () => readBarrier(replica),
       serves: () => this.servesRouters(),
       isLeader: () => this.#answersAsLeader(),
+      leader: () => replica.leadership().leader ?? null,
       isCurrent: () => this.#catchUp.leads,
       endpoints: endpointsOf(storage.model, cluster, nodeId),
       isSilent: (id) => clock.monotonicMs() - (board.get(id)?.heardAtMs ?? Number.NEGATIVE_INFINITY) > silentAfterMs,

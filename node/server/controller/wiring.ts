@@ -100,7 +100,8 @@ function informMember(
     const heard = watches.board.all();
     const statuses = heard.map(({ status }) => status);
     const isOperating = (services.operations?.running() ?? null) !== null;
-    replica.member?.setPriorities(prioritiesOf(statuses, isOperating, probation.update(statuses, nowMs)));
+    const own = watches.board.get(nodeId)?.status;
+    replica.member?.setPriorities(prioritiesOf(statuses, isOperating, probation.update(statuses, nowMs), own));
     const voters = storage.model.meta()?.configuration.voters ?? [];
     const others = heard.filter(
       ({ status: { node }, heardAtMs }) =>

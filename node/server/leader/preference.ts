@@ -1,5 +1,6 @@
 /** Chooses the member that should lead, by priority and health. Pure; the core acts on the choice (`considerPreferred`). */
 
+import { extraVotersHeard } from '../../../messaging/rules/health/routes.js';
 import { backoffMs } from '../../../messaging/util/backoff.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { NodeId } from '../../raft/index.js';
@@ -42,18 +43,21 @@ export class Probation {
  * alarm of severity error, or is on probation, gets priority 0. While an operation runs, no member is preferred, so
  * that leadership stays where the operation has put it. For example, an upgrade moves leadership off the member that is
  * about to stop.
+ *
+ * Between equal priorities, a fraction favours the member that hears more voters than `own`, the status of this member.
  */
 export function prioritiesOf(
   statuses: readonly NodeStatus[],
   isOperationRunning: boolean,
   onProbation: ReadonlySet<NodeId> = new Set(),
+  own?: NodeStatus,
 ): ReadonlyMap<NodeId, number> {
   if (isOperationRunning) return new Map();
   const priorityOf = (status: NodeStatus): number => {
     if (isSlow(status)) return -1;
-    return onProbation.has(status.node) || status.alarms.some(({ severity }) => severity === 'error')
-      ? 0
-      : status.priority;
+    if (onProbation.has(status.node) || status.alarms.some(({ severity }) => severity === 'error')) return 0;
+    const extra = own === undefined ? 0 : extraVotersHeard(status, own);
+    return status.priority + extra / (extra + 1);
   };
   return new Map(statuses.map((status) => [status.node, priorityOf(status)]));
 }

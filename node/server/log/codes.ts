@@ -68,8 +68,9 @@ export const logCodes = {
     repeats: true,
   },
   'nats-error': {
-    meaning: 'The NATS server reports an error on a connection, such as a subject that the credentials do not allow.',
-    remedy: 'Find the missing subjects with `quorate check nats --role controller`, and grant them to the user.',
+    meaning:
+      'The NATS server reports an error on a connection, such as an exceeded limit, or a subject that the credentials do not allow.',
+    remedy: '`quorate check nats --role controller` tests the credentials, their subjects and the limits.',
     repeats: true,
   },
   'nats-subscriptions': {

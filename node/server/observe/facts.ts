@@ -36,6 +36,7 @@ export interface ControllerFacts {
   };
   /** Health of the cluster, evaluated from all statuses that this controller has received. */
   readonly health: Health;
+  readonly routesLost: number;
   readonly statusesUndecodable: number;
   readonly routers:
     | {

@@ -39,6 +39,17 @@ export const messageMetrics: MetricTable = {
     'Number of times that a connection to NATS was re-established',
     ({ nats }) => nats.reconnects,
   ),
+  quorate_nats_routes_lost: gauge(
+    'Number of pairs of members that are known to run, but whose NATS servers have no route between them',
+    of(({ status, routesLost }) => (status.raft === null ? null : routesLost)),
+  ),
+  quorate_peer_heard: gauge(
+    'Whether the statuses of each other member arrive; absent for a few seconds after that has changed',
+    of(({ status: { peers } }) =>
+      peers ? byLabel('peer', Object.fromEntries(peers.map(({ node, heard }) => [node, one(heard)]))) : null,
+    ),
+    ['peer'],
+  ),
   quorate_raft_messages_sent_total: counter('Number of Raft messages sent', counted('raftSent')),
   quorate_raft_messages_received_total: counter('Number of valid Raft messages received', counted('raftReceived')),
   quorate_api_requests_total: counter('Number of API requests from operators and clients', counted('requests')),

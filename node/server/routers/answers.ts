@@ -6,7 +6,12 @@ import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { QuorateError, toQuorateError, validate, type WireError } from '../../../messaging/wire/errors.js';
 import { protocolVersion } from '../../../messaging/wire/protocol.js';
 import { partRequestSchema } from '../../../messaging/wire/schemas/directed.js';
-import { type HelloRequest, type SyncRequest, syncRequestSchema } from '../../../messaging/wire/schemas/router.js';
+import {
+  type EndpointList,
+  type HelloRequest,
+  type SyncRequest,
+  syncRequestSchema,
+} from '../../../messaging/wire/schemas/router.js';
 import { anyControllerQueue, subjectToken } from '../../../messaging/wire/subjects.js';
 import type { OwnCounters, RouterServiceOptions } from './contract.js';
 import type { DirectedDelivery } from './directed/index.js';
@@ -25,7 +30,7 @@ import { isOtherCluster } from './verification/objections.js';
 export interface RouterAnswersOptions
   extends Pick<
     RouterServiceOptions,
-    'connection' | 'subjects' | 'nodeId' | 'model' | 'readBarrier' | 'endpoints' | 'log'
+    'connection' | 'subjects' | 'nodeId' | 'model' | 'readBarrier' | 'endpoints' | 'leader' | 'log'
   > {
   readonly messages: RouterMessages;
   readonly directed: DirectedDelivery;
@@ -124,6 +129,7 @@ export class RouterAnswers {
         reply.position = this.#options.directed.targetOf(hello.router, hello.position, reply.position);
         reply.reachIndex = this.#options.directed.reachIndexOf(hello);
       }
+      if (this.#options.leader?.() === null) reply.leaderless = true;
       this.#options.counters[reply.ok ? 'hellos' : 'hellosRefused'] += 1;
       answer = JSON.stringify(reply.ok ? reply : { ...reply, error: this.#signed(reply.error) });
     } catch (error) {
@@ -134,10 +140,13 @@ export class RouterAnswers {
 
   /** Names this cluster and its timeline in a refusal, so that a router of another one does not obey it. */
   #signed(refusal: WireError): WireError {
+    const by = this.#sender();
+    return by === null ? refusal : { ...refusal, details: { ...refusal.details, by } };
+  }
+
+  #sender(): Pick<EndpointList, 'clusterId' | 'succeeds' | 'position'> | null {
     const list = this.#options.endpoints();
-    if (list === null) return refusal;
-    const { clusterId, succeeds, position } = list;
-    return { ...refusal, details: { ...refusal.details, by: { clusterId, succeeds, position } } };
+    return list && { clusterId: list.clusterId, succeeds: list.succeeds, position: list.position };
   }
 
   async #answerSync(message: Msg): Promise<void> {
@@ -162,6 +171,10 @@ export class RouterAnswers {
     const request = validate(compiled(syncRequestSchema), parseJson(message), 'invalid-request', 'the request');
     const { router, clusterId, history } = request;
     this.#messages.checkSender(message, router);
+    if (request.leadership === true) {
+      const { nodeId: controller, leader } = this.#options;
+      return Buffer.from(JSON.stringify({ v: protocolVersion, controller, leader: leader?.(), by: this.#sender() }));
+    }
     // Events carry no cluster id, so an event with a higher epoch also makes the routers of another cluster with this
     // name request the model. Reject those routers.
     if (isOtherCluster(clusterId, this.#options.endpoints()))

@@ -27,6 +27,8 @@ export interface RouterServiceOptions {
   /** Resolves when the model contains everything that was committed before the call. By default, it always does. */
   readonly readBarrier?: () => Promise<void>;
   readonly isLeader: () => boolean;
+  /** The leader that this controller knows, or null if it knows none. By default, routers are not told. */
+  readonly leader?: () => string | null;
   /**
    * Whether this leader has applied all entries committed before its term. Until then, its list of controllers may be
    * outdated.

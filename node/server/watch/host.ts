@@ -51,12 +51,7 @@ export class HostWatch {
     // Only `quorate auth` in operator mode reads the closed connections. Another account may limit the open ones.
     const staysConnected = config.routerSigningKeyFile !== undefined;
     this.#list = new NatsServerList(async (server) => {
-      const { info } = connection;
-      // The connection itself says everything about a server that has neither TLS nor peers.
-      const isPlain =
-        info !== undefined && info.cluster === undefined && info.tls_required !== true && info.tls_available !== true;
       const connected = this.#connected();
-      if (isPlain && connected?.status.address === addressOf(server)) return connected;
       const found = await (staysConnected
         ? this.#probes.inspect(server, connected?.peers ?? [])
         : inspector.inspect(server));

@@ -2,7 +2,7 @@
  * Checks that NATS accepts messages as large as those that controllers send. With a lower limit, the controllers keep
  * running, but large events, entries and snapshots are lost. The alarm makes this visible before it causes harm.
  */
-import { maxPayloadNeededBytes } from '../../../messaging/nats/needs.js';
+import { limitRemedies, maxPayloadNeededBytes, payloadProblem } from '../../../messaging/nats/needs.js';
 import type { Context } from '../context/index.js';
 import { openTrialConnection } from './trial-connection.js';
 
@@ -23,13 +23,14 @@ export class PayloadWatch {
    * changed.
    */
   look(): void {
-    const { connection, alarms } = this.#context;
-    const bytes = connection.info?.max_payload;
-    if (bytes === undefined) return;
+    const { connections, alarms } = this.#context;
+    // Only a connection that has reconnected knows a limit that was lowered at run time.
+    const bytes = Math.min(...Object.values(connections).map(({ info }) => info?.max_payload ?? Infinity));
+    if (bytes === Infinity) return;
     this.stop();
     if (bytes >= maxPayloadNeededBytes) return alarms.clear(code);
-    const message = `NATS accepts messages of up to ${bytes} bytes, but ${maxPayloadNeededBytes} are needed: larger messages are not sent`;
-    const remedy = `Set max_payload of the NATS servers to at least ${maxPayloadNeededBytes} (the default is 1 MiB), and reload them (\`nats-server --signal reload\`). Controllers notice within seconds.`;
+    const message = payloadProblem(bytes);
+    const remedy = limitRemedies.payload;
     const summary = 'max_payload of the NATS server is too small';
     const fields = { bytes, neededBytes: maxPayloadNeededBytes };
     alarms.raise(code, { code, severity: 'error', message, remedy, summary, fields });

@@ -53,7 +53,7 @@ export class StandingProbes {
     const atMs = clock.monotonicMs();
     const text = JSON.stringify([announced.toSorted(), held.connection.info?.connect_urls?.toSorted()]);
     if (text !== held.routes.text) held.routes = { text, sinceMs: atMs };
-    const { state, certificateExpiresAt, authorityExpiresAt } = held.last.found.status;
+    const { state, maxPayloadBytes, certificateExpiresAt, authorityExpiresAt } = held.last.found.status;
     const isDue = [certificateExpiresAt, authorityExpiresAt].some(
       (at) => at !== undefined && isExpiring(at, clock.now()),
     );
@@ -62,7 +62,8 @@ export class StandingProbes {
       held.last.atMs - held.routes.sinceMs,
       isDue ? inspectEveryMsWhileExpiring : inspectEveryMs,
     );
-    if (state !== 'up' || atMs - held.last.atMs >= everyMs) held.last = { found: await inspect(server), atMs };
+    if (state !== 'up' || maxPayloadBytes !== undefined || atMs - held.last.atMs >= everyMs)
+      held.last = { found: await inspect(server), atMs };
     return held.last.found;
   }
 

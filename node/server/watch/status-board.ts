@@ -10,6 +10,7 @@ import { subjectToken } from '../../../messaging/wire/subjects.js';
 import { generationOf } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import { SenderLimits } from '../limits/senders.js';
+import { PeerWatch } from './peers.js';
 import type { SenderWatch } from './senders.js';
 
 export interface HeardStatus {
@@ -43,6 +44,7 @@ const endedAfterMs = 5_000;
 const controllersMax = 128;
 
 export class StatusBoard {
+  readonly peers = new PeerWatch(controllersMax);
   readonly #heard = boundedCache<string, HeardStatus>(controllersMax);
   readonly #context: Context;
   readonly #deps: StatusBoardDeps;
@@ -78,6 +80,7 @@ export class StatusBoard {
           this.#deps.senders.mismatch('a status', parsed.data.node, subjectToken(message.subject, 1));
         else if (parsed.data.node !== nodeId) this.note(parsed.data);
         else if (!this.#isOwn(parsed.data)) signals.emit('twinHeard', parsed.data);
+        else this.peers.echoed(this.#context.clock.monotonicMs());
       },
     });
   }
@@ -107,6 +110,7 @@ export class StatusBoard {
       for (const listener of this.#listeners) listener(status);
       return;
     }
+    this.peers.heard(status);
     const last = this.#heard.peek(status.node);
     const entry = last !== undefined && isOfEarlierDirectory(last.status, status) ? undefined : last;
     const held = entry?.status;

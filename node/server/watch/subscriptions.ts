@@ -4,7 +4,7 @@
  */
 import { NatsEvents } from '../../../messaging/nats/connection.js';
 import { exceededLimitOf } from '../../../messaging/nats/failure.js';
-import { controllerSubscriptionsNeeded } from '../../../messaging/nats/needs.js';
+import { controllerSubscriptionsNeeded, limitRemedies } from '../../../messaging/nats/needs.js';
 import type { Connections, Context } from '../context/index.js';
 import { openTrialConnection } from './trial-connection.js';
 
@@ -26,7 +26,7 @@ export class SubscriptionWatch {
     const { nodeId, alarms, clock } = this.#context;
     this.#lacking.add(connection);
     const message = `NATS refuses subscriptions of ${nodeId} because of a limit, so some requests or router messages do not reach it`;
-    const remedy = `Allow at least ${controllerSubscriptionsNeeded} subscriptions per connection: \`subs\` of the account and the user, and max_subscriptions of the servers. Controllers notice within seconds.`;
+    const remedy = limitRemedies.subscriptions;
     const summary = 'NATS refuses subscriptions';
     alarms.raise(code, { code, severity: 'error', message, remedy, summary, fields: { connection } });
     this.#cancel ??= clock.after(askEveryMs, () => void this.#ask());

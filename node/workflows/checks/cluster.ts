@@ -2,10 +2,12 @@
 
 import { awaitedRestart, restarterOf } from '../../../messaging/rules/health/operator-wait.js';
 import { howTo } from '../../../messaging/rules/health/remedies.js';
+import { lostRoutesInWords, membersAt, routeRemedy } from '../../../messaging/rules/health/route-reasons.js';
+import { lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { isDrivenByDeploy } from '../../../messaging/wire/identifiers.js';
-import { heardNow, isHealthy, placeIn, rivalRemedy, unableVoters } from '../facts.js';
+import { heardNow, isHealthy, placeIn, rivalRemedy, statusesNow, unableVoters } from '../facts.js';
 import { impactNow } from '../impact.js';
 import { type Check, fail, ok, quorumInWords, warn } from './check.js';
 
@@ -29,6 +31,9 @@ export const quorumHealthy: Check = {
     const { voters, healthyVoters, quorum, failuresSurvived } = now;
     const said = `${quorumInWords(now)}${unableVoters(facts)}`;
     if (healthyVoters < quorum) return fail(said);
+    const lost = lostRoutesAmong(statusesNow(facts));
+    if (lost.length > 0)
+      return warn(`${said}, and there is ${lostRoutesInWords(lost)}`, routeRemedy(statusesNow(facts), membersAt(lost)));
     // A single voter tolerates no failure by design, so a warning would tell its operator nothing new.
     if (failuresSurvived > 0 || voters === healthyVoters) return ok(said);
     const leavesAnyway = ['remove', 'replace'].includes(parameters.workflow) && !isHealthy(facts, target);

@@ -1,12 +1,16 @@
 /** Checks of an existing member, for example one that is about to be removed or to become the leader. */
 
 import { replaceCommand } from '../../../messaging/rules/health/remedies.js';
+import { routeRemedy, splitQuorumWarning } from '../../../messaging/rules/health/route-reasons.js';
+import { extraVotersHeard } from '../../../messaging/rules/health/routes.js';
 import { inabilitiesInWords, spareVotersWithout } from '../../../messaging/rules/health/voters.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { isVoter } from '../../raft/index.js';
 import {
   bestSuccessor,
+  type Facts,
   heardNow,
   heardOf,
   inabilityIn,
@@ -14,11 +18,12 @@ import {
   isMemberNow,
   placeIn,
   progressOf,
+  statusesNow,
   statusFreshMs,
   unableVoters,
 } from '../facts.js';
 import { impactNow, impactWithout } from '../impact.js';
-import { type Check, fail, joinCommand, milliseconds, ok, quorumInWords, warn } from './check.js';
+import { type Answer, type Check, fail, joinCommand, milliseconds, ok, quorumInWords, warn } from './check.js';
 
 /**
  * Maximum lag, in entries, of the target of a leadership transfer. With a larger lag, writes would stall while the
@@ -45,6 +50,18 @@ export const targetPreferred: Check = {
   answer: (facts, { target }) => {
     const priorityOf = (id: string): number => heardOf(facts, id)?.status.priority ?? 0;
     const better = facts.configuration.voters.filter((id) => id !== target && priorityOf(id) > priorityOf(target));
+    const own = heardOf(facts, target)?.status;
+    const isBetterPlaced = (other: NodeStatus): boolean =>
+      own !== undefined &&
+      isVoter(facts.configuration, other.node) &&
+      other.priority === own.priority &&
+      extraVotersHeard(other, own) > 0;
+    const hub = statusesNow(facts).find(isBetterPlaced)?.node;
+    if (hub !== undefined)
+      return warn(
+        `${hub} hears more voters than ${target}, and will take the leadership over`,
+        routeRemedy(statusesNow(facts), [target]),
+      );
     return better.length === 0
       ? ok(`no other voter has a higher priority than ${target}`)
       : warn(
@@ -85,12 +102,19 @@ export const votersRemain: Check = {
   },
 };
 
+/** Warns if the healthy voters other than `target` are enough of `voters`, but do not hear each other. */
+function splitWithout(facts: Facts, target: string, voters: number): Answer | null {
+  const remaining = facts.configuration.voters.filter((id) => id !== target && isHealthy(facts, id));
+  const split = splitQuorumWarning(statusesNow(facts), remaining, voters);
+  return split && warn(`without ${target}, ${split.sentence}`, split.remedy);
+}
+
 export const quorumAfter: Check = {
   name: 'quorum-after',
   remedy: 'First start unreachable voters and free space on full disks, or remove those voters.',
   answer: (facts, { after, target }) => {
     const said = `afterwards ${quorumInWords(after)}${unableVoters(facts, target)}`;
-    return after.healthyVoters < after.quorum ? fail(said) : ok(said);
+    return after.healthyVoters < after.quorum ? fail(said) : (splitWithout(facts, target, after.voters) ?? ok(said));
   },
 };
 
@@ -98,11 +122,12 @@ export const quorumWithoutIt: Check = {
   name: 'quorum-without-it',
   remedy: 'First start the unreachable voters, or free space on their disks. Without a quorum, writes stop.',
   answer: (facts, { target }) => {
-    const { healthyVoters: others, quorum } = impactWithout(facts, target);
-    const statuses = heardNow(facts).map(({ status }) => status);
-    const spare = spareVotersWithout(facts.configuration, target, (id) => isHealthy(facts, id), statuses);
+    const { healthyVoters: others, quorum, voters } = impactWithout(facts, target);
+    const spare = spareVotersWithout(facts.configuration, target, (id) => isHealthy(facts, id), statusesNow(facts));
     const said = `${plural(others, 'other voter')} ${others === 1 ? 'is' : 'are'} healthy, ${quorum} ${quorum === 1 ? 'is' : 'are'} needed${unableVoters(facts, target)}`;
     if (spare < 0) return fail(said);
+    const split = splitWithout(facts, target, voters);
+    if (split !== null) return split;
     return spare === 0
       ? warn(`${said}: while it is stopped, no other voter may fail`, 'Keep the interruption short.')
       : ok(said);

@@ -25,7 +25,8 @@ interface Pair {
   readonly far: Socket;
 }
 
-export async function startRouteProxy(targetPort: number): Promise<RouteProxy> {
+/** The proxy listens on the loopback address of its target, so that the target's certificate fits. */
+export async function startRouteProxy(targetPort: number, host = '127.0.0.1'): Promise<RouteProxy> {
   const pairs = new Set<Pair>();
   let state: State = 'whole';
   const isStalled = (direction: 'there' | 'back'): boolean => state === 'both' || state === direction;
@@ -53,7 +54,7 @@ export async function startRouteProxy(targetPort: number): Promise<RouteProxy> {
 
   const server = createServer((near) => {
     if (state === 'cut') return void near.destroy();
-    const far = openSocket(targetPort, '127.0.0.1');
+    const far = openSocket(targetPort, host);
     const pair = { near, far };
     pairs.add(pair);
     forward(near, far, 'there');
@@ -61,7 +62,7 @@ export async function startRouteProxy(targetPort: number): Promise<RouteProxy> {
     far.on('close', () => pairs.delete(pair));
     applyStall(pair);
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  await new Promise<void>((resolve) => server.listen(0, host, resolve));
   const address = server.address();
   if (address === null || typeof address === 'string') throw new Error('the proxy has no port');
 

@@ -2,7 +2,7 @@
 
 import { askLeader, shownStatus } from '../../../inspect/status.js';
 import { verifyModels } from '../../../inspect/verify.js';
-import { followCluster, readCluster } from '../../../session/cluster-view.js';
+import { followCluster, readWholeCluster } from '../../../session/cluster-view.js';
 import { watch } from '../../../terminal/watch.js';
 import {
   clientSettings,
@@ -42,7 +42,7 @@ export const statusCommand = defineSessionCommand({
       follower.stop();
       return 0;
     }
-    const view = await out.during('Asking the controllers', readCluster(client, given.cluster));
+    const view = await out.during('Asking the controllers', readWholeCluster({ client, connection }, given.cluster));
     const { json, lines } = shownStatus(context, view, await askLeader(client, view), given.verbose);
     out.result(json, () => lines);
     return view.health.level === 'bad' ? 1 : 0;

@@ -7,7 +7,7 @@ import { memberLines } from '../../../inspect/status.js';
 import { runOperation } from '../../../operations/run.js';
 import { memberStanding } from '../../../presentation/columns/members.js';
 import { listed } from '../../../presentation/format.js';
-import { type ClusterView, followCluster, readCluster } from '../../../session/cluster-view.js';
+import { type ClusterView, followCluster, readWholeCluster } from '../../../session/cluster-view.js';
 import type { Session } from '../../../session/session.js';
 import type { Output } from '../../../terminal/output.js';
 import { type Shown, watch } from '../../../terminal/watch.js';
@@ -40,7 +40,7 @@ const membersCommand = defineSessionCommand({
     }
     const [view, known] = await out.during(
       'Asking the controllers',
-      Promise.all([readCluster(session.client, given.cluster), committed(session, given.timeoutMs)]),
+      Promise.all([readWholeCluster(session, given.cluster), committed(session, given.timeoutMs)]),
     );
     if (known instanceof Error && view.rows.length === 0) throw known;
     const { json, lines } = show(out, view, known);

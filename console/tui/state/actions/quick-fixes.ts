@@ -111,6 +111,7 @@ function commandFor(state: State, { code, node, operation, resumable, change, sh
       return 'routers';
     case 'few-nats-servers':
     case 'nats-server-missing':
+    case 'nats-route-lost':
     case 'certificate-expires':
     case 'authority-expires':
       return 'hosts';

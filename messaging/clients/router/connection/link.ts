@@ -1,6 +1,7 @@
 /** The router's NATS connection and subscriptions. This module decodes and validates messages; decisions are made elsewhere. */
+
 import * as z from 'zod';
-import { urlOf } from '../../../nats/address.js';
+import { addressOf, urlOf } from '../../../nats/address.js';
 import {
   type ConnectionOptions,
   type Msg,
@@ -39,6 +40,8 @@ import { FleetSpread, outageWaitMs, ReconnectSchedule } from './backoff.js';
 import { CheckSchedule } from './check-schedule.js';
 import { Download } from './download.js';
 import type { Outgoing } from './heartbeat-filter.js';
+import { LeaderSearch } from './leader-search.js';
+import { findLeader, type LeaderContact } from './leader-trial.js';
 import { LinkQuality } from './link-quality.js';
 import { Search } from './search.js';
 import { type Route, routesOf } from './servers.js';
@@ -56,6 +59,8 @@ export interface LinkOptions {
   readonly keepaliveMs?: number;
   /** The cluster and the timeline that the router follows. */
   readonly origin?: () => Origin | undefined;
+  /** The ids in the router's list of controllers. */
+  readonly controllers?: () => readonly string[];
   readonly clock: RouterClock;
   readonly handlers: LinkHandlers;
 }
@@ -66,6 +71,8 @@ export interface LinkHandlers {
   disconnected(): void;
   /** Called when the link has become congested. */
   congested?(): void;
+  /** Called once when controllers answer through the router's server, but no leader does. */
+  leaderless?(): void;
   /** An attempt to connect failed; the link tries again. */
   unreachable(error: Error): void;
   change(change: WireChange): void;
@@ -82,6 +89,7 @@ export interface LinkHandlers {
 /** A trial connection has its own time limit, and needs no checks. */
 const never = () => new Promise<void>(() => {});
 const slowAnswerMs = 1_000;
+const afterMoveMs = 15_000;
 const libraryAttemptsMax = 3;
 const silenceCauses = 'the link may be down, or may drop large packets because its MTU is set too high';
 const decoder = new TextDecoder();
@@ -92,6 +100,7 @@ export class RouterLink {
   readonly quality: LinkQuality;
   readonly download: Download;
   readonly search: Search;
+  readonly leaderSearch: LeaderSearch;
   readonly spread: FleetSpread;
   readonly #options: LinkOptions;
   readonly #subjects;
@@ -113,6 +122,8 @@ export class RouterLink {
   #connectedAtMs = 0;
   /** Number of the library's attempts to reconnect in this outage. */
   #redials = 0;
+  /** The leader for which the router has moved. It is asked first, because requests for any controller may be lost. */
+  #movedFor: { readonly leader: string; readonly untilMs: number } | undefined;
 
   constructor(options: LinkOptions) {
     this.#options = options;
@@ -134,6 +145,19 @@ export class RouterLink {
     const serverId = () => this.#connection?.info?.server_id;
     this.search = new Search({ ...this.#trials, clock, keepaliveMs, serverId, here: () => this.contact() });
     this.#checks = new CheckSchedule(options.clock, options.keepaliveMs);
+    this.leaderSearch = new LeaderSearch({
+      clock,
+      keepaliveMs,
+      spread: this.spread,
+      routes: () => this.#otherRoutes(),
+      here: () => this.#findLeader((subject, body) => this.#answerTo(subject, body, limits.helloTimeoutMs)),
+      there: (route) => this.#findLeaderAt(route),
+      onLeaderless: () => options.handlers.leaderless?.(),
+      move: (route, leader) => {
+        this.#movedFor = { leader, untilMs: clock.now() + afterMoveMs };
+        if (this.#connection !== null) this.#replace(this.#connection, 0, route);
+      },
+    });
   }
 
   /** The URL of the server that the router is connected to. */
@@ -161,6 +185,15 @@ export class RouterLink {
     return this.#subjects.routerRequest(router, verb, controller);
   }
 
+  /** A directed router names the controller in the body, because its key may allow no other subject. */
+  #syncTo(controller: string | undefined, body: SyncRequest): readonly [subject: string, body: object] {
+    return [this.#subjectOf('sync', controller), this.#isDirected ? { ...body, controller } : body];
+  }
+
+  get #preferred(): string | undefined {
+    return this.#options.clock.now() < (this.#movedFor?.untilMs ?? 0) ? this.#movedFor?.leader : undefined;
+  }
+
   start(): void {
     void this.#connect();
   }
@@ -168,6 +201,7 @@ export class RouterLink {
   async close(): Promise<void> {
     this.#closed = true;
     this.search.end();
+    this.leaderSearch.end();
     this.#cancelWait();
     const connection = this.#connection;
     this.#connection = null;
@@ -188,7 +222,7 @@ export class RouterLink {
     timeoutMs: number,
     controller?: string,
   ): Promise<z.output<Schema> | null> {
-    const subject = this.#subjectOf(verb, controller);
+    const subject = this.#subjectOf(verb, verb === 'hello' ? (controller ?? this.#preferred) : controller);
     return this.#decode(subject, await this.#answerTo(subject, body, timeoutMs), schema);
   }
 
@@ -211,8 +245,7 @@ export class RouterLink {
   }
 
   async #sendSync(body: SyncRequest, controller: string | undefined): Promise<Uint8Array | null> {
-    const addressed = this.#isDirected ? { ...body, controller } : body;
-    const answer = await this.#answerTo(this.#subjectOf('sync', controller), addressed, limits.syncTimeoutMs);
+    const answer = await this.#answerTo(...this.#syncTo(controller ?? this.#preferred, body), limits.syncTimeoutMs);
     if (showsBandwidth(answer?.length ?? 0)) this.#reconnects.progressed();
     return answer;
   }
@@ -312,10 +345,44 @@ export class RouterLink {
     const { servers, connection: credentials } = this.#options;
     const connection = this.#connection;
     if (connection === null || !this.#isUp || this.quality.state === 'congested') return;
-    const timeoutMs = this.quality.state === undefined ? this.#connectTimeoutMs : limits.slowConnectTimeoutMs;
     const routes = () => routesOf(servers(), connection.getServer(), credentials.tls);
-    const route = await this.search.afterHello(hello, routes, timeoutMs);
+    const route = await this.search.afterHello(hello, routes, this.#trialTimeoutMs);
     if (route !== undefined) this.#replace(connection, 0, route);
+  }
+
+  get #trialTimeoutMs(): number {
+    return this.quality.state === undefined ? this.#connectTimeoutMs : limits.slowConnectTimeoutMs;
+  }
+
+  /** Includes the current address only if it may be that of a load balancer in front of several servers. */
+  #otherRoutes(): readonly Route[] {
+    const { servers, connection: credentials } = this.#options;
+    if (this.#connection === null || this.quality.state === 'congested') return [];
+    const current = this.#connection.getServer();
+    const { cluster, connect_urls: announced = [] } = this.#connection.info ?? {};
+    const mayLeadElsewhere = cluster !== undefined && !announced.includes(current);
+    return routesOf(servers(), current, credentials.tls).filter(
+      ({ servers: [server = ''] }) => mayLeadElsewhere || addressOf(server) !== current,
+    );
+  }
+
+  async #findLeader(send: (subject: string, body: object) => Promise<Uint8Array | null>): Promise<LeaderContact> {
+    const { router, controllers } = this.#options;
+    const origin = this.#trials.origin();
+    if (origin === undefined) return 'unknown';
+    const question = { ...trialRequest(router, origin), leadership: true };
+    return findLeader((controller) => send(...this.#syncTo(controller, question)), controllers?.() ?? [], origin);
+  }
+
+  async #findLeaderAt(route: Route): Promise<LeaderContact> {
+    const trial = await this.#trials.open(route, this.#trialTimeoutMs).catch(() => null);
+    if (trial === null) return 'unknown';
+    const send = (subject: string, body: object) =>
+      requestAnswer(trial, subject, JSON.stringify(body), this.#trialTimeoutMs).then(
+        ({ data }) => data,
+        () => null,
+      );
+    return this.#findLeader(send).finally(() => trial.close().catch(() => {}));
   }
 
   #open(options: Omit<ConnectionOptions, 'name'>): Promise<NatsConnection> {
@@ -380,6 +447,7 @@ export class RouterLink {
   }
 
   #down(): void {
+    this.leaderSearch.end();
     this.#broadcasts.reset();
     if (!this.#isUp) return;
     this.#isUp = false;

@@ -3,9 +3,11 @@
  * connection delivers in order, with a random delay. A connection that is cut loses the messages in flight, and emits a
  * disconnect status.
  */
+
 import { EventEmitter, on } from 'node:events';
 import { type NatsConnection, NatsEvents } from '../../../../messaging/nats/connection.js';
 import type { Random } from '../../../support/random.js';
+import { Routes } from './routes.js';
 import type { SimulatedProcess, VirtualTime } from './virtual-time.js';
 
 type Payload = string | Uint8Array;
@@ -49,6 +51,7 @@ const delayMaxMs = 2;
 
 export class Bus {
   readonly interests = new Set<Interest>();
+  readonly routes = new Routes();
   readonly time: VirtualTime;
   readonly random: Random;
   /** Chooses messages that the server drops, so that their requests time out. */
@@ -68,11 +71,13 @@ export class Bus {
     if (this.loses?.(subject) === true) return true;
     const tokens = subject.split('.');
     const matching: Interest[] = [];
+    const faultTo = ({ connection }: Interest) => this.routes.faultBetween(from.server, connection.server);
     for (const each of this.interests)
-      if (matches(each.pattern, tokens) && each.connection.hears(from)) matching.push(each);
+      if (matches(each.pattern, tokens) && each.connection.hears(from) && faultTo(each) !== 'closed')
+        matching.push(each);
     for (const [queue, group] of Map.groupBy(matching, (each) => each.queue))
       for (const each of queue === undefined ? group : [this.random.pick(group)])
-        each.connection.deliver(each, subject, data, reply);
+        if (faultTo(each) === undefined) each.connection.deliver(each, subject, data, reply);
     return matching.length > 0;
   }
 }
@@ -121,6 +126,8 @@ export class BusConnection {
     this.#bus = bus;
     this.#options = options;
     this.server = options.server ?? this.info.server_name;
+    if (bus.routes.servers.includes(this.server))
+      Object.assign(this.info, { server_name: this.server, server_id: this.server });
   }
 
   get asNats(): NatsConnection {

@@ -73,7 +73,7 @@ export class Fleet {
     this.#losses.checkAlarm(open.includes('lost'));
     if (!this.hasFaultyRouter && open.some((kind) => kind !== 'lost'))
       this.site.violate('alarm without a loss', `a sound router is recorded as ${open.join(', ')}`);
-    for (const { id, model } of [...this.members, ...this.spares]) {
+    for (const { id, model } of this.machines) {
       const meta = model?.meta();
       if (meta === undefined) continue;
       this.#note('cluster', meta.clusterId, id);
@@ -91,6 +91,10 @@ export class Fleet {
   #note(change: Change, id: string, machine: string): void {
     if (this.#seen[change].add(id).size > this.#allowed[change])
       this.site.violate(`${change} begun on a guess`, `${machine} is in the ${change} ${id}`);
+  }
+
+  get machines(): readonly Machine[] {
+    return [...this.members, ...this.spares];
   }
 
   /** The members in random order. */

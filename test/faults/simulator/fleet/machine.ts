@@ -42,6 +42,8 @@ export class Machine {
   readonly backupDirectory: string;
   /** The offset of the wall clock. It takes effect at the next start. */
   clockOffsetMs = 0;
+  /** Its NATS server, if the bus has several. It takes effect at the next start. */
+  server: string | undefined;
   /** Set on a machine whose directory was removed from the cluster, and whose id another machine has taken. */
   isSuperseded = false;
   /** If set, a controller that exits reports its error here. Otherwise, an exit is a violation. */
@@ -215,7 +217,7 @@ export class Machine {
     });
     delaySyncs(storage, process);
     const inbox = subjectsOf(clusterName).inbox('controller', this.id);
-    const connect = (noEcho: boolean) => bus.connect({ owner: process, inbox, noEcho });
+    const connect = (noEcho: boolean) => bus.connect({ owner: process, inbox, noEcho, server: this.server });
     const [control, bulk, service] = [connect(true), connect(false), connect(false)];
     const write = (line: string): void => trace?.(`${this.id} ${line.trim()}`);
     const log = new Log({ clock: systemClock, level: trace === undefined ? 'error' : 'info', write });

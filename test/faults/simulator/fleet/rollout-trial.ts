@@ -187,7 +187,7 @@ export class RolloutTrial {
   }
 
   #noteStage(): void {
-    for (const { model } of this.#fleet.members) {
+    for (const { model } of this.#fleet.machines) {
       const rollout = model?.record('rollout', rolloutKey);
       const stage = rollout?.id === this.#id ? rollout.stage + Number(rollout.state === 'completed') : 0;
       if (stage <= this.#stage) continue;

@@ -1,7 +1,9 @@
 /** A real router client in a process that can be killed or cut off. A subclass attaches the router's program. */
+
 import { join } from 'node:path';
 import { connectRouterWith, type RouterClient } from '../../../../messaging/clients/router/client.js';
 import type { RouterLog } from '../../../../messaging/clients/router/index.js';
+import { addressOf } from '../../../../messaging/nats/address.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { BusConnection } from './bus.js';
 import { clusterName, type Site } from './site.js';
@@ -42,9 +44,11 @@ export abstract class RouterProcess {
     const { time, bus, violate } = this.site;
     const process = new SimulatedProcess((error) => violate('router ends', `${this.id}: ${String(error)}`));
     const connections: BusConnection[] = [];
-    const open: Parameters<typeof connectRouterWith>[0] = async ({ inbox = '' }) => {
+    const open: Parameters<typeof connectRouterWith>[0] = async ({ inbox = '', servers }) => {
       if (!this.#isConnected) throw new QuorateError('nats-unreachable');
-      const connection = bus.connect({ owner: process, inbox });
+      const server = servers.map(addressOf).find((each) => bus.routes.servers.includes(each));
+      if (server === undefined && bus.routes.servers.length > 0) throw new QuorateError('nats-unreachable');
+      const connection = bus.connect({ owner: process, inbox, server });
       connections.push(connection);
       return connection.asNats;
     };
@@ -52,7 +56,7 @@ export abstract class RouterProcess {
       const connected = await connectRouterWith(open, {
         cluster: clusterName,
         id: this.id,
-        servers: ['nats://localhost'],
+        servers: bus.routes.servers.length > 0 ? bus.routes.servers : ['nats://localhost'],
         dataDirectory: this.dataDirectory,
         log: this.log,
         ...this.#options,

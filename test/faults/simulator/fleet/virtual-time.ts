@@ -105,7 +105,14 @@ export class VirtualTime {
   #replaceBuiltins(): () => void {
     const replacements: readonly (readonly [object, Readonly<Record<string, unknown>>])[] = [
       [globalThis, this.#timerFunctions()],
-      [timers, { setImmediate: () => this.sleep(this.yieldMs), setTimeout: (delayMs: number) => this.sleep(delayMs) }],
+      [
+        timers,
+        {
+          setImmediate: () => this.sleep(this.yieldMs),
+          setTimeout: (delayMs: number, value?: unknown) =>
+            value === undefined ? this.sleep(delayMs) : this.sleep(delayMs).then(() => value),
+        },
+      ],
       [Date, { now: () => beganAt + Math.floor(this.now) + (this.#processes.getStore()?.clockOffsetMs ?? 0) }],
       [performance, { now: () => this.now + (this.#processes.getStore()?.blockedMs ?? 0) }],
       [Math, { random: () => this.#random.next() }],

@@ -1,0 +1,86 @@
+/**
+ * Looks for the leader on the router's other NATS servers while controllers answer through its own, but the leader does not.
+ * That happens if the route between two servers is lost. The router keeps its session meanwhile.
+ */
+import type { RouterClock } from '../clock.js';
+import { type FleetSpread, SearchSchedule } from './backoff.js';
+import type { LeaderContact } from './leader-trial.js';
+import type { Route } from './servers.js';
+
+export interface LeaderSearchOptions {
+  readonly clock: Pick<RouterClock, 'now' | 'after'>;
+  readonly keepaliveMs?: number | undefined;
+  readonly spread: Pick<FleetSpread, 'untilTurnMs'>;
+  readonly routes: () => readonly Route[];
+  /** Asks over the router's own connection. */
+  readonly here: () => Promise<LeaderContact>;
+  /** Asks over a trial connection. */
+  readonly there: (route: Route) => Promise<LeaderContact>;
+  /** Called once in each outage. */
+  readonly onLeaderless: () => void;
+  readonly move: (route: Route, leader: string) => void;
+}
+
+/** An ordinary election ends within this time, and so causes no trial connections. */
+const electionMaxMs = 10_000;
+/** One heartbeat may be lost in an election. */
+const unansweredHeartbeatsMin = 2;
+
+export class LeaderSearch {
+  readonly #options: LeaderSearchOptions;
+  #unansweredHeartbeats = 0;
+  #outage: { readonly schedule: SearchSchedule; isReported: boolean; isSearching: boolean } | undefined;
+  #cancelWait: () => void = () => {};
+
+  constructor(options: LeaderSearchOptions) {
+    this.#options = options;
+  }
+
+  /** Call this for each message from the leader, and when the connection ends. */
+  end(): void {
+    this.#unansweredHeartbeats = 0;
+    if (this.#outage !== undefined) this.#cancelWait();
+    this.#outage = undefined;
+  }
+
+  /** Call this for each heartbeat that asks the leader for an answer. */
+  askedLeader(): void {
+    this.#unansweredHeartbeats += 1;
+  }
+
+  /** @param isDoubtful whether the hello was not answered, or by a controller without a leader */
+  afterHello(isDoubtful: boolean): void {
+    if (!isDoubtful && this.#unansweredHeartbeats < unansweredHeartbeatsMin) return;
+    const { clock, keepaliveMs, spread } = this.#options;
+    const isFirst = this.#outage === undefined;
+    this.#outage ??= { schedule: new SearchSchedule(keepaliveMs), isReported: false, isSearching: false };
+    const outage = this.#outage;
+    if (outage.isSearching || !(outage.schedule.failed(clock.now()) || isFirst)) return;
+    outage.isSearching = true;
+    const done = (): void => {
+      outage.isSearching = false;
+    };
+    const waitMs = (isFirst ? electionMaxMs : 0) + spread.untilTurnMs();
+    this.#cancelWait = clock.after(waitMs, () => void this.#search(outage).then(done, done));
+  }
+
+  async #search(outage: { isReported: boolean }): Promise<void> {
+    const { here, there, routes, onLeaderless, move } = this.#options;
+    const isLeaderless = async (): Promise<boolean> => {
+      const contact = await here();
+      if (outage === this.#outage && typeof contact === 'object') this.end();
+      return outage === this.#outage && contact === 'none';
+    };
+    if (!(await isLeaderless())) return;
+    if (!outage.isReported) onLeaderless();
+    outage.isReported = true;
+    for (const route of routes()) {
+      const contact = await there(route);
+      if (outage !== this.#outage) return;
+      if (typeof contact !== 'object') continue;
+      // The leader may have been elected just now, and answer through every server.
+      if (await isLeaderless()) move(route, contact.leader);
+      return;
+    }
+  }
+}

@@ -1,0 +1,80 @@
+/** Lasting losses of routes between real NATS servers. The simulator checks the time limits, and all other sets of routes. */
+import test, { type ExecutionContext } from 'ava';
+import type { RouterClient } from '../../../messaging/index.js';
+import { findTool } from '../../support/checkout.js';
+import { hasLoopbackHosts } from '../../support/operator-mode.js';
+import { eventually } from '../../support/wait.js';
+import { startKeyedMesh } from './keyed-mesh.js';
+
+type Mesh = Awaited<ReturnType<typeof startKeyedMesh>>;
+const timeoutMs = 150_000;
+
+/** The first server is that of the leader. */
+const rows: readonly (readonly [title: string, lost: readonly string[], fault?: 'stall'])[] = [
+  ["the leader's server to one other", ['1-3']],
+  ["both of a follower's server", ['1-3', '2-3']],
+  ["both of the leader's server", ['1-2', '1-3']],
+  ["between the followers' servers", ['2-3']],
+  ['all', ['1-2', '1-3', '2-3']],
+  ["both of the leader's server, which drop bytes", ['1-2', '1-3'], 'stall'],
+];
+
+async function checkStatus(t: ExecutionContext, mesh: Mesh, lost: readonly string[]): Promise<void> {
+  const hasQuorum = lost.length < 3;
+  const namesRoutes = async () => {
+    const health = await mesh.health();
+    const [first] = health.reasons;
+    const isNamed = first?.code === 'nats-route-lost' && first.sentence.split('nor of').length === lost.length;
+    return isNamed && health.takesWrites === hasQuorum ? health : Promise.reject(new Error(JSON.stringify(health)));
+  };
+  const health = await eventually(namesRoutes, { what: 'the status to name the routes', timeoutMs });
+  t.like(health, hasQuorum ? { level: 'warn', failuresSurvived: 0 } : { level: 'bad' });
+  t.notRegex(JSON.stringify(health), /recover|Start |members remove/);
+  if (hasQuorum) return;
+  const { code, stdout } = await mesh.admin('recover --dry-run');
+  t.is(code, 0);
+  t.regex(stdout, /ctrl. and ctrl. answer through another NATS server/);
+  t.regex((await mesh.health(mesh.urls.slice(0, 1))).reasons[0]?.sentence ?? '', /no route/);
+}
+
+async function checkWrites(
+  t: ExecutionContext,
+  mesh: Mesh,
+  routers: readonly RouterClient[],
+  row: number,
+): Promise<void> {
+  const ids = Array.from({ length: 6 }, (_, at) => `s${row}-${at}`);
+  for (const id of ids)
+    t.like(await mesh.admin(`model create service --id ${id} --name ${id} --timeout 30s`), { code: 0 });
+  const hasAll = ({ model }: RouterClient) => ids.every((id) => model.get('service', id) !== undefined);
+  await eventually(() => routers.every(hasAll), { what: 'the routers to have the writes', timeoutMs });
+}
+
+for (const tool of ['nats-server-2.9', 'nats-server-newest'] as const)
+  (findTool(tool) && hasLoopbackHosts ? test : test.skip)(`lost routes cut nobody off on ${tool}`, async (t) => {
+    t.timeout(1_200_000);
+    const mesh = await startKeyedMesh(findTool(tool));
+    t.teardown(mesh.stop);
+    await mesh.reset();
+    t.like(
+      await mesh.admin(
+        'model create policy --name all --set type=Dial --set routerRoles=["#all"] --set serviceRoles=["#all"]',
+      ),
+      { code: 0 },
+    );
+    for (const [row, [title, lost, fault]] of rows.entries()) {
+      await mesh.reset();
+      const routers: RouterClient[] = [];
+      for (const [at, url] of mesh.urls.entries())
+        for (const scope of ['whole', 'own'] as const)
+          routers.push(await mesh.startRouter(`${scope}${at}`, url, scope));
+      for (const name of lost)
+        if (fault === 'stall') mesh.routes.get(name)?.stall('both');
+        else mesh.routes.get(name)?.cut();
+      const lostAtMs = performance.now();
+      await checkStatus(t, mesh, lost);
+      if (lost.length < 3) await checkWrites(t, mesh, routers, row);
+      t.log(`${title}: ${Math.round((performance.now() - lostAtMs) / 1_000)} s`);
+      await Promise.all(routers.map((router) => router.close()));
+    }
+  });

@@ -1,0 +1,132 @@
+/** The recommended deployment in the simulator: one NATS server beside each controller, with routers and commands on each. */
+import { join } from 'node:path';
+import { readWholeCluster } from '../../../../console/session/cluster-view.js';
+import { LeaderSearch } from '../../../../console/session/leader-search.js';
+import { OtherServers } from '../../../../console/session/other-servers.js';
+import type { Session } from '../../../../console/session/session.js';
+import { createApiClient } from '../../../../messaging/clients/api/client.js';
+import {
+  connectRouterWith,
+  type RouterClient,
+  type RouterOptions,
+} from '../../../../messaging/clients/router/client.js';
+import type { Health } from '../../../../messaging/rules/health/judge.js';
+import { subjectsOf } from '../../../../messaging/wire/subjects.js';
+import type { BusConnection } from '../fleet/bus.js';
+import { Fleet } from '../fleet/fleet.js';
+import type { Machine } from '../fleet/machine.js';
+import { NatsServers } from '../fleet/nats-servers.js';
+import { clusterName, type Site } from '../fleet/site.js';
+import { SimulatedProcess } from '../fleet/virtual-time.js';
+
+export interface MeshRouter {
+  readonly client: RouterClient;
+  readonly isReleased: boolean;
+  readonly connections: readonly BusConnection[];
+  /** The codes that it has logged. */
+  readonly logged: readonly unknown[];
+}
+
+const commandMaxMs = 10_000;
+
+export class Mesh {
+  /** Its own clients reach every server, and so can set any situation up. */
+  readonly fleet: Fleet;
+  readonly machines: readonly Machine[];
+  readonly servers: readonly string[];
+  readonly routers: MeshRouter[] = [];
+  /** The time of each login of a router. */
+  readonly logins: number[] = [];
+  readonly #nats = new NatsServers();
+
+  constructor(site: Site, size: number) {
+    this.fleet = new Fleet(site);
+    this.machines = this.fleet.machines.slice(0, size);
+    this.servers = this.machines.map((machine) => (machine.server = `${machine.id}.test:4222`));
+    site.bus.routes.servers = this.servers;
+    for (const server of this.servers) this.#nats.start(server, site.bus);
+  }
+
+  get leader(): Machine | undefined {
+    return this.machines.find(({ facts }) => facts?.status.raft?.role === 'leader');
+  }
+
+  async found(leader: number, priority = 0): Promise<void> {
+    const { fleet, machines } = this;
+    for (const [at, machine] of machines.entries())
+      machine.start({
+        bootstrapExpect: machines.length,
+        advertise: [`nats://${machine.server}`],
+        backup: undefined,
+        priority: at === leader ? priority : 0,
+      });
+    await fleet.clients.write();
+    await fleet.wait(8, 8);
+    if (this.leader !== machines[leader]) await fleet.run({ workflow: 'transfer', to: machines[leader]?.id ?? null });
+  }
+
+  /** The router learns the other servers from the list of controllers. */
+  async addRouter(server: string, options: Partial<RouterOptions> = {}, connect = connectRouterWith): Promise<void> {
+    const { time, directory, trace, violate } = this.fleet.site;
+    const id = `m${this.routers.length + 1}`;
+    const owner = new SimulatedProcess((error) => violate('router ends', `${id}: ${String(error)}`));
+    const connections: BusConnection[] = [];
+    const logged: unknown[] = [];
+    const open: Parameters<typeof connect>[0] = async (dialled) => {
+      const connection = this.#nats.connect(dialled, owner);
+      connections.push(connection);
+      this.logins.push(time.now);
+      return connection.asNats;
+    };
+    const log: RouterOptions['log'] = (level, message, fields) => {
+      logged.push(fields?.['code']);
+      trace?.(`${id} ${level} ${message}`);
+    };
+    const settings = {
+      cluster: clusterName,
+      id,
+      servers: [server],
+      dataDirectory: join(directory, id),
+      log,
+      ...options,
+    };
+    const client = await time.within(owner, () => connect(open, settings));
+    this.routers.push({ client, connections, logged, isReleased: connect !== connectRouterWith });
+  }
+
+  /** Runs a command that lists all servers, and connects to `server` first. */
+  async command<T>(server: string, work: (session: Session) => Promise<T>): Promise<T> {
+    const inbox = subjectsOf(clusterName).inbox('operator', 'olga');
+    const open = (at: string) => {
+      const own = this.fleet.site.bus.connect({ owner: undefined, inbox, server: at });
+      const connection = own.asNats;
+      return {
+        own,
+        connection,
+        client: createApiClient({ connection, cluster: clusterName, from: 'olga', timeoutMs: commandMaxMs }),
+      };
+    };
+    const { own, connection, client } = open(server);
+    const search = new LeaderSearch({
+      client,
+      timeoutMs: commandMaxMs,
+      addresses: () => this.servers.filter((each) => each !== own.server),
+      others: new OtherServers(async (other) => open(other)),
+      move: (target) => Object.assign(own, { server: target }).reconnect(),
+    });
+    try {
+      return await work({ client: search.client, connection });
+    } finally {
+      search.close();
+      await connection.close();
+    }
+  }
+
+  async healthAt(server: string): Promise<Health> {
+    return (await this.command(server, (session) => readWholeCluster(session, clusterName))).health;
+  }
+
+  close(): void {
+    for (const machine of this.fleet.machines) machine.abandon();
+  }
+}
