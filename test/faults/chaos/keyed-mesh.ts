@@ -73,9 +73,11 @@ export async function startKeyedMesh(program: string | undefined) {
     /** Starts a router that is configured with one server, and enrols it the first time. */
     async startRouter(id: string, server: string, scope: 'whole' | 'own'): Promise<RouterClient> {
       const token = async () => (await auth(store, `enrol router ${id} --scope ${scope}`)).stdout.trim();
-      const dataDirectory = directories.get(id) ?? (await enrol(await token())).directory;
-      directories.set(id, dataDirectory);
-      const credentials = { credsFile: path.join(dataDirectory, 'router.creds'), tls: { caFile: store.authorityFile } };
+      const keys = directories.get(id) ?? (await enrol(await token())).directory;
+      directories.set(id, keys);
+      // With a saved list of controllers, every router would prefer 127.0.0.1.
+      const dataDirectory = temporaryDirectory(id);
+      const credentials = { credsFile: path.join(keys, 'router.creds'), tls: { caFile: store.authorityFile } };
       const router = await connectRouter({ id, cluster: 'demo', servers: [server], dataDirectory, credentials });
       await router.whenLive(60_000);
       return router;
