@@ -1,6 +1,7 @@
 /**
  * Starts the parts of a demo in the order in which they are useful: server, controllers, model, routers.
  */
+
 import type { EventEmitter } from 'node:events';
 import { cp } from 'node:fs/promises';
 import { join, relative } from 'node:path';
@@ -16,6 +17,7 @@ import { isRetryable, QuorateError, toQuorateError } from '../../messaging/wire/
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { program } from '../package-paths.js';
 import { plural } from '../presentation/format.js';
+import { makeLeader } from './first-leader.js';
 import { configDrafts, type DemoFleet, type DemoRouter } from './fleet.js';
 import { createModel, demoDrafts, trickle } from './model-data.js';
 import { type Child, type ChildOptions, startChild } from './processes.js';
@@ -134,15 +136,22 @@ export function isAlone(status: NodeStatus | undefined): boolean {
  * the model and its snapshot, whichever controller is then killed.
  */
 export async function fill(plan: DemoPlan, parts: RunningDemo): Promise<void> {
-  const { signal, say } = plan;
+  const {
+    signal,
+    say,
+    controllers: [first = ''],
+  } = plan;
   const { client, processes, routers, fleet } = parts;
   try {
     await retryWhile(() => createData(plan, parts), isRetryable, { ...dataAttempts, signal }).catch(withoutSnapshot);
+    await makeLeader(processes, first, signal);
   } finally {
     for (const router of fleet.routers) await startRouter(plan, parts, router);
     if (!signal.aborted) trickle(client, signal);
   }
   await routersOnline(processes, routers.size, signal);
+  // The start of the routers may have caused another election.
+  await makeLeader(processes, first, signal);
   if (routers.size > 0 && !signal.aborted)
     say(`${plural(routers.size, 'router')} ${routers.size === 1 ? 'holds' : 'hold'} the model`);
 }
@@ -173,7 +182,7 @@ const snapshotName = 'demo.snapshot';
 
 /**
  * Writes a snapshot that the operator can restore, unless it is left from an earlier run. The last controller that has
- * the model stores it, because the first one is usually the leader, and therefore the first to be killed. The spare
+ * the model stores it, because the first one is the leader, and therefore the first to be killed. The spare
  * gets a copy, as an off-site backup for the day when all voters are lost.
  */
 async function createSnapshot({ directory, spare }: DemoPlan, processes: ClusterProcesses): Promise<void> {

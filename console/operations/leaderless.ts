@@ -21,11 +21,11 @@ import type {
   OperationView,
 } from '../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import { leads } from '../leader-search/leader-choice.js';
+import type { SessionClient } from '../leader-search/search.js';
 import { allRouters } from '../model-files/cluster/read-routers.js';
 import { countsInWords, formatTime, listed, plural } from '../presentation/format.js';
 import { mayBeLost } from '../presentation/recovery.js';
-import { leads } from '../session/leader-choice.js';
-import type { SessionClient } from '../session/leader-search.js';
 
 /** How long to collect statuses. This is longer than a round trip needs, because an overlooked controller could have newer data. */
 export const collectMs = 1_500;

@@ -4,6 +4,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { attemptOf, safetyBackupName } from '../../messaging/rules/operations/attempts.js';
 import { confirmedOf, planChangeOf, type ShownPlan } from '../../messaging/rules/operations/confirmed-plan.js';
 import { shellOperands, shellOption } from '../../messaging/util/shell-word.js';
 import { ignoring, isRetryable, QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
@@ -211,12 +212,12 @@ function doneSentence(operation: OperationView): string {
 async function afterwards(
   context: CommandContext,
   client: Session['client'],
-  { id, parameters }: OperationView,
+  { id, parameters, resumptions }: OperationView,
 ): Promise<readonly string[]> {
   switch (parameters.workflow) {
     case 'restore': {
       // Search all controllers for the backup, because the leader that wrote it may no longer be the leader.
-      const name = `before-restore-${id}.snapshot`;
+      const name = safetyBackupName('restore', id, attemptOf({ resumptions }));
       const members = (await client.collectStatus(roundTripMaxMs)).map(({ node }) => node);
       const backup = (await listSnapshots(client, members)).snapshots.find((each) => each.name === name);
       if (backup === undefined) return [];

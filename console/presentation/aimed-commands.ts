@@ -42,7 +42,7 @@ export function aimedText(text: string, aim: Aim | undefined): string {
 }
 
 /** As in "run `quorate check nats` on its host". Remedies, also those of released controllers, have no field for this. */
-const isForAnotherHost = (textAfterCommand: string): boolean => textAfterCommand.startsWith('` on ');
+export const isForAnotherHost = (textAfterCommand: string): boolean => textAfterCommand.startsWith('` on ');
 
 function aimedWords({ words }: SuggestedCommand, after: string, aim: Aim): readonly string[] {
   const known = aim.commands

@@ -76,6 +76,15 @@ export interface ShownFinding {
 
 const outcomeLevels: Readonly<Record<string, Level>> = { ok: 'ok', warn: 'warn', fail: 'bad' };
 
+/** Leaves each remedy with the first failure that has it, or else with the first warning. */
+export function withRemediesOnce(findings: readonly Finding[]): readonly Finding[] {
+  const worstFirst = [...findings.filter(({ outcome }) => outcome === 'fail'), ...findings];
+  return findings.map((finding) => {
+    const first = worstFirst.find(({ remedy }) => remedy === finding.remedy);
+    return first?.sentence === finding.sentence ? finding : { ...finding, remedy: '' };
+  });
+}
+
 /** Merges identical findings into one, because a single missing controller fails many checks. */
 export function shownFindings(findings: readonly Finding[]): readonly ShownFinding[] {
   const groups = Map.groupBy(findings, ({ outcome, sentence, remedy }) => JSON.stringify([outcome, sentence, remedy]));
@@ -97,10 +106,14 @@ export function shownFindings(findings: readonly Finding[]): readonly ShownFindi
 export function verdictOf(findings: readonly Finding[]): Remark {
   const count = (outcome: string): number => findings.filter((finding) => finding.outcome === outcome).length;
   const unknown = findings.length - count('ok') - count('warn') - count('fail');
-  if (count('fail') > 0) return { text: `${count('fail')} failed`, tone: 'bad' };
-  if (count('warn') > 0) return { text: `passed, ${plural(count('warn'), 'warning')}`, tone: 'warn' };
-  if (unknown > 0) return { text: `passed, ${unknown} not understood by this version`, tone: 'info' };
-  return { text: `all ${formatCount(findings.length)} passed`, tone: 'ok' };
+  if (count('ok') === findings.length) return { text: `all ${formatCount(findings.length)} passed`, tone: 'ok' };
+  const parts = [
+    count('fail') > 0 ? `${count('fail')} failed` : [],
+    count('warn') > 0 ? plural(count('warn'), 'warning') : [],
+    unknown > 0 ? `${unknown} not understood by this version` : [],
+    `${count('ok')} passed`,
+  ];
+  return { text: parts.flat().join(', '), tone: count('fail') > 0 ? 'bad' : count('warn') > 0 ? 'warn' : 'info' };
 }
 
 export interface ImpactRow {

@@ -16,9 +16,10 @@ import {
 import { currentMoment, steadyNow } from '../../messaging/util/steady-time.js';
 import type { OperationView } from '../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import type { SessionClient } from './leader-search.js';
+import type { SessionClient } from '../leader-search/search.js';
+import { statusesNearLeader } from '../leader-search/search.js';
+import { roundTripMaxMs } from '../leader-search/statuses.js';
 import type { Session } from './session.js';
-import { collectStatuses, roundTripMaxMs } from './statuses.js';
 
 export interface ClusterView {
   readonly facts: ClusterFacts;
@@ -38,14 +39,6 @@ const operationsMaxMs = 1_000;
 /** The controllers that requests can reach. If no leader is among them, the client first looks for it at its other addresses. */
 export async function readCluster(client: SessionClient, cluster: string): Promise<ClusterView> {
   return viewOf(factsOf(await statusesNearLeader(client), cluster));
-}
-
-export async function statusesNearLeader(
-  client: SessionClient,
-  collect = collectStatuses,
-): Promise<readonly NodeStatus[]> {
-  const here = await collect(client);
-  return (await client.search?.moveToLeader(here)) === true ? collect(client) : here;
 }
 
 /** For display: also has the members that answer only at the client's other addresses. */

@@ -12,10 +12,10 @@ import { listed } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { folderFlags } from '../auth/folder-flags.js';
+import type { SessionClient } from '../leader-search/search.js';
 import { originOf } from '../local/user.js';
 import { refuseWrongName } from '../terminal/confirm.js';
 import type { CommandContext } from '../terminal/context.js';
-import type { SessionClient } from './leader-search.js';
 import { boundNameLookups } from './name-lookups.js';
 import { refuseReadOnly } from './read-only.js';
 
@@ -56,7 +56,7 @@ export async function withSession<T>(
   // Loaded on demand, so that `--help` and completion start faster.
   const [{ openPastLeafNodes }, { sessionClientOf }, { withRequestIds }, { withPatience }] = await Promise.all([
     import('../../messaging/nats/past-leaf-nodes.js'),
-    import('./session-client.js'),
+    import('../leader-search/session-client.js'),
     import('./request-ids.js'),
     import('./patience.js'),
   ]);

@@ -16,6 +16,7 @@ import {
   shownStep,
   titleOf,
   trailOf,
+  withRemediesOnce,
 } from '../presentation/operation.js';
 import { entityTexts } from '../presentation/restored-entities.js';
 import { cells, wrap } from '../presentation/text.js';
@@ -97,7 +98,7 @@ export function planLines(
     `${out.style('bold', titleOf(plan))}${where}`,
     '',
     'Checks',
-    ...checkLines(out, plan.findings, verbose),
+    ...checkLines(out, withRemediesOnce(plan.findings), verbose),
     ...(list ? ['', 'Entities', ...entityTexts(plan).map((text) => `  ${text}`)] : []),
     ...impactLines(plan.before, plan.after),
     '',
@@ -116,7 +117,7 @@ export function operationLines(out: Output, operation: OperationView, verbose: b
     ...trailOf(operation).map(({ text }) => out.style('dim', text)),
     '',
     'Checks',
-    ...checkLines(out, operation.findings, verbose),
+    ...checkLines(out, withRemediesOnce(operation.findings), verbose),
     ...impactLines(operation.before, operation.after),
     ...stepsOf('Steps', steps),
     ...stepsOf('Verified', verifications),

@@ -9,7 +9,7 @@ import { isRolloutTab, rolloutHere } from '../state/actions/stages.js';
 import { undoableHere } from '../state/commands/model.js';
 import { paletteCommands } from '../state/commands/palette.js';
 import { routerName } from '../state/data/router-entities.js';
-import { contextsOf, pressKey } from '../state/input/keys.js';
+import { contextsOf, isWaiting, pressKey } from '../state/input/keys.js';
 import { listOf, screenTitles } from '../state/input/navigation.js';
 import { controllerHere } from '../state/input/selected-row.js';
 import { flashLines, headerRows } from '../state/layout.js';
@@ -89,6 +89,7 @@ function footerBindings(state: State): readonly Binding[] {
 }
 
 function worksNow(state: State, { action, keys }: Binding): boolean {
+  if (action === 'enter' && state.view.overlay !== null && isWaiting(state.view.overlay)) return false;
   // In a dialog, some keys work only in certain phases, so try them on the present state.
   if (state.view.overlay !== null) return !['again', 'edit'].includes(action) || doesSomething(state, keys[0] ?? '');
   if (action === 'log') return controllerHere(state) !== undefined;

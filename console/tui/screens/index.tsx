@@ -43,6 +43,7 @@ import { ProcessDialog } from './process.js';
 import { RolloutScreen } from './rollout.js';
 import { followedChange, menuOf, overviewOf, paneOf } from './selectors.js';
 import { Stages } from './stages.js';
+import { Waiting } from './waiting.js';
 import { OperationScreen, Preparing, type Records, Workflow } from './workflow.js';
 
 export function Screens({ state }: { readonly state: State }) {
@@ -103,6 +104,8 @@ function Body({ state }: { readonly state: State }) {
       return <Workflow target={targetOf(state)} records={recordsOf(state)} dialog={overlay} />;
     case 'process':
       return <ProcessDialog target={targetOf(state)} dialog={overlay} />;
+    case 'waiting':
+      return <Waiting dialog={overlay} />;
     case 'preparing':
       return <Preparing dialog={overlay} />;
     case 'change':

@@ -136,7 +136,15 @@ function Reasons({ quickFixes, notes, layout }: Pick<OverviewData, 'quickFixes' 
   if (layout.attentionRows === 0) return null;
   const hidden = quickFixes.length - layout.reasons;
   const texts = quickFixes.slice(0, layout.reasons).flatMap((quickFix) => reasonLines(quickFix, width));
-  const lines = [...(spoken ? texts : texts.slice(0, layout.reasonRows)), othersSpans(viewport, hidden, notes)];
+  const others = othersSpans(viewport, hidden, notes);
+  // Without a line for the others, the last row says that the text is cut.
+  const kept = layout.reasonRows - Number(others.length === 0);
+  const more = [
+    plural(texts.length - kept, 'more line'),
+    hidden + notes.length === 0 ? [] : `${formatCount(hidden + notes.length)} more`,
+  ];
+  const cut = [dim(`   … ${more.flat().join(', and ')}`), ...keyHintSpans(viewport.keyOf('screen-7'))];
+  const lines = spoken || texts.length <= layout.reasonRows ? [...texts, others] : [...texts.slice(0, kept), cut];
   return <Lines lines={lines} width={width} height={spoken ? lines.length : layout.attentionRows} />;
 }
 

@@ -23,6 +23,8 @@ export type TextMessage = MessageOf<'text-drawn' | 'text-searched'>;
 
 interface TextScreenProps {
   readonly lines: readonly Spans[];
+  /** Says what is hidden from this line on. */
+  readonly below?: ((line: number) => string) | undefined;
   readonly top?: number;
   readonly height?: number;
 }
@@ -45,6 +47,7 @@ export function TextScreen(props: TextScreenProps) {
       report({ type: 'text-searched', text: search.text, lines: matches });
   });
   const from = Math.max(0, Math.min(top, lastPageTop));
+  const hidden = props.below?.(from + room) ?? '';
   const where: Spans = [
     dim(
       ` lines ${formatCount(from + 1)} to ${formatCount(Math.min(lines.length, from + room))} of ${formatCount(lines.length)}  `,
@@ -53,7 +56,7 @@ export function TextScreen(props: TextScreenProps) {
       text: viewport.keysOf(from + room < lines.length ? ['down', 'page-down'] : ['up', 'page-up']),
       tone: 'key',
     },
-    dim(' scroll'),
+    dim(hidden === '' ? ' scroll' : ` for ${hidden}`),
   ];
   return (
     <Box flexDirection="column">

@@ -1,20 +1,21 @@
-import type { OperationPlan, OperationView } from '../../../messaging/index.js';
+import type { OperationView } from '../../../messaging/index.js';
 import { volatile } from '../../../messaging/util/phrase.js';
-import { wallTime } from '../../../messaging/util/steady-time.js';
 import { isResumable } from '../../../messaging/wire/schemas/operations.js';
 import { outdatedHeading } from '../../presentation/confirmation.js';
-import { capital, formatAge, formatDuration, formatTime, plural } from '../../presentation/format.js';
+import { capital, formatAge, formatDuration, plural } from '../../presentation/format.js';
+import { nextStepOf } from '../../presentation/next-step.js';
 import {
   isCancellable,
   knownUntil,
-  laterWritesTexts,
   operationState,
   resumptionSentences,
   titleOf,
+  withRemediesOnce,
 } from '../../presentation/operation.js';
-import { entityTexts } from '../../presentation/restored-entities.js';
+import { wrap } from '../../presentation/text.js';
 import { glyphs } from '../../presentation/tones.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
+import { commandHint } from '../key-bindings.js';
 import { workflowConfirmation } from '../state/actions/workflow.js';
 import { clusterText } from '../state/data/contexts.js';
 import { operationSilentMs } from '../state/limits.js';
@@ -23,20 +24,13 @@ import { withConsoleRemedy } from '../state/remedies.js';
 import type { State } from '../state/state.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
-import { dialogHeading, headingSpans, waitingSpan } from './components/heading.js';
-import { dim, type Spans } from './components/line.js';
-import {
-  findingLines,
-  impactLines,
-  isLoss,
-  planLines,
-  progressLines,
-  trailLines,
-  verdictLine,
-} from './components/operation-lines.js';
+import { dialogHeading, headingSpans, roomTaken, waitingSpan } from './components/heading.js';
+import { dim, type Span, type Spans } from './components/line.js';
+import { findingLines, impactLines, progressLines, trailLines, verdictLine } from './components/operation-lines.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { errorLines } from './details.js';
-import { keyLine, sentenceLines, TextScreen } from './text.js';
+import { type Page, planPage } from './plan.js';
+import { keyLine, remedyLines, sentenceLines, TextScreen } from './text.js';
 
 /** The parts of the state that are needed to draw the record of an operation. */
 export type Records = Pick<State, 'operations' | 'connection' | 'now' | 'wallOffsetMs' | 'cluster' | 'origin'>;
@@ -51,7 +45,7 @@ export function Workflow({ dialog, target, records }: WorkflowProps) {
   const viewport = useViewport();
   return (
     <Dialog
-      lines={dialogLines(viewport, records, dialog)}
+      {...dialogPage(viewport, records, dialog)}
       top={dialog.top}
       prompt={promptSpans(viewport, target, dialog)}
     />
@@ -93,73 +87,61 @@ function promptSpans(viewport: Viewport, target: Target, dialog: WorkflowOverlay
   return confirmationSpans(viewport, target, workflowConfirmation(dialog), 'confirm', dialog.input, target.withheld);
 }
 
-function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverlay): readonly Spans[] {
-  const { width } = viewport;
+function dialogPage(viewport: Viewport, records: Records, dialog: WorkflowOverlay): Page {
+  const { width, now } = viewport;
   const { phase } = dialog;
-  const what = `${aimWords[dialog.aim.type]}${operationTitle(dialog)}`;
-  const title = dialogHeading(capital(what), width);
+  const what = capital(`${aimWords[dialog.aim.type]}${operationTitle(dialog)}`);
+  const title = dialogHeading(what, width);
   switch (phase.step) {
-    case 'planning':
-      return [
-        title(
-          waitingSpan(
-            ['recover', 'new-cluster'].includes(dialog.parameters.workflow)
-              ? 'asking the controllers'
-              : 'the leader is running the checks',
-            viewport.now - phase.since,
+    case 'planning': {
+      const isLeaderless = ['recover', 'new-cluster'].includes(dialog.parameters.workflow);
+      return {
+        lines: [
+          title(
+            waitingSpan(
+              isLeaderless ? 'asking the controllers' : 'the leader is running the checks',
+              now - phase.since,
+            ),
           ),
-        ),
-      ];
-    case 'asking':
-      return dialog.aim.type === 'cancel' ? cancelLines(viewport, records, title, dialog.aim.operation) : [];
-    case 'starting':
-      return [
-        title(waitingSpan('requesting it', viewport.now - phase.since)),
-        ...(phase.plan === null ? [] : [...lossLines(viewport, dialog, phase.plan), ...planLines(phase.plan, width)]),
-      ];
-    case 'planned': {
-      const age = viewport.now - phase.at;
-      return [
-        title(
-          volatile(formatAge(age), (time) => `nothing was changed yet; checked ${time} ago`),
-          age > 30_000 ? 'warn' : 'dim',
-        ),
-        ...outdatedLines(dialog, width),
-        ...(phase.how === null
-          ? []
-          : [...sentenceLines(glyphs.info, resumptionSentences[phase.how], width, 'info'), []]),
-        ...lossLines(viewport, dialog, phase.plan),
-        ...entityLines(viewport, dialog, phase.plan),
-        ...planLines(phase.plan, width),
-      ];
+        ],
+      };
     }
-    case 'refused':
-      return [
-        title(phase.during === 'plan' ? 'the checks could not be run' : refusedInfo(phase.retry !== null), 'bad'),
-        ...errorLines(phase.error, width),
-        ...againLines(viewport.keyOf('again'), phase),
-      ];
+    case 'asking':
+      return { lines: dialog.aim.type === 'cancel' ? cancelLines(viewport, records, title, dialog.aim.operation) : [] };
+    case 'starting': {
+      const lines = [title(waitingSpan('requesting it', now - phase.since))];
+      return phase.plan === null ? { lines } : planPage(viewport, dialog, phase.plan, lines);
+    }
+    case 'planned': {
+      const age = now - phase.at;
+      const checked = volatile(formatAge(age), (time) => `nothing was changed yet; checked ${time} ago`);
+      return planPage(viewport, dialog, phase.plan, [
+        ...wholeHeading(what, { ...checked, tone: age > 30_000 ? 'warn' : 'dim' }, width),
+        ...outdatedLines(dialog, width),
+        ...(phase.how === null ? [] : sentenceLines(glyphs.info, resumptionSentences[phase.how], width, 'info')),
+      ]);
+    }
+    case 'refused': {
+      const info = phase.during === 'plan' ? 'the checks could not be run' : refusedInfo(phase.retry !== null);
+      return {
+        lines: [title(info, 'bad'), ...errorLines(phase.error, width), ...againLines(viewport.keyOf('again'), phase)],
+      };
+    }
     case 'watching':
-      return watchingLines(viewport, records, phase.operation, errorLines(phase.error, width));
+      return { lines: watchingLines(viewport, records, phase.operation, errorLines(phase.error, width)) };
   }
+}
+
+/** The operator confirms what the title names, so a long title gets its own lines instead of being cut. */
+function wholeHeading(title: string, info: Span, width: number): readonly Spans[] {
+  if (roomTaken(title, [info]) <= width) return [headingSpans({ title, info: [info], width })];
+  return [...wrap(title, width).map((line) => headingSpans({ title: line, width })), [dim(' '), info]];
 }
 
 function outdatedLines({ outdated }: WorkflowOverlay, width: number): readonly Spans[] {
   if (outdated === undefined) return [];
   const differences = outdated.differences.flatMap((text) => sentenceLines(' ', text, width, 'warn'));
-  return [...sentenceLines(glyphs.warn, outdatedHeading, width, 'warn'), ...differences, []];
-}
-
-/** A restore begins with the age of its snapshot, and with what would be lost. */
-function lossLines(viewport: Viewport, { outdated }: WorkflowOverlay, plan: OperationPlan): readonly Spans[] {
-  const { width } = viewport;
-  const age = (at: number) =>
-    volatile(formatAge(wallTime(viewport) - at), (time) => ` The snapshot is ${time} old: written ${formatTime(at)}`);
-  return [
-    ...(plan.snapshotAt === undefined ? [] : [[{ ...age(plan.snapshotAt), tone: 'strong' as const }]]),
-    ...findingLines(plan.findings.filter(isLoss), width),
-    ...laterWritesTexts(plan, outdated?.coversWrites).flatMap((text) => sentenceLines(' ', text, width, 'warn')),
-  ];
+  return [...sentenceLines(glyphs.warn, outdatedHeading, width, 'warn'), ...differences];
 }
 
 const aimWords = { start: '', resume: 'resume: ', cancel: 'cancel: ' } as const;
@@ -233,14 +215,6 @@ export function OperationScreen({ records, id }: { readonly records: Records; re
   return <TextScreen lines={watchingLines(useViewport(), records, id, [])} />;
 }
 
-/** For a restore, shows the entities that it would change, or the hint for the key that lists them. */
-function entityLines(viewport: Viewport, { lists }: WorkflowOverlay, plan: OperationPlan): readonly Spans[] {
-  if (plan.entities === undefined || plan.entities.length === 0) return [];
-  const key = viewport.keyOf('entities');
-  if (lists !== true) return [keyLine(key, 'list the entities that would change'), []];
-  return [...entityTexts(plan).map((text): Spans => [{ text: `   ${text}` }]), keyLine(key, 'hide this list'), []];
-}
-
 function operationLines(
   viewport: Viewport,
   records: Records,
@@ -266,10 +240,10 @@ function operationLines(
     ...progress.lines,
     ...trailLines(operation, width),
     [],
-    ...impactLines(operation.before, operation.after),
+    ...impactLines(operation.before, operation.after, width),
     ...progress.rest,
     verdictLine(operation.findings),
-    ...findingLines(operation.findings, width),
+    ...findingLines(withRemediesOnce(operation.findings), width),
   ];
 }
 
@@ -289,5 +263,10 @@ function resultLines(viewport: Viewport, records: Records, operation: OperationV
     all && seen > 0
       ? `Done in ${where}, and verified by ${plural(seen, 'check')}.`
       : `Done in ${where}; ${seen} of ${plural(operation.verifications.length, 'check')} verified it.`;
-  return [...sentenceLines(glyphs[all ? 'ok' : 'warn'], sentence, viewport.width, all ? 'ok' : 'warn'), []];
+  const next = nextStepOf(operation, (command) => commandHint(viewport.keyOf('palette'), command));
+  return [
+    ...sentenceLines(glyphs[all ? 'ok' : 'warn'], sentence, viewport.width, all ? 'ok' : 'warn'),
+    ...remedyLines(next, viewport.width),
+    [],
+  ];
 }

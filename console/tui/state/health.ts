@@ -1,27 +1,43 @@
 /** The health of the cluster, with remedies that name the commands of the palette. */
+
+import { remedyFor } from '../../../messaging/rules/health/causes.js';
 import type { RemedyCommands } from '../../../messaging/rules/health/commands.js';
 import { type Health, judgeHealth } from '../../../messaging/rules/health/judge.js';
+import type { ShownPlan } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { commandHint } from '../key-bindings.js';
 import { findProcess, stoppedIds } from './processes.js';
-import { consoleRemedy } from './remedies.js';
+import { consoleRemedy, withConsoleRemedy } from './remedies.js';
 import type { Facts } from './state.js';
 
-export function healthOf(facts: Facts, paletteKey: string): Health {
+function remedyCommands(facts: Facts, paletteKey: string): RemedyCommands {
   const processOf = (id: string) => findProcess(facts.processes, id);
   const [router] = stoppedIds(facts.processes, 'router');
-  const commands: RemedyCommands = {
+  return {
     join: (id) => commandHint(paletteKey, `join ${id}`),
     remove: (id) => commandHint(paletteKey, `remove ${id}`),
     replace: (id, blank) => commandHint(paletteKey, `replace ${id} ${blank}`),
     migrate: (id) => commandHint(paletteKey, `migrate ${id}`),
     offlineRouters: commandHint(paletteKey, 'routers offline'),
-    recover: `${commandHint(paletteKey, 'recover')} here, or \`quorate recover\` in a shell`,
+    recover: commandHint(paletteKey, 'recover'),
     restore: `${commandHint(paletteKey, 'backups')}, or ${commandHint(paletteKey, 'restore ./FILE')}`,
     start: (id) => (processOf(id)?.isRunning === false ? commandHint(paletteKey, `start ${id}`) : undefined),
     reset: (id) => processOf(id) && commandHint(paletteKey, `reset ${id}`),
     startRouter: router && commandHint(paletteKey, `start ${router}`),
   };
-  const health = judgeHealth(facts, commands);
+}
+
+/** Gives each cause the remedy that the overview gives, which knows the processes that this console can start. */
+export function withConsoleAdvice(facts: Facts, paletteKey: string, plan: ShownPlan): ShownPlan {
+  const context = { facts, commands: remedyCommands(facts, paletteKey), during: plan.parameters };
+  const findings = plan.findings.map((finding) => {
+    const remedy = (finding.cause && remedyFor(finding.cause, context)) || finding.remedy;
+    return withConsoleRemedy({ ...finding, remedy }, paletteKey, facts.origin?.aim);
+  });
+  return { ...plan, findings };
+}
+
+export function healthOf(facts: Facts, paletteKey: string): Health {
+  const health = judgeHealth(facts, remedyCommands(facts, paletteKey));
   const reasons = health.reasons.map((reason) => ({
     ...reason,
     remedy: consoleRemedy(reason.remedy, paletteKey, facts.origin?.aim),

@@ -53,9 +53,14 @@ export function flashLines({ view: { flash }, size }: State): FlashLines {
   // The last row must not end in the middle of a command.
   const lastRow = remedy.findIndex((row, at) => at >= flashRowsMax - 1 && !row.endsWith('\\'));
   return {
-    sentence: wrap(flash.sentence, width).slice(0, flashRowsMax),
-    remedy: remedy.slice(0, Math.min(lastRow === -1 ? remedy.length : lastRow + 1, 2 * flashRowsMax)),
+    sentence: firstRows(wrap(flash.sentence, width), flashRowsMax),
+    remedy: firstRows(remedy, Math.min(lastRow === -1 ? remedy.length : lastRow + 1, 2 * flashRowsMax)),
   };
+}
+
+/** Says so if rows are left out. That takes a row, so a single one is shown instead. */
+function firstRows(rows: readonly string[], count: number): readonly string[] {
+  return rows.length <= count + 1 ? rows : [...rows.slice(0, count), `… ${rows.length - count} more lines`];
 }
 
 export const flashIndent = 3;

@@ -63,6 +63,8 @@ export const logPollMs = 1_000;
 /** Size of the lines that the console keeps of the log that it follows. */
 export const logBytesMax = 1024 * 1024;
 export const pollTimeoutMs = 2_500;
+/** How long a typed command waits for the list that holds its target. */
+export const listWaitMaxMs = 5_000;
 export const changeTimeoutMs = 10_000;
 /** Timeout of an undo, which may consist of thousands of changes. */
 export const undoTimeoutMs = 60_000;

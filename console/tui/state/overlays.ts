@@ -3,7 +3,7 @@
 import type { Entity, ParametersView, WireError } from '../../../messaging/index.js';
 import type { PlanChange, ShownPlan } from '../../../messaging/rules/operations/confirmed-plan.js';
 import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
-import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
+import type { ApiResult, SnapshotView } from '../../../messaging/wire/schemas/api.js';
 import type { OperationParameters } from '../../../messaging/wire/schemas/operations.js';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
@@ -15,6 +15,27 @@ import type { TextInput } from './input/text-input.js';
 export interface SnapshotPlace {
   readonly node: string | null;
   readonly name: string;
+  /** What the list of snapshots said when the file was chosen. */
+  readonly listing?: SnapshotListing | undefined;
+}
+
+export interface SnapshotListing {
+  readonly origin: SnapshotView['origin'];
+  /** Number of newer files. */
+  readonly newer: number;
+  /** The controllers whose files are unknown. */
+  readonly unlisted: readonly string[];
+}
+
+/** A typed command waits here for the list from which it takes its target. */
+export interface WaitingOverlay {
+  readonly kind: 'waiting';
+  readonly query: string;
+  /** Such as `the snapshots`. */
+  readonly list: string;
+  readonly since: number;
+  /** Why the wait has ended without a target; null while it lasts. */
+  readonly problem: string | null;
 }
 
 /** Purpose of a workflow dialog: starting, resuming or cancelling an operation. */
@@ -77,6 +98,7 @@ export type Overlay =
   | StagesOverlay
   | UndoOverlay
   | PreparingOverlay
+  | WaitingOverlay
   | ProcessOverlay
   | { readonly kind: 'help'; readonly top: number }
   | { readonly kind: 'palette'; readonly input: TextInput; readonly index: number; readonly recall: number }

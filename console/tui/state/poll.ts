@@ -41,3 +41,13 @@ export function failed<Data extends Poll>(data: Data, now: number, error: WireEr
 export function pauseAfter({ code }: WireError): number {
   return code === 'nats-refused' ? refusedRetryMs : retryMs;
 }
+
+/** Only a `complete` list proves that something does not exist. A `partial` one lacks an answer that is no longer awaited. */
+export type Completeness =
+  | { readonly state: 'complete' | 'pending' }
+  | { readonly state: 'partial'; readonly cause: string };
+
+export function completenessOf({ readAt, error }: Poll): Completeness {
+  if (error !== null) return { state: 'partial', cause: error.message };
+  return { state: readAt === null ? 'pending' : 'complete' };
+}

@@ -11,6 +11,7 @@ import { pollOperation, takeOperationRecord, takePlan, takeStarted } from './act
 import { takeExit } from './commands/command-line.js';
 import { takeProcessOutcome } from './commands/processes.js';
 import { takeSnapshotAnswer } from './commands/snapshots.js';
+import { pollWaiting } from './commands/typed.js';
 import { pollContexts, takeContexts, takeLook, takeNotSwitched, takeReplanned } from './data/contexts.js';
 import { pollHistory, takeHistory } from './data/history.js';
 import { pollRegister, takeRegister } from './data/key-register.js';
@@ -216,6 +217,7 @@ const polls: readonly ((state: State) => Step<State>)[] = [
   pollModel,
   pollChanges,
   pollSnapshots,
+  pollWaiting,
   pollPreparing,
   pollContexts,
   pollLog,

@@ -5,8 +5,9 @@
  */
 
 import { joinPhrases, type Phrase, volatile } from '../../util/phrase.js';
-import { formatClock, formatCount, formatDuration, inOrder, listed, plural } from '../../util/words.js';
+import { formatClock, formatCount, formatDuration, listed, plural } from '../../util/words.js';
 import type { NodeStatus } from '../../wire/schemas/status.js';
+import { howToStart, type RemedyContext, remedyFor } from './causes.js';
 import { certificateReasons } from './certificates.js';
 import { type RemedyCommands, shellCommands } from './commands.js';
 import { insecureReasons } from './insecurity.js';
@@ -30,7 +31,6 @@ import { statementOf } from './reason.js';
 import {
   alarmReasons,
   configurationReasons,
-  howToStart,
   memberReasons,
   type Reason,
   rivalReasons,
@@ -244,7 +244,7 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
   const mayYetAnswer = (voter: string): boolean => isAble(voter) || inabilities.get(voter) === 'unheard';
   if (spare < 0 && spareVoters(configuration, mayYetAnswer) >= 0)
     return result('warn', `NEW LEADER ${id}: heard from ${count} so far`, reasons, null);
-  const stopped = stoppedWrites(leader, spare, inabilities);
+  const stopped = stoppedWrites(leader, spare, inabilities, { facts, commands });
   if (stopped !== null) {
     const { sentence, reason } = stopped;
     // The leader may already report the same problem as an alarm. Do not list it twice.
@@ -333,6 +333,7 @@ function stoppedWrites(
   { record, raft }: Leader,
   spare: number,
   inabilities: ReadonlyMap<string, Inability | null>,
+  context: RemedyContext,
 ): { readonly sentence: string | Phrase; readonly reason: Reason } | null {
   const id = record.status.node;
   if (spare < 0) {
@@ -346,7 +347,7 @@ function stoppedWrites(
         sentence: `Nothing can be written: ${inabilitiesInWords(inabilities)}.`,
         remedy:
           full.length > 0
-            ? `Free space on the data disk of ${inOrder(full)}; writes then resume automatically.`
+            ? remedyFor({ type: 'disk-full', nodes: full }, context)
             : 'Start these voters, or fix their disks and their connections to NATS.',
         node: full[0] ?? [...inabilities].find(([, found]) => found !== null)?.[0] ?? null,
       },

@@ -6,10 +6,11 @@
 import { plural } from '../../util/words.js';
 import type { NodeStatus } from '../../wire/schemas/status.js';
 import { callBackAdvice } from './call-back.js';
+import { howToStart } from './causes.js';
 import type { RemedyCommands } from './commands.js';
 import { survivingCopiesAdvice } from './copies.js';
 import { type ClusterFacts, knowsEarlierCluster, withoutSilent } from './members.js';
-import { howToStart, type Reason } from './reasons.js';
+import type { Reason } from './reasons.js';
 
 /** For an observer that does not know the ids of the members. */
 const startMembers = 'Start the controllers that hold its data, or fix their network.';

@@ -7,25 +7,18 @@ import { joinPhrases, type Phrase, volatile } from '../../util/phrase.js';
 import { shellOperands } from '../../util/shell-word.js';
 import { formatCount, formatDuration, inOrder, listed, plural } from '../../util/words.js';
 import type { Place } from '../../wire/schemas/hosts.js';
+import type { Cause } from '../../wire/schemas/operations.js';
 import type { ConfigurationView, NodeStatus } from '../../wire/schemas/status.js';
+import { keepDamaged, remedyFor } from './causes.js';
 import type { RemedyCommands } from './commands.js';
 import type { Level } from './level.js';
 import { contactMsMax, lagEntriesMax, silentAfterMs, staleAfterMs } from './limits.js';
-import {
-  ageOf,
-  type ClusterFacts,
-  claimants,
-  isFresh,
-  type Leader,
-  lagOf,
-  type MemberRow,
-  mayJoin,
-} from './members.js';
+import { ageOf, type ClusterFacts, claimants, isFresh, type Leader, lagOf, type MemberRow } from './members.js';
 import { placeOf } from './places.js';
 import { type Reason, statementOf } from './reason.js';
-import { howTo, replaceCommand } from './remedies.js';
+import { howTo } from './remedies.js';
 import { isLeftBehind, leftBehindRemedy } from './removed.js';
-import { behindLostRoute, mayRunAdvice } from './route-reasons.js';
+import { behindLostRoute } from './route-reasons.js';
 import { versionReasons } from './version-reasons.js';
 import { isStalled, isUnheard } from './voters.js';
 
@@ -78,55 +71,9 @@ export function memberReasons(
   leader: Leader | null,
   commands: RemedyCommands,
 ): readonly Reason[] {
-  // If a blank controller is waiting, advise a replacement instead of a removal, because that keeps the number of
-  // voters.
-  const blank = rows.find(mayJoin)?.id;
   return rows.flatMap((row) =>
-    row.membership === 'none'
-      ? outsiderReasons(row, leader, commands)
-      : insiderReasons(facts, row, leader, retirementOf(row.id, placeOf(facts, row.id), blank, commands), commands),
+    row.membership === 'none' ? outsiderReasons(row, leader, commands) : insiderReasons(facts, row, leader, commands),
   );
-}
-
-/** The commands that start these controllers, in parentheses. Empty if none is known. */
-export function howToStart(facts: ClusterFacts, ids: readonly string[], commands: RemedyCommands): string {
-  const own = ids.flatMap((id) => commands.start?.(id) ?? []);
-  const places = ids.map((id) => placeOf(facts, id));
-  return own.length > 0 ? ` (${own.join(', ')})` : howTo(places, 'start');
-}
-
-const keepDamaged =
-  'Keep its data directory while there is no leader: it may have the newest data. Examine it with `quorate doctor --data-dir DIR`.';
-
-/** The advice for a member that is lost, or whose data is damaged, while there is a leader. */
-interface Retirement {
-  readonly place: Place | null;
-  readonly ifLost: string;
-  readonly ifDamaged: string;
-}
-
-function retirementOf(
-  id: string,
-  place: Place | null,
-  blank: string | undefined,
-  commands: RemedyCommands,
-): Retirement {
-  // Removing only the member would leave the key of a deployed host valid, and the host in the plan.
-  const deploy = replaceCommand(place, id);
-  if (deploy !== null)
-    return {
-      place,
-      ifLost: `If it will not return, replace it: \`${deploy}\``,
-      ifDamaged: `Replace it: \`${deploy}\``,
-    };
-  if (place?.platform === 'kubernetes') {
-    const renew = `delete its volume claim, and then its pod${howTo([place], 'restart')}.`;
-    return { place, ifLost: `If its volume is lost, ${renew}`, ifDamaged: `To replace its data, ${renew}` };
-  }
-  const command = blank === undefined ? commands.remove(id) : commands.replace(id, blank);
-  const ifDamaged =
-    blank === undefined ? `${command}, reset its data directory, and join it again.` : `Replace it: ${command}`;
-  return { place, ifLost: `If it will not return: ${command}`, ifDamaged };
 }
 
 function outsiderReasons(row: MemberRow, leader: Leader | null, commands: RemedyCommands): readonly Reason[] {
@@ -232,27 +179,22 @@ function newerStateReason(row: MemberRow, state: string): Reason {
   return about(row, 'newer-state', 'info', sentence, 'Use a console of the same version.');
 }
 
+type Remedy = (cause: Cause['type']) => string;
+
 function insiderReasons(
   facts: ClusterFacts,
   row: MemberRow,
   leader: Leader | null,
-  retirement: Retirement,
   commands: RemedyCommands,
 ): readonly Reason[] {
   if (hasLostFiles(row)) return [];
-  const contact = contactReason(row, leader, howToStart(facts, [row.id], commands), retirement);
-  const found = [contact && givenLostRoutes(facts, row, contact), catchUpReason(row)];
+  const place = placeOf(facts, row.id);
+  const remedy: Remedy = (type) => remedyFor({ type, nodes: [row.id] }, { facts, commands });
+  const contact = contactReason(row, leader, place, remedy);
+  const found = [contact && givenLostRoutes(facts, row, contact), catchUpReason(row, remedy)];
   const { record } = row;
   if (record?.status.state === 'damaged') {
-    found.push(
-      about(
-        row,
-        'damaged',
-        'bad',
-        'has a damaged data directory.',
-        leader === null ? keepDamaged : retirement.ifDamaged,
-      ),
-    );
+    found.push(about(row, 'damaged', 'bad', 'has a damaged data directory.', remedy('damaged')));
   }
   if (record !== null && isFresh(facts, record) && record.status.ignoredSettings.length > 0) {
     found.push(
@@ -266,7 +208,7 @@ function insiderReasons(
     );
   }
   const reasons = found.filter((reason) => reason !== null);
-  return retirement.place?.platform === undefined ? reasons : reasons.map((reason) => ({ ...reason, shellOnly: true }));
+  return place?.platform === undefined ? reasons : reasons.map((reason) => ({ ...reason, shellOnly: true }));
 }
 
 const silenceCodes: readonly string[] = ['member-silent', 'status-missing', 'out-of-contact'];
@@ -275,16 +217,11 @@ const silenceCodes: readonly string[] = ['member-silent', 'status-missing', 'out
 function givenLostRoutes(facts: ClusterFacts, row: MemberRow, reason: Reason): Reason | null {
   const behind = silenceCodes.includes(reason.code) ? behindLostRoute(facts, row.id) : null;
   if (behind === null) return reason;
-  return behind === 'runs' ? null : { ...reason, level: 'warn', remedy: mayRunAdvice([row.id]), shellOnly: true };
+  return behind === 'runs' ? null : { ...reason, level: 'warn', shellOnly: true };
 }
 
 /** Reports a member that this process or the leader cannot reach, or that answers too slowly. */
-function contactReason(
-  row: MemberRow,
-  leader: Leader | null,
-  start: string,
-  { place, ifLost }: Retirement,
-): Reason | null {
+function contactReason(row: MemberRow, leader: Leader | null, place: Place | null, remedy: Remedy): Reason | null {
   const { progress } = row;
   const grave: Level = row.membership === 'voter' ? 'bad' : 'warn';
   // If the leader cannot reach the member and its last status is old, that status does not prove that the member is running.
@@ -292,15 +229,8 @@ function contactReason(
   const unheard = row.silent || (progress !== null && !answersLeader && (row.ageMs ?? 0) > staleAfterMs);
   if (unheard && !(row.leads && leader !== null)) {
     const how = silenceOf(row);
-    const orElse = leader === null ? 'It cannot be removed while there is no leader.' : ifLost;
     if (place?.isUninstalled)
-      return about(
-        row,
-        'member-silent',
-        grave,
-        `(${row.membership}) was uninstalled.`,
-        `Install it again${start}. ${orElse}`,
-      );
+      return about(row, 'member-silent', grave, `(${row.membership}) was uninstalled.`, remedy('unreachable'));
     return answersLeader
       ? about(
           row,
@@ -309,13 +239,7 @@ function contactReason(
           joinPhrases([how, ', but the leader is in contact with it.']),
           'Check its NATS connection: its status does not arrive.',
         )
-      : about(
-          row,
-          'member-silent',
-          grave,
-          joinPhrases([`(${row.membership}) `, how, '.']),
-          `Start it${start}, or fix its network. ${orElse}`,
-        );
+      : about(row, 'member-silent', grave, joinPhrases([`(${row.membership}) `, how, '.']), remedy('unreachable'));
   }
   if (progress === null) return null;
   if (!progress.active && row.record?.status.state === 'removed') {
@@ -333,7 +257,7 @@ function contactReason(
       'out-of-contact',
       grave,
       'is connected to NATS, but the leader receives nothing from it.',
-      'Check the network between them, and its permissions on raft subjects.',
+      remedy('out-of-contact'),
     );
   }
   if (isUnheard(progress)) {
@@ -354,7 +278,7 @@ function contactReason(
         formatDuration(progress.stalledMs ?? 0),
         (time) => `answers heartbeats, but has acknowledged no entries for ${time}.`,
       ),
-      'Check its disk (sync latency), and its connections at its NATS server.',
+      remedy('not-acknowledging'),
     );
   }
   if (progress.lastContactMs === null || progress.lastContactMs <= (progress.stalledMsMax ?? contactMsMax)) return null;
@@ -376,7 +300,7 @@ function silenceOf({ ageMs, progress }: MemberRow): string | Phrase {
     : volatile(formatDuration(progress.lastContactMs), (time) => `has not answered the leader for ${time}`);
 }
 
-function catchUpReason(row: MemberRow): Reason | null {
+function catchUpReason(row: MemberRow, remedy: Remedy): Reason | null {
   const { progress } = row;
   if (progress === null || !progress.active) return null;
   if (progress.state === 'snapshot') {
@@ -386,7 +310,7 @@ function catchUpReason(row: MemberRow): Reason | null {
       // A new learner usually begins with a snapshot, so that is not worth a warning.
       row.membership === 'learner' ? 'info' : 'warn',
       "is behind the leader's log and is receiving a snapshot.",
-      'Wait until it has caught up. If it installs one snapshot after another, its link or disk is slower than the writes.',
+      remedy('catching-up'),
     );
   }
   const lag = lagOf(progress);

@@ -150,6 +150,15 @@ export function isDangerous(workflow: WorkflowName): boolean {
   return dangerousWorkflows.has(workflow);
 }
 
+/** A state of members that can make several checks warn or fail. */
+const causeSchema = z.object({
+  type: orNewer(
+    z.enum(['route-lost', 'unreachable', 'damaged', 'out-of-contact', 'disk-full', 'not-acknowledging', 'catching-up']),
+  ),
+  nodes: z.array(z.string()),
+});
+export type Cause = z.infer<typeof causeSchema>;
+
 export const findingSchema = z.object({
   /** Stable name of the check, e.g. `candidate-blank`. */
   check: z.string(),
@@ -157,6 +166,8 @@ export const findingSchema = z.object({
   sentence: z.string(),
   /** How to fix the problem. Empty if the outcome is `ok`. */
   remedy: z.string(),
+  /** Findings with the same cause have the same remedy. Only plans have it, since 0.9.0. */
+  cause: causeSchema.optional(),
 });
 export type Finding = z.infer<typeof findingSchema>;
 

@@ -63,19 +63,24 @@ export const candidateReachable: Check = {
   },
 };
 
+const nothingToDo = 'There is nothing to do: `quorate members` lists the members.';
+
 export const candidateNotMember: Check = {
   name: 'candidate-not-member',
-  remedy: 'There is nothing to do: `quorate members` lists the members.',
+  remedy: nothingToDo,
   ofCandidate: true,
-  answer: (facts, { target, parameters }) => {
-    if (!isMemberNow(facts, target)) return ok(`${target} is not a member yet`);
-    const promotable =
-      parameters.workflow === 'join' && parameters.role === 'voter' && facts.configuration.learners.includes(target);
-    return promotable
-      ? fail(`${target} is a learner already`, `Make it a voter: \`quorate members promote ${shellOperands(target)}\`.`)
-      : fail(`${target} is a member already`);
-  },
+  answer: (facts, subject) =>
+    isMemberNow(facts, subject.target) ? memberAlready(facts, subject) : ok(`${subject.target} is not a member yet`),
 };
+
+/** A join with the other role was meant as a change of the role. */
+function memberAlready({ configuration }: Facts, { target, parameters }: Subject): Answer {
+  const role = configuration.learners.includes(target) ? 'learner' : 'voter';
+  if (parameters.workflow !== 'join' || parameters.role === role)
+    return fail(`${target} is a member already`, nothingToDo);
+  const command = `quorate members ${role === 'learner' ? 'promote' : 'demote'} ${shellOperands(target)}`;
+  return fail(`${target} is a ${role} already`, `Make it a ${parameters.role}: \`${command}\`.`);
+}
 
 export const candidateIdUnused: Check = {
   name: 'candidate-id-unused',
@@ -96,7 +101,8 @@ export const candidateIdUnused: Check = {
 export const candidateBlank = ofCandidate({
   name: 'candidate-blank',
   remedy: 'Stop the controller, make it blank with `quorate reset --data-dir DIR`, and start it without --bootstrap.',
-  judge: (candidate, facts, { target }) => {
+  judge: (candidate, facts, subject) => {
+    const { target } = subject;
     const ofRival =
       rivalRemedy(facts, candidate.clusterId) ??
       'If that cluster holds no data that you need, stop the controller, make it blank with `quorate reset --data-dir DIR`, and start it without --bootstrap. Otherwise join another controller.';
@@ -105,7 +111,10 @@ export const candidateBlank = ofCandidate({
         return ok(`${target} is blank`);
       case 'member':
         return candidate.clusterId === facts.clusterId
-          ? fail(`${target} reports that it is a member of this cluster`)
+          ? fail(
+              `${target} reports that it is a member of this cluster`,
+              isMemberNow(facts, target) ? memberAlready(facts, subject).remedy : undefined,
+            )
           : fail(
               `${target} is a member of another cluster (${candidate.clusterId}): it was started with --bootstrap`,
               ofRival,

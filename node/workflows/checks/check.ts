@@ -16,6 +16,8 @@ export interface Check {
 
   /** The default remedy. A finding can supply a more specific one. */
   readonly remedy: string | ((names: Names) => string);
+  /** Whose health decides the check. If one of them is in trouble, the remedy for that cause replaces any other. */
+  readonly dependsOn?: 'voters' | 'members' | 'target';
   /** Whether the check is about the new member, and not the target of the workflow. */
   readonly ofCandidate?: true;
   readonly answer: (facts: Facts, subject: Subject) => Answer;
@@ -31,7 +33,7 @@ export interface Subject {
   readonly blank?: string;
 }
 
-type Names = Pick<Subject, 'target' | 'blank'>;
+export type Names = Pick<Subject, 'target' | 'blank'>;
 
 export const defaultRemedy = ({ remedy }: Check, names: Names): string =>
   typeof remedy === 'string' ? remedy : remedy(names);

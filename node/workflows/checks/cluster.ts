@@ -2,7 +2,7 @@
 
 import { awaitedRestart, restarterOf } from '../../../messaging/rules/health/operator-wait.js';
 import { howTo } from '../../../messaging/rules/health/remedies.js';
-import { lostRoutesInWords, membersAt, routeRemedy } from '../../../messaging/rules/health/route-reasons.js';
+import { lostRoutesInWords } from '../../../messaging/rules/health/route-reasons.js';
 import { lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
@@ -25,15 +25,15 @@ export const leaderCommittedInTerm: Check = {
 
 export const quorumHealthy: Check = {
   name: 'quorum-healthy',
-  remedy: 'First start the unreachable voters, and free space on full disks: `quorate status`.',
+  dependsOn: 'voters',
+  remedy: '`quorate status` says how to repair the voters.',
   answer: (facts, { parameters, target, after }) => {
     const now = impactNow(facts);
     const { voters, healthyVoters, quorum, failuresSurvived } = now;
     const said = `${quorumInWords(now)}${unableVoters(facts)}`;
     if (healthyVoters < quorum) return fail(said);
     const lost = lostRoutesAmong(statusesNow(facts));
-    if (lost.length > 0)
-      return warn(`${said}, and there is ${lostRoutesInWords(lost)}`, routeRemedy(statusesNow(facts), membersAt(lost)));
+    if (lost.length > 0) return warn(`${said}, and there is ${lostRoutesInWords(lost)}`);
     // A single voter tolerates no failure by design, so a warning would tell its operator nothing new.
     if (failuresSurvived > 0 || voters === healthyVoters) return ok(said);
     const leavesAnyway = ['remove', 'replace'].includes(parameters.workflow) && !isHealthy(facts, target);
@@ -142,6 +142,7 @@ export const oneTimeline: Check = {
 
 export const votersOddAfter: Check = {
   name: 'voters-odd-after',
+  dependsOn: 'voters',
   remedy: 'Plan for 3 or 5 voters: an even number survives no more failures than the odd number below it.',
   answer: (facts, { after: { voters } }) => {
     const before = impactNow(facts);

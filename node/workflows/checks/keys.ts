@@ -18,8 +18,8 @@ export const keyOperationsUnderstood = gateCheck(
 
 export const quorumRemains: Check = {
   name: 'quorum-remains',
-  remedy: ({ target }) =>
-    `First start the unreachable voters, or remove this controller: \`quorate members remove ${shellOperands(target)}\`.`,
+  dependsOn: 'voters',
+  remedy: ({ target }) => `First remove this controller: \`quorate members remove ${shellOperands(target)}\`.`,
   answer: (facts, { target, parameters, after }) => {
     if (!cutsOff(parameters)) return ok(`${target} stays connected`);
     if (!isVoter(facts.configuration, target)) return ok(`${target} has no vote`);

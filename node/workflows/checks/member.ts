@@ -23,7 +23,17 @@ import {
   unableVoters,
 } from '../facts.js';
 import { impactNow, impactWithout } from '../impact.js';
-import { type Answer, type Check, fail, joinCommand, milliseconds, ok, quorumInWords, warn } from './check.js';
+import {
+  type Answer,
+  type Check,
+  fail,
+  joinCommand,
+  milliseconds,
+  type Names,
+  ok,
+  quorumInWords,
+  warn,
+} from './check.js';
 
 /**
  * Maximum lag, in entries, of the target of a leadership transfer. With a larger lag, writes would stall while the
@@ -92,9 +102,12 @@ export const targetDecides: Check = {
   },
 };
 
+const joinVoterFirst = (subject: Names): string =>
+  `Join another controller as a voter first: \`${joinCommand(subject)}\`.`;
+
 export const votersRemain: Check = {
   name: 'voters-remain',
-  remedy: (subject) => `Join another controller as a voter first: \`${joinCommand(subject)}\`.`,
+  remedy: joinVoterFirst,
   answer: (_facts, { after: { voters } }) => {
     return voters === 0
       ? fail('it is the last voter: the cluster cannot work without one')
@@ -111,7 +124,8 @@ function splitWithout(facts: Facts, target: string, voters: number): Answer | nu
 
 export const quorumAfter: Check = {
   name: 'quorum-after',
-  remedy: 'First start unreachable voters and free space on full disks, or remove those voters.',
+  dependsOn: 'voters',
+  remedy: joinVoterFirst,
   answer: (facts, { after, target }) => {
     const said = `afterwards ${quorumInWords(after)}${unableVoters(facts, target)}`;
     return after.healthyVoters < after.quorum ? fail(said) : (splitWithout(facts, target, after.voters) ?? ok(said));
@@ -120,7 +134,8 @@ export const quorumAfter: Check = {
 
 export const quorumWithoutIt: Check = {
   name: 'quorum-without-it',
-  remedy: 'First start the unreachable voters, or free space on their disks. Without a quorum, writes stop.',
+  dependsOn: 'voters',
+  remedy: joinVoterFirst,
   answer: (facts, { target }) => {
     const { healthyVoters: others, quorum, voters } = impactWithout(facts, target);
     const spare = spareVotersWithout(facts.configuration, target, (id) => isHealthy(facts, id), statusesNow(facts));
@@ -136,6 +151,7 @@ export const quorumWithoutIt: Check = {
 
 export const failuresSurvived: Check = {
   name: 'failures-survived',
+  dependsOn: 'voters',
   remedy: (subject) => `Join another voter before or soon after: \`${joinCommand(subject)}\`.`,
   answer: (facts, { parameters, target, after: { failuresSurvived: after } }) => {
     const before = impactNow(facts).failuresSurvived;
@@ -155,10 +171,12 @@ export const failuresSurvived: Check = {
 
 export const leaderTransferable: Check = {
   name: 'leader-transferable',
-  remedy: 'Start another voter, or wait until one has caught up.',
-  answer: (facts, { target, after }) => {
+  dependsOn: 'voters',
+  remedy: 'Wait until another voter has caught up.',
+  answer: (facts, subject) => {
+    const { target, after } = subject;
     if (target !== facts.leader.id) return ok(`${target} does not lead`);
-    if (after.voters === 0) return fail(`${target} leads, and there is no other voter`);
+    if (after.voters === 0) return fail(`${target} leads, and there is no other voter`, joinVoterFirst(subject));
     const successor = bestSuccessor(facts);
     if (successor === null) return fail(`${target} leads, and no other voter is healthy`);
     const lag = progressOf(facts, successor)?.lag ?? 0;
@@ -171,17 +189,23 @@ export const leaderTransferable: Check = {
 /** Checks that every committed entry is still held by a quorum when this member is gone. */
 export const newestStateKept: Check = {
   name: 'newest-state-kept',
+  dependsOn: 'voters',
   remedy: 'Wait until the other voters have caught up: `quorate members`.',
-  answer: (facts, { target }) => {
+  answer: (facts, subject) => {
+    const { target } = subject;
     const { commit, id } = facts.leader;
     const others = facts.configuration.voters.filter((voter) => voter !== target);
     const holders = others.filter(
       (voter) => isHealthy(facts, voter) && (voter === id || (progressOf(facts, voter)?.match ?? 0) >= commit),
     );
     const quorum = Math.floor(others.length / 2) + 1;
-    if (holders.length === 0) return fail('no other healthy voter has all committed entries');
+    if (holders.length === 0)
+      return fail(
+        'no other healthy voter has all committed entries',
+        others.length === 0 ? joinVoterFirst(subject) : undefined,
+      );
     const said = `${holders.length} of ${plural(others.length, 'other voter')} ${holders.length === 1 ? 'has' : 'have'} all committed entries`;
-    return holders.length < quorum ? warn(`${said}; the rest will catch up`) : ok(said);
+    return holders.length < quorum ? warn(`only ${said}`) : ok(said);
   },
 };
 
@@ -220,6 +244,7 @@ export const routersKeepController: Check = {
 
 export const targetIsVoter: Check = {
   name: 'target-is-voter',
+  dependsOn: 'target',
   remedy: 'Name a voter: `quorate members` lists them.',
   answer: (facts, { target, parameters }) => {
     if (target === '')
@@ -244,7 +269,8 @@ export const targetNotLeader: Check = {
 
 export const targetHealthy: Check = {
   name: 'target-healthy',
-  remedy: 'Start it, free space on its disk, or choose another voter.',
+  dependsOn: 'target',
+  remedy: 'Choose a healthy voter.',
   answer: (facts, { target }) => {
     const inability = inabilityIn(facts, target);
     if (inability === null) return ok(`the leader reaches ${target}`);
@@ -256,6 +282,7 @@ export const targetHealthy: Check = {
 
 export const targetCaughtUp: Check = {
   name: 'target-caught-up',
+  dependsOn: 'target',
   remedy: 'Wait until it has caught up, or choose another voter.',
   answer: (facts, { target }) => {
     const progress = progressOf(facts, target);

@@ -151,6 +151,7 @@ export const migrationRollbackUnderstood = gateCheck('rollback-understood', 'rol
  */
 export const othersReachable: Check = {
   name: 'others-reachable',
+  dependsOn: 'members',
   remedy: 'Start them first, or stop them permanently. If they return later, they learn that they were removed.',
   answer: (facts, { target }) => {
     const { voters, learners } = facts.configuration;

@@ -64,7 +64,8 @@ export const fileOfThisCluster: Check = {
 
 export const membersReachable: Check = {
   name: 'members-reachable',
-  remedy: 'Start the unreachable members. Those that stay unreachable receive the restored model later, as a snapshot.',
+  dependsOn: 'members',
+  remedy: 'Check again in a moment. Members that stay unreachable receive the restored model later, as a snapshot.',
   answer: ({ restore, configuration }) => {
     const members = restore?.members ?? [];
     const away = members.filter(({ answer }) => answer === null);
@@ -125,11 +126,14 @@ export const routersAffected: Check = {
   }),
 };
 
-/** Summarises the differences, for example `Restores 1 service; changes 1 identity, 3 services; deletes nothing`. */
+/** Summarises the differences, for example `Changes 1 identity, 3 services; deletes 1 service`. */
 function inWords(differences: readonly KindDifference[]): string {
-  const counts = (of: 'added' | 'changed' | 'removed'): string =>
-    differences.flatMap((each) => (each[of] === 0 ? [] : plural(each[of], each.kind))).join(', ') || 'nothing';
-  return `Restores ${counts('added')}; changes ${counts('changed')}; deletes ${counts('removed')}`;
+  const part = (verb: string, of: 'added' | 'changed' | 'removed') => {
+    const counts = differences.flatMap((each) => (each[of] === 0 ? [] : plural(each[of], each.kind)));
+    return counts.length === 0 ? [] : `${verb} ${counts.join(', ')}`;
+  };
+  const text = [part('restores', 'added'), part('changes', 'changed'), part('deletes', 'removed')].flat().join('; ');
+  return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 function answering(restore: RestoreFacts | null): readonly { readonly id: string; readonly answer: RestoreAnswer }[] {

@@ -8,7 +8,7 @@ import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { isAsked, type Operation, type StepRecord } from '../../../messaging/wire/schemas/operations.js';
 import type { Step, Workflow } from '../definition.js';
-import { stepOf, stepsOf } from './record.js';
+import { recorded, stepOf, stepsOf } from './record.js';
 
 /** The user who made the request, and its origin as reported by the client. */
 export interface Requester {
@@ -138,13 +138,8 @@ export function resumed(
   const steps = operation.steps.map((step) =>
     type === 'forward' && step.state === 'done' ? step : pendingAgain(step),
   );
-  const planned = type === 'anew' && { parameters, findings, before, after };
+  const planned = type === 'anew' && { parameters, findings: recorded(findings), before, after };
   return { ...base, ...planned, state: 'running', error: null, steps, verifications };
-}
-
-/** How many times the operation has started from its first step, including the original start. */
-export function attemptOf({ resumptions = [] }: Operation): number {
-  return 1 + resumptions.filter(({ how }) => how === 'anew').length;
 }
 
 function insteadOf(

@@ -9,6 +9,7 @@ import type {
   WorkflowParameters,
 } from '../../../messaging/wire/schemas/operations.js';
 import { workflowOf } from '../all.js';
+import { causeAndRemedy } from '../checks/causes.js';
 import { defaultRemedy } from '../checks/check.js';
 import type { Check } from '../checks/index.js';
 import { type Facts, heardNow, isMemberNow } from '../facts.js';
@@ -35,6 +36,7 @@ export function evaluate(check: Check, facts: Facts, parameters: WorkflowParamet
     outcome,
     sentence,
     remedy: outcome === 'ok' ? '' : (remedy ?? defaultRemedy(check, subject)),
+    ...(outcome !== 'ok' && causeAndRemedy(facts, check, subject)),
   };
 }
 

@@ -22,12 +22,16 @@ export function newOperation(given: NewOperation): Operation {
     startedAt: at,
     updatedAt: at,
     finishedAt: null,
-    findings: [...findings],
+    findings: recorded(findings),
     steps: stepsOf(workflow, parameters).map((step) => pending(step.name, step.title(target, parameters))),
     verifications: workflow.verifications.map((each) => pending(each.name, each.title(target, parameters))),
     error: null,
   };
 }
+
+/** Older members would drop the cause, and their records would then differ. */
+export const recorded = (findings: readonly Finding[]): Finding[] =>
+  findings.map(({ cause: _, ...finding }) => finding);
 
 export function stepsOf(workflow: Workflow, parameters: OperationParameters): Workflow['steps'] {
   return workflow.steps.filter((step) => step.applies?.(parameters) ?? true);

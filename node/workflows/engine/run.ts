@@ -4,6 +4,7 @@
  * needs nothing else.
  */
 
+import { attemptOf } from '../../../messaging/rules/operations/attempts.js';
 import { undoneDetail } from '../../../messaging/rules/operations/undone-step.js';
 import { withOperationId } from '../../../messaging/rules/remedy-placeholders.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
@@ -21,7 +22,6 @@ import {
 } from '../definition.js';
 import { type Facts, withAnswersOnly } from '../facts.js';
 import { failed, isPassing, memberProgress, waitUntil } from '../steps/waits.js';
-import { attemptOf } from './control.js';
 import { evaluate } from './plan.js';
 import { finished, type Phase, stepOf, stepsOf, withStep } from './record.js';
 

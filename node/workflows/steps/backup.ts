@@ -1,4 +1,6 @@
 /** The backup that an operation makes before it replaces the model. */
+
+import { safetyBackupName } from '../../../messaging/rules/operations/attempts.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { isVoter, membersOf } from '../../raft/index.js';
 import type { BackupAnswer } from '../actions.js';
@@ -8,13 +10,8 @@ import { failed, waitUntil } from './waits.js';
 /** After this time without progress, another member is asked for the second backup. Writes are paused meanwhile. */
 export const backupStallMaxMs = 10_000;
 
-/**
- * File name of an operation's backup. Each attempt has its own backup, because writes continue between attempts and the
- * newest backup must contain them.
- */
 export function backupName({ operation, parameters }: Pick<Work, 'operation' | 'parameters'>): string {
-  const again = operation.attempt === 1 ? '' : `-${operation.attempt}`;
-  return `before-${parameters.workflow}-${operation.id}${again}.snapshot`;
+  return safetyBackupName(parameters.workflow, operation.id, operation.attempt);
 }
 
 export const backUp: Step = {

@@ -422,7 +422,7 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
   ],
   'newest-state-kept': [
     ['ok', remove, {}, /2 of 2 other voters have/],
-    ['warn', remove, { progress: [progress('b', { match: 500 }), progress('c')] }, /1 of 2 other voters has.*catch up/],
+    ['warn', remove, { progress: [progress('b', { match: 500 }), progress('c')] }, /only 1 of 2 other voters has/],
     ['fail', removeLeader, { progress: [progress('b', { match: 500 }), away('c')] }, /^no other healthy voter has/],
     [
       'fail',
@@ -522,7 +522,7 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
           { ...each, added: 0, changed: 5, removed: 0 },
         ]),
       }),
-      /^Restores nothing; changes 5 services; deletes 1 identity;/,
+      /^Changes 5 services; deletes 1 identity;/,
     ],
     ['ok', restore, file({ ...healthyFile(), differences: [] }), /the same entities.*journal is cleared/],
   ],

@@ -44,6 +44,7 @@ const consoleRooms = [
   'presentation',
   'model-files',
   'terminal',
+  'leader-search',
   'auth',
   'session',
   'rollout',

@@ -1,8 +1,8 @@
 /** The rules for lost routes between NATS servers, from given statuses. */
 import test from 'ava';
 import { quorumFinding } from '../../../console/deploy/quorum-check.js';
+import { type MoveFacts, serverWithLeader } from '../../../console/leader-search/leader-choice.js';
 import { factsOf } from '../../../console/session/cluster-view.js';
-import { type MoveFacts, serverWithLeader } from '../../../console/session/leader-choice.js';
 import { hostsOf } from '../../../messaging/rules/health/hosts.js';
 import { judgeHealth } from '../../../messaging/rules/health/judge.js';
 import { type LostRoute, lostRoutesAmong, spareVotersOver } from '../../../messaging/rules/health/routes.js';

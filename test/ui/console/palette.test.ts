@@ -46,13 +46,11 @@ test('the palette opens with what can be done on this screen and row', (t) => {
 });
 
 for (const [state, text, screen, said] of [
-  [healthyState, 'restore', 'backups', /:restore needs a snapshot/],
   [healthyState, 'join', 'new-controller', /:join needs a blank controller/],
   [healthyState, 'migrate', 'members', /This is a cluster already/],
   [healthyState, 'Migrate  n1', 'members', /needs a standalone controller/],
   [healthyState, 'recover', 'members', /This cluster has a leader/],
   [healthyState, 'promote n2', 'members', /needs a learner/],
-  [healthyState, 'rollout abort', 'rollout', /needs an unfinished rollout/],
   [healthyState, 'kill n1', 'overview', /manages no processes/],
 ] as const)
   test(`":${text}" says what it needs, and opens the screen ${screen}`, (t) => {

@@ -115,7 +115,7 @@ test('the dialog of a refused plan shows the error and its remedy', async (t) =>
   );
   const frame = frameOf(shell.state());
   t.regex(frame, /Another operation is running\. \(operation-running\)/);
-  t.regex(frame, /→ Wait for it: `quorate operations watch ID`/);
+  t.regex(frame, /→ Wait for it: `:watch ID`/);
 });
 
 test('the request id of a start is the one that the reducer made', async (t) => {

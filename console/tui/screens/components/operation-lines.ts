@@ -1,31 +1,12 @@
 /** Lays out plans and operations for the screens. The texts come from presentation/operation.ts. */
-import type { Finding, Impact, OperationPlan, OperationView, StepRecord } from '../../../../messaging/index.js';
+import type { Finding, Impact, OperationView, StepRecord } from '../../../../messaging/index.js';
 import { volatile } from '../../../../messaging/util/phrase.js';
 import { capital, plural } from '../../../presentation/format.js';
 import { impactRows, shownFindings, shownStep, trailOf, verdictOf } from '../../../presentation/operation.js';
 import { fitted } from '../../../presentation/text.js';
 import { glyphs, type Level, type Tone } from '../../../presentation/tones.js';
 import { adviceLines, remedyLines, sentenceLines } from '../text.js';
-import { dim, type Span, type Spans } from './line.js';
-
-/** The finding with which the dialog of a restore begins, and which `planLines` leaves out. */
-export const isLoss = ({ check }: Finding): boolean => check === 'what-is-lost';
-
-export function planLines(plan: OperationPlan, width: number): readonly Spans[] {
-  const passed = plan.findings.filter((finding) => finding.outcome === 'ok' && !isLoss(finding));
-  const others = plan.findings.filter((finding) => finding.outcome !== 'ok' && !isLoss(finding));
-  return [
-    verdictLine(plan.findings),
-    ...findingLines(others, width),
-    [],
-    ...impactLines(plan.before, plan.after),
-    [{ text: ' Steps', tone: 'strong' }],
-    ...plan.steps.map((step, index): Spans => [dim(`   ${index + 1}. `), { text: step.title }]),
-    // Passed checks come last, because they need no attention and would fill a small terminal.
-    ...(passed.length === 0 ? [] : [[], [{ text: ' Checks that passed', tone: 'strong' as const }]]),
-    ...findingLines(passed, width),
-  ];
-}
+import { dim, type Span, type Spans, widthOf } from './line.js';
 
 export function verdictLine(findings: readonly Finding[]): Spans {
   return [{ text: ' Checks  ', tone: 'strong' }, verdictOf(findings)];
@@ -44,24 +25,18 @@ export function findingLines(findings: readonly Finding[], width: number): reado
   });
 }
 
-/** Voters and quorum before and after the operation, side by side; anything that gets worse is marked. */
-export function impactLines(before: Impact, after: Impact): readonly Spans[] {
-  const rows = impactRows(before, after);
-  if (rows.length === 0) return [];
-  return [
-    [{ text: ` ${fitted('The cluster', 22)}`, tone: 'strong' }, dim(`${fitted('now', 4, 'right')}   after`)],
-    ...rows.map(({ name, before: from, after: to, trend }): Spans => {
-      const tone: Tone = trend === 'worse' ? 'warn' : trend === 'better' ? 'ok' : to === from ? 'dim' : 'plain';
-      return [
-        dim(`   ${fitted(capital(name), 20)}`),
-        { text: fitted(String(from), 4, 'right') },
-        dim(' → '),
-        { text: to < 0 ? 'no quorum' : String(to), tone },
-        { text: trend === 'worse' ? `  ${glyphs.warn} fewer` : trend === 'better' ? '  more' : '', tone },
-      ];
-    }),
-    [],
-  ];
+/** Voters and quorum before and after the operation, on one line if they fit. A loss of tolerance is marked. */
+export function impactLines(before: Impact, after: Impact, width: number): readonly Spans[] {
+  const figures = impactRows(before, after).map(({ name, before: from, after: to, trend }, at): Spans => {
+    const tone: Tone = trend === 'worse' ? 'warn' : trend === 'better' ? 'ok' : to === from ? 'dim' : 'plain';
+    const label = at === 0 ? capital(name) : name.replace(' voters', '');
+    return [
+      dim(` ${label} `),
+      { text: `${from} → ${to < 0 ? 'no quorum' : to} ${trend === 'worse' ? glyphs.warn : ' '}`, tone },
+    ];
+  });
+  if (figures.length === 0) return [];
+  return widthOf(figures.flat()) <= width ? [figures.flat()] : [figures.slice(0, -1).flat(), figures.slice(-1).flat()];
 }
 
 export function trailLines(operation: OperationView, width: number): readonly Spans[] {

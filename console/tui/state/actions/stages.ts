@@ -16,6 +16,7 @@ import { emptyInput } from '../input/text-input.js';
 import { undoTimeoutMs } from '../limits.js';
 import type { AnswerTo, Effect, MessageOf, Outcome, Step } from '../messages.js';
 import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay, UndoOverlay } from '../overlays.js';
+import { completenessOf } from '../poll.js';
 import { paletteHint, placeOf, type State, withDialog, withView } from '../state.js';
 import { barredBy } from './offers.js';
 import { readForm } from './stage-form.js';
@@ -93,6 +94,8 @@ export function rolloutHere(state: State): StagedRollout | null {
 export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'abort'): Step<State> {
   const rollout = rolloutHere(state);
   const barred = barredBy(state);
+  if (rollout === null && completenessOf(state.rollout).state !== 'complete')
+    return flashed(state, 'warn', 'The rollout has not been read yet, so nothing was changed.');
   if (rollout === null) {
     const remedy = `To undo a change, select it in ${paletteHint(state, 'changes')}.`;
     return [flash(state, 'info', 'There is no unfinished rollout, so nothing was changed.', remedy), []];

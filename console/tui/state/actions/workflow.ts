@@ -9,13 +9,14 @@ import type { OperationView, ParametersView } from '../../../../messaging/index.
 import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/rules/operations/confirmed-plan.js';
 import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
-import { keysIn } from '../../key-bindings.js';
+import { keyFor, keysIn } from '../../key-bindings.js';
 import { takeOperation } from '../data/operations.js';
+import { withConsoleAdvice } from '../health.js';
 import { flash, unconfirmed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { changeTimeoutMs, operationSilentMs } from '../limits.js';
 import type { AnswerTo, Effect, Request, Step } from '../messages.js';
-import type { SnapshotPlace, WorkflowAim, WorkflowOverlay, WorkflowPhase } from '../overlays.js';
+import type { ResumeHow, SnapshotPlace, WorkflowAim, WorkflowOverlay, WorkflowPhase } from '../overlays.js';
 import { pollRequest } from '../poll.js';
 import { type State, withDialog, withView } from '../state.js';
 import { withheldBy } from './offers.js';
@@ -138,6 +139,10 @@ function start(state: State, dialog: WorkflowOverlay, plan: ShownPlan | null, re
   return [started, [{ ...change(request), isRetry }]];
 }
 
+function planned(state: State, plan: ShownPlan, how: ResumeHow | null): WorkflowPhase {
+  return { step: 'planned', plan: withConsoleAdvice(state, keyFor(state.keymap, 'palette'), plan), at: state.now, how };
+}
+
 type PlanVerb = 'operation.plan' | 'operation.plan-resume';
 
 export function takePlan(state: State, answer: AnswerTo<PlanVerb>): Step<State> {
@@ -152,7 +157,7 @@ export function takePlan(state: State, answer: AnswerTo<PlanVerb>): Step<State> 
   const phase: WorkflowPhase =
     how === 'none' && dialog.aim.type === 'resume'
       ? watching(state, dialog.aim.operation)
-      : { step: 'planned', plan: answer.outcome.value, at: state.now, how };
+      : planned(state, answer.outcome.value, how);
   // The plan of a recovery chooses the survivor.
   const parameters = dialog.parameters.workflow === 'recover' ? answer.outcome.value.parameters : dialog.parameters;
   return [withDialog(state, dialog, { phase, parameters, top: 0 }), []];
@@ -169,7 +174,7 @@ export function takeStarted(state: State, answer: AnswerTo<StartVerb>): Step<Sta
     const changed = planChangeOf(error);
     if (changed !== null) {
       const { plan, ...outdated } = changed;
-      const phase: WorkflowPhase = { step: 'planned', plan, at: state.now, how: plan.how ?? null };
+      const phase = planned(state, plan, plan.how ?? null);
       return [withDialog(held, dialog, { phase, outdated, input: emptyInput, top: 0 }), []];
     }
     const retry = isUncertainAfter(dialog.phase.isRetry, error)

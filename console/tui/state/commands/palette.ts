@@ -15,6 +15,10 @@ import { typedCommand } from './command-line.js';
 import { commandsOf } from './index.js';
 import { entityHere, undoableHere } from './model.js';
 import { prerequisiteCommand } from './prerequisites.js';
+import { snapshotsNamed } from './snapshots.js';
+
+export const fileVerbs = ['restore', 'verify'] as const;
+export const isLocalPath = (text: string): boolean => /^(\.{0,2}|~)\//u.test(text);
 
 /** Number of commands with the same verb that the palette lists before anything is typed. */
 const ofVerbMax = 5;
@@ -32,12 +36,18 @@ export function paletteCommands(state: State, query: string): readonly Command[]
   const [change = ''] = operands;
   if (verb === 'undo' && parsePosition(change) !== null) return [undoCommand(state, commands, change)];
   const path = query.trim().slice(verb.length).trim();
-  if (verb === 'restore' && /^(\.{0,2}|~)\//u.test(path)) {
+  if (verb === 'restore' && isLocalPath(path)) {
     const run: Command['run'] = (now) => prepareRestore(now, { node: null, name: path });
     return [changing(`restore ${path}`, `Restore the file ${path}`, '', restoreBarredBy(state), run)];
   }
+  const fileVerb = verb.length < 3 ? undefined : fileVerbs.find((each) => each.startsWith(verb));
+  const files = fileVerb && snapshotsNamed(state, path);
+  if (fileVerb && files)
+    return files.length > 0
+      ? files.flatMap((file) => commands.filter(({ id }) => id === `${fileVerb} ${file}`))
+      : [prerequisiteCommand(state, fileVerb, path) ?? []].flat();
   const found = ranked(commands, [verb, ...operands].join(' '));
-  const prerequisite = prerequisiteCommand(state, verb);
+  const prerequisite = prerequisiteCommand(state, verb, path);
   if (prerequisite === undefined && !commands.some(({ id }) => verbOf(id) === verb)) return found;
   const named = membersOf(state)
     .map(({ id }) => id.toLowerCase())

@@ -2,7 +2,7 @@
  * What a command needs before it can run. A command that has no target now, such as a join without a blank controller,
  * is replaced by an entry that says what is missing, and opens the screen where the operator can provide it.
  */
-import { configurationOf, leaderOf } from '../../../../messaging/rules/health/members.js';
+import { configurationOf, leaderOf, membersOf } from '../../../../messaging/rules/health/members.js';
 import { ownValue } from '../../../../messaging/rules/model/patch.js';
 import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { keyFor } from '../../key-bindings.js';
@@ -111,8 +111,8 @@ function otherPrerequisites(state: State): Readonly<Record<string, Prerequisite>
     undo: { title: 'Undo a change', needs: 'a selected change', remedy: `${hint('changes')} lists the changes.` },
     rollout: {
       title: 'Continue, complete or abort a rollout',
-      needs: 'an unfinished rollout on its screen',
-      remedy: 'If one is shown here, type the command again.',
+      needs: 'an unfinished rollout',
+      remedy: `To undo a change, select it in ${hint('changes')}.`,
       screen: 'rollout',
     },
     watch: { title: 'Watch an operation', needs: 'a running operation', ...operation },
@@ -145,14 +145,38 @@ export function missingWorkflows(state: State, commands: readonly Command[]): re
 }
 
 /** The entry that says what the command with this verb needs; undefined if there is no such command. */
-export function prerequisiteCommand(state: State, verb: string): Command | undefined {
+export function prerequisiteCommand(state: State, verb: string, operands = ''): Command | undefined {
   const prerequisite = ownValue({ ...workflowPrerequisites(state), ...otherPrerequisites(state) }, verb);
-  return prerequisite === null ? undefined : explanation(verb, prerequisite);
+  return prerequisite === null ? undefined : explanation(verb, prerequisite, unknownIn(state, verb, operands));
 }
 
-function explanation(verb: string, { title, needs, remedy, screen }: Prerequisite): Command {
+const controllerVerbs = [
+  'join',
+  'remove',
+  'replace',
+  'promote',
+  'demote',
+  'transfer',
+  'upgrade',
+  'migrate',
+  'member',
+  'log',
+  'actions',
+  'snapshot',
+];
+
+/** A sentence about the operand that names nothing, followed by a space. Empty if there is none. */
+function unknownIn(state: State, verb: string, operands: string): string {
+  if (operands === '') return '';
+  if (verb === 'restore' || verb === 'verify') return `No controller lists ${operands}. `;
+  const known = membersOf(state).map(({ id }) => id.toLowerCase());
+  const unknown = operands.split(/\s+/u).find((word) => !known.includes(word.toLowerCase()));
+  return unknown !== undefined && controllerVerbs.includes(verb) ? `${unknown} is unknown. ` : '';
+}
+
+function explanation(verb: string, { title, needs, remedy, screen }: Prerequisite, unknown = ''): Command {
   const run: Command['run'] = (state) => {
-    const explained = flash(state, 'warn', `${paletteHint(state, verb)} needs ${needs}.`, remedy);
+    const explained = flash(state, 'warn', `${unknown}${paletteHint(state, verb)} needs ${needs}.`, remedy);
     if (screen === undefined) return [explained, []];
     return screen === 'new-controller' ? open(explained, { screen, replaces: null }) : goTo(explained, screen);
   };

@@ -4,7 +4,7 @@ import { type MemberRow, membersOf } from '../../../../messaging/rules/health/me
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import { formatBytes } from '../../../presentation/format.js';
 import { restoreBarredBy, withheldBy } from '../actions/offers.js';
-import { prepareRestore, snapshotRows, verifySnapshot } from '../data/snapshots.js';
+import { listingOf, prepareRestore, snapshotRows, verifySnapshot } from '../data/snapshots.js';
 import { flash, flashed } from '../input/navigation.js';
 import { snapshotTimeoutMs } from '../limits.js';
 import type { AnswerTo, Step } from '../messages.js';
@@ -26,16 +26,33 @@ export function openSnapshotActions(state: State, id: string | undefined): Step<
 
 function fileCommands(state: State): readonly Command[] {
   const blocked = restoreBarredBy(state);
-  return snapshotRows(state).flatMap((row) => [
+  // A bare `restore` takes the first file. That must not be a safety backup, which would undo the last restore.
+  const rows = snapshotRows(state).toSorted(
+    (a, b) => Number(a.origin === 'automatic') - Number(b.origin === 'automatic'),
+  );
+  return rows.flatMap((row) => [
     plain(`verify ${row.id}`, `Verify ${row.name}`, 'read check snapshot backup', (now) => verifySnapshot(now, row)),
     changing(
       `restore ${row.id}`,
       `Restore ${row.name}`,
       'model snapshot backup',
       row.problem === null ? blocked : 'the file is damaged',
-      (now) => prepareRestore(now, row),
+      (now) => prepareRestore(now, { ...row, listing: listingOf(now, row) }),
     ),
   ]);
+}
+
+/**
+ * The ids of the files with exactly this name, newest first. Undefined if there is none and the name is incomplete, so that it
+ * may be searched for.
+ */
+export function snapshotsNamed(state: State, typed: string): readonly string[] | undefined {
+  const named = (text: string) =>
+    snapshotRows(state).flatMap(({ id, name }) => (id === text || name === text ? id : []));
+  const found = [named(typed), named(`${typed}.snapshot`)].find(({ length }) => length > 0);
+  const extension = /\.[a-z]+$/u.exec(typed.toLowerCase())?.[0];
+  const isComplete = extension !== undefined && (extension === '.snapshot' || !'.snapshot'.startsWith(extension));
+  return found ?? (isComplete ? [] : undefined);
 }
 
 /** Any controller that holds a model can write a snapshot. */

@@ -15,8 +15,8 @@ import { beginWorkflow } from '../actions/workflow.js';
 import { flash, flashed } from '../input/navigation.js';
 import { preparingPollMs, snapshotsMax, snapshotsPollMs, snapshotTimeoutMs } from '../limits.js';
 import type { AnswerTo, MessageOf, Request, Step } from '../messages.js';
-import type { PreparingOverlay, SnapshotPlace } from '../overlays.js';
-import { answered, isDue, pollRequest, unread } from '../poll.js';
+import type { PreparingOverlay, SnapshotListing, SnapshotPlace } from '../overlays.js';
+import { answered, type Completeness, isDue, pollRequest, unread } from '../poll.js';
 import {
   type Facts,
   mayAsk,
@@ -53,6 +53,38 @@ export function unlistedControllers(facts: Facts, { byNode }: SnapshotData): rea
   );
 }
 
+/** The running controllers whose files can be restored now. */
+function holdersOf(state: State): readonly string[] {
+  const holders = successorHost(state) === undefined ? ['member', 'standalone'] : ['blank'];
+  return membersOf(state).flatMap((row) =>
+    !row.silent && holders.includes(row.record?.status.state ?? '') ? row.id : [],
+  );
+}
+
+/** Includes the controllers whose answer is still to come. */
+function unlistedSoFar(state: State): readonly string[] {
+  const awaited = holdersOf(state).filter((id) => !state.snapshots.byNode.has(id));
+  return [...new Set([...unlistedControllers(state, state.snapshots), ...awaited])];
+}
+
+export function snapshotsCompleteness(state: State): Completeness {
+  const { snapshots, now } = state;
+  const isAwaited = (id: string) => !snapshots.byNode.has(id) || snapshots.pending > 0 || isDue(snapshots, now);
+  if (holdersOf(state).some(isAwaited)) return { state: 'pending' };
+  const unlisted = unlistedSoFar(state);
+  return unlisted.length === 0
+    ? { state: 'complete' }
+    : { state: 'partial', cause: `no answer from ${listed(unlisted)}` };
+}
+
+export function listingOf(state: State, { name, origin, createdAt }: SnapshotRow): SnapshotListing {
+  // The safety backup of a restore is on two controllers.
+  const newer = snapshotRows(state).filter(
+    (each) => (each.createdAt ?? 0) > (createdAt ?? 0) && !(origin === 'automatic' && each.name === name),
+  );
+  return { origin, newer: new Set(newer.map((each) => each.name)).size, unlisted: unlistedSoFar(state) };
+}
+
 export function noSnapshotsText(state: State): string {
   const unlisted = unlistedControllers(state, state.snapshots);
   const answer =
@@ -68,15 +100,16 @@ export function noSnapshotsText(state: State): string {
  */
 export function pollSnapshots(state: State): Step<State> {
   const { snapshots, now } = state;
-  const isShown = ['backups', 'snapshot'].includes(placeOf(state).screen) || state.view.overlay?.kind === 'palette';
+  const isShown =
+    ['backups', 'snapshot'].includes(placeOf(state).screen) ||
+    ['palette', 'waiting'].includes(state.view.overlay?.kind ?? '');
   if (!isShown) return [snapshots.readAt !== null && isDue(snapshots, now) ? withoutSnapshots(state) : state, []];
   if (!mayAsk(state)) return [state, []];
-  const holders = successorHost(state) === undefined ? ['member', 'standalone'] : ['blank'];
-  const nodes = membersOf(state)
-    .filter((row) => !row.silent && holders.includes(row.record?.status.state ?? ''))
-    .map((row) => row.id);
+  const nodes = holdersOf(state);
   const byNode = new Map([...snapshots.byNode].filter(([node]) => nodes.includes(node)));
-  if (byNode.size === snapshots.byNode.size && (nodes.length === 0 || !isDue(snapshots, now))) return [state, []];
+  const hasNewHolder = snapshots.pending === 0 && byNode.size < nodes.length;
+  if (!hasNewHolder && byNode.size === snapshots.byNode.size && (nodes.length === 0 || !isDue(snapshots, now)))
+    return [state, []];
   const effects = nodes.map((node) => pollRequest({ verb: 'snapshot.list', params: {}, node }));
   return [{ ...state, snapshots: { ...snapshots, byNode, pending: snapshots.pending + nodes.length } }, effects];
 }
@@ -117,7 +150,7 @@ export function preparingOf(state: State): PreparingOverlay | null {
 }
 
 /** Prepares a restore: the file is read, the leader receives it, and the checks follow. */
-export function prepareRestore(state: State, { node, name }: SnapshotPlace): Step<State> {
+export function prepareRestore(state: State, { node, name, listing }: SnapshotPlace): Step<State> {
   const barred = restoreBarredBy(state);
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
   const number = state.count + 1;
@@ -128,6 +161,7 @@ export function prepareRestore(state: State, { node, name }: SnapshotPlace): Ste
     number,
     node,
     name,
+    listing,
     since: state.now,
     file: null,
     progress: `${node ?? 'the console'} is reading it`,
@@ -199,7 +233,7 @@ export function takeStaged(state: State, answer: AnswerTo<'restore.stage'>): Ste
         ...dialog.file,
         name: harmless(basename(dialog.name)),
       },
-      { node: dialog.node, name: dialog.name },
+      { node: dialog.node, name: dialog.name, listing: dialog.listing },
     );
   const { progress } = staging;
   return [

@@ -61,7 +61,16 @@ export function keyHere(state: State, action: Action): string {
   return keysIn(state.keymap, contextsOf(state), [action]) || keyFor(state.keymap, action);
 }
 
+/** Whether a dialog has yet to ask its question. An operator may type the answer ahead, so letters and Enter do nothing. */
+export function isWaiting(overlay: Overlay): boolean {
+  if (overlay.kind === 'preparing') return overlay.error === null;
+  return (
+    overlay.kind === 'waiting' || ('phase' in overlay && overlay.phase.step === 'planning' && overlay.kind !== 'stages')
+  );
+}
+
 function overlayContexts(overlay: Overlay): readonly KeyContext[] {
+  if (isWaiting(overlay)) return ['confirm'];
   switch (overlay.kind) {
     case 'help':
       return ['help'];
@@ -73,6 +82,7 @@ function overlayContexts(overlay: Overlay): readonly KeyContext[] {
       return mayConfirm(overlay) ? ['confirm', 'line'] : ['progress'];
     case 'process':
       return ['confirm', 'line'];
+    case 'waiting':
     case 'preparing':
       return ['progress'];
     case 'change':

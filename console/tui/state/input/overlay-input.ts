@@ -10,12 +10,12 @@ import { findCommand, runCommand } from '../commands/index.js';
 import { openOperationActions } from '../commands/operations.js';
 import { paletteCommands } from '../commands/palette.js';
 import { inProcessDialog } from '../commands/processes.js';
+import { inWaiting, runChosen, runTyped } from '../commands/typed.js';
 import { prepareRestore } from '../data/snapshots.js';
 import { bodyRows } from '../layout.js';
-import { historyMax } from '../limits.js';
 import type { Step } from '../messages.js';
 import type { ChangeOverlay, Overlay, PreparingOverlay, StagesOverlay, WorkflowOverlay } from '../overlays.js';
-import { paletteHint, type State, withDialog, withView } from '../state.js';
+import { type State, withDialog, withView } from '../state.js';
 import { edited, inDialog, scrolled, stride } from './moves.js';
 import { flash, flashed } from './navigation.js';
 import { inputOf } from './text-input.js';
@@ -39,6 +39,8 @@ export function inOverlay(state: State, overlay: Overlay, action: Action | null,
       return inWorkflow(state, overlay, action, text);
     case 'process':
       return inProcessDialog(state, overlay, action, text);
+    case 'waiting':
+      return inWaiting(state, overlay, action);
     case 'preparing':
       return inPreparing(state, overlay, action);
     case 'change':
@@ -63,12 +65,11 @@ function inPalette(state: State, overlay: Palette, action: Action | null, text: 
   switch (action) {
     case 'back':
       return [withView(state, { overlay: null }), []];
-    case 'enter': {
-      if (chosen === undefined) return flashed(state, 'info', noCommand(state, overlay.input.text));
-      const history = [...state.view.history.filter((each) => each !== chosen.id), chosen.id].slice(-historyMax);
-      const [done, effects] = runCommand(withView(state, { history }), chosen);
-      return [done, [{ type: 'remember', history }, ...effects]];
-    }
+    case 'enter':
+      // A row that the operator has picked is meant as it is shown.
+      return chosen !== undefined && (overlay.index > 0 || overlay.input.text.trim() === '')
+        ? runChosen(state, chosen)
+        : runTyped(state, overlay.input.text);
     case 'down':
       return overlay.recall > 0
         ? recall(overlay, state, overlay.recall - 1)
@@ -82,12 +83,6 @@ function inPalette(state: State, overlay: Palette, action: Action | null, text: 
       return input === null ? [state, []] : put({ input, index: 0, recall: 0 });
     }
   }
-}
-
-function noCommand(state: State, text: string): string {
-  return /^\s*changes\b/iu.test(text)
-    ? `Select the entity first: ${paletteHint(state, 'model')} lists them.`
-    : `There is no command "${text}".`;
 }
 
 /** Moving up from the first row recalls earlier commands, newest first. */
@@ -189,9 +184,9 @@ function inStages(state: State, dialog: StagesOverlay, action: Action | null, te
 }
 
 /** Closing the dialog is harmless: at most, the leader keeps a copy of the file. */
-function inPreparing(state: State, { node, name }: PreparingOverlay, action: Action | null): Step<State> {
+function inPreparing(state: State, dialog: PreparingOverlay, action: Action | null): Step<State> {
   if (action === 'back') return [withView(state, { overlay: null }), []];
-  return action === 'again' ? prepareRestore(state, { node, name }) : [state, []];
+  return action === 'again' ? prepareRestore(state, dialog) : [state, []];
 }
 
 function closeChange(state: State, { phase }: ChangeOverlay): Step<State> {

@@ -40,8 +40,20 @@ export const foldedEvents = ({ events, history, view }: State): readonly FoldedR
 export const foldedHistory = ({ history, view }: State): readonly (FoldedRow | IncidentRow)[] =>
   foldHistory(historyRows({ history }), history.completeSince, view.expanded, view.lists.history.filter);
 
+/** A router that starts for the first time reports that it has no list of controllers yet. */
+const isFirstStart = ({ event }: EventRow): boolean =>
+  event.namespace === 'alert' && event.severity === 'info' && event.details[0] === 'router.endpoints.fallback';
+
 const foldOverview = lastResultOf((rows: readonly EventRow[], since: number, expanded: string | null, filter: string) =>
-  foldWrites(folded(rows, expanded), since, expanded, filter),
+  foldWrites(
+    folded(
+      rows.filter((row) => !isFirstStart(row)),
+      expanded,
+    ),
+    since,
+    expanded,
+    filter,
+  ),
 );
 const foldHistory = lastResultOf(foldWrites<EventRow | IncidentRow>);
 

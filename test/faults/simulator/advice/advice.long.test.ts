@@ -24,3 +24,8 @@ test.serial('obeying the advice ends with one healthy cluster in a sample of all
   const count = runsAll ? 6 : 2;
   t.is(await obey('--sample', String(count)), `${count} situations, 0 failed\n`);
 });
+
+test.serial('the first remedy of every dialog improves a degraded cluster', async (t) => {
+  t.timeout(1_800_000);
+  t.is(await obey('--dialogs'), '14 situations, 0 failed\n');
+});

@@ -67,19 +67,19 @@ export class Operator {
     const { exits, site } = this.#estate;
     for (const [machine, { remedy }] of exits) {
       exits.delete(machine);
-      const hasActed = await this.#follow(remedy, machine.id);
+      const hasActed = await this.follow(remedy, machine.id);
       this.#estate.start(machine);
       if (hasActed) return true;
     }
     for (const { reason, command } of quickFixesOf(this.console)) {
       site.trace?.(`advice: ${reason.sentence} → ${reason.remedy} [${command}]`);
       if (command !== null && (await this.#attempt(command, () => this.#runFix(command)))) return true;
-      if (await this.#follow(reason.remedy, reason.node)) return true;
+      if (await this.follow(reason.remedy, reason.node)) return true;
     }
     return false;
   }
 
-  async #follow(remedy: string, subject: string | null): Promise<boolean> {
+  async follow(remedy: string, subject: string | null): Promise<boolean> {
     const found = this.#instructions.flatMap(([pattern, act]) => {
       const match = pattern.exec(remedy);
       return match === null ? [] : [{ at: match.index, words: match[0], act }];
@@ -155,10 +155,9 @@ export class Operator {
     return true;
   }
 
-  async #beginSuccessor(): Promise<boolean> {
-    const { clients, backup, early, site } = this.#estate;
-    const node = successorHost(this.console);
-    if (node === undefined) return false;
+  /** Sends the backup to a controller; by default, to the leader. */
+  async upload(node?: string): Promise<{ readonly sha256: string; readonly sizeBytes: number }> {
+    const { clients, backup, site } = this.#estate;
     const bytes = readFileSync(backup);
     const file = { sha256: createHash('sha256').update(bytes).digest('hex'), sizeBytes: bytes.length };
     for (let answer = await clients.api.request('restore.stage', file, { node }); answer.state !== 'ready'; ) {
@@ -167,6 +166,14 @@ export class Operator {
       await site.time.sleep(10);
       answer = await clients.api.request('restore.stage', { ...file, chunk }, { node });
     }
+    return file;
+  }
+
+  async #beginSuccessor(): Promise<boolean> {
+    const { clients, early } = this.#estate;
+    const node = successorHost(this.console);
+    if (node === undefined) return false;
+    const file = await this.upload(node);
     await begin(clients.api, { workflow: 'new-cluster', node, name: 'backup', ...file }, newRequestId());
     // The advice to restore names the loss: it applies if all data is lost.
     this.#estate.keepOnly(early);

@@ -1,8 +1,8 @@
 /** The recommended deployment in the simulator: one NATS server beside each controller, with routers and commands on each. */
 import { join } from 'node:path';
+import { OtherServers } from '../../../../console/leader-search/other-servers.js';
+import { LeaderSearch } from '../../../../console/leader-search/search.js';
 import { readWholeCluster } from '../../../../console/session/cluster-view.js';
-import { LeaderSearch } from '../../../../console/session/leader-search.js';
-import { OtherServers } from '../../../../console/session/other-servers.js';
 import type { Session } from '../../../../console/session/session.js';
 import { createApiClient } from '../../../../messaging/clients/api/client.js';
 import {

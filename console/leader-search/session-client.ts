@@ -8,8 +8,8 @@ import {
   toNatsOptions,
 } from '../../messaging/nats/connection.js';
 import { moveConnection } from '../../messaging/nats/move.js';
-import { LeaderSearch, type SessionClient } from './leader-search.js';
 import { OtherServers } from './other-servers.js';
+import { LeaderSearch, type SessionClient } from './search.js';
 
 /** @param dialled the options with which `connection` was opened */
 export function sessionClientOf(

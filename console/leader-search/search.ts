@@ -19,6 +19,15 @@ export interface SessionClient extends ApiClient {
   readonly search?: Pick<LeaderSearch, 'moveToLeader' | 'membersElsewhere'>;
 }
 
+/** Collects the statuses, and does so again if the client has then moved to the leader. */
+export async function statusesNearLeader(
+  client: SessionClient,
+  collect = collectStatuses,
+): Promise<readonly NodeStatus[]> {
+  const here = await collect(client);
+  return (await client.search?.moveToLeader(here)) === true ? collect(client) : here;
+}
+
 export interface LeaderSearchOptions {
   readonly client: ApiClient;
   readonly timeoutMs: number;

@@ -1,0 +1,35 @@
+/** What follows an operation that is done: the next step, or the way back. */
+import { attemptOf, safetyBackupName } from '../../messaging/rules/operations/attempts.js';
+import { isKnown, type OperationView } from '../../messaging/wire/schemas/operations.js';
+
+/** Empty if there is neither. @param hint spells a command of the palette */
+export function nextStepOf(operation: OperationView, hint: (command: string) => string): string {
+  const { id, parameters, after } = operation;
+  if (!isKnown(parameters)) return '';
+  const joinTwo = `Join two more voters, so that the cluster survives a failure: ${hint('join')}`;
+  switch (parameters.workflow) {
+    case 'restore':
+      return `To go back: ${hint(`restore ${safetyBackupName('restore', id, attemptOf(operation))}`)}`;
+    case 'migrate':
+      return `${joinTwo}. To go back: ${hint('rollback')}`;
+    case 'recover':
+    case 'new-cluster':
+      return joinTwo;
+    case 'rollback':
+      return `To make it a cluster again: ${hint('migrate')}`;
+    case 'promote':
+      return `To go back: ${hint(`demote ${parameters.node}`)}`;
+    case 'demote':
+      return `To go back: ${hint(`promote ${parameters.node}`)}`;
+    case 'join':
+      if (parameters.role === 'learner') return `To make it a voter: ${hint(`promote ${parameters.node}`)}`;
+      if (after.healthyVoters < after.voters)
+        return `Next, start or remove the voter that is not healthy: ${hint('attention')}`;
+      return after.voters % 2 === 0 ? `One more voter lets the cluster survive another failure: ${hint('join')}` : '';
+    case 'remove':
+    case 'replace':
+      return `${parameters.node} keeps its data. To use it again, reset it, and then ${hint(`join ${parameters.node}`)}`;
+    default:
+      return '';
+  }
+}

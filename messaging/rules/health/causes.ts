@@ -1,0 +1,101 @@
+/** The one remedy for each cause of trouble with a member. The health and the checks of workflows both print it. Pure. */
+import { inOrder } from '../../util/words.js';
+import type { Cause, OperationParameters } from '../../wire/schemas/operations.js';
+import type { RemedyCommands } from './commands.js';
+import { type ClusterFacts, leaderOf, mayJoin, membersOf } from './members.js';
+import { placeOf, statusesOf } from './places.js';
+import { howTo, replaceCommand } from './remedies.js';
+import { behindLostRoute, mayRunAdvice, routeRemedy } from './route-reasons.js';
+
+export interface RemedyContext {
+  readonly facts: ClusterFacts;
+  readonly commands: RemedyCommands;
+  /** The workflow whose checks have met the cause. Without it, the sentence before the remedy names the member. */
+  readonly during?: OperationParameters;
+}
+
+/** The commands that start these controllers, in parentheses. Empty if none is known. */
+export function howToStart(facts: ClusterFacts, ids: readonly string[], commands: RemedyCommands): string {
+  const own = ids.flatMap((id) => commands.start?.(id) ?? []);
+  const places = ids.map((id) => placeOf(facts, id));
+  return own.length > 0 ? ` (${own.join(', ')})` : howTo(places, 'start');
+}
+
+export const keepDamaged =
+  'Keep its data directory while there is no leader: it may have the newest data. Examine it with `quorate doctor --data-dir DIR`.';
+
+/** Empty for a cause that only a newer version knows. */
+export function remedyFor({ type, nodes }: Cause, context: RemedyContext): string {
+  const { facts, during } = context;
+  const isImplied = during === undefined && nodes.length === 1;
+  const names = isImplied ? 'it' : inOrder(nodes);
+  const its = (thing: string): string => (isImplied ? `its ${thing}` : `the ${thing} of ${names}`);
+  switch (type) {
+    case 'route-lost':
+      return routeRemedy(statusesOf(facts), nodes);
+    case 'unreachable':
+      return unreachableRemedy(nodes, names, context);
+    case 'damaged':
+      return isLed(context) ? retirementOf(nodes, context).ifDamaged : keepDamaged;
+    case 'out-of-contact':
+      return `Check the network to the leader, and ${its('permissions')} on raft subjects.`;
+    case 'disk-full':
+      return `Free space on the data disk of ${inOrder(nodes)}; writes then resume automatically.`;
+    case 'not-acknowledging':
+      return `Check ${its('disk')} (sync latency), and its connections at its NATS server.`;
+    case 'catching-up':
+      return `Wait until ${names} ${nodes.length === 1 ? 'has' : 'have'} caught up. If it installs one snapshot after another, its link or disk is slower than the writes.`;
+    default:
+      return '';
+  }
+}
+
+/** Checks with a cause run only on a leader. */
+const isLed = ({ facts, during }: RemedyContext): boolean => during !== undefined || leaderOf(facts) !== null;
+
+function unreachableRemedy(nodes: readonly string[], names: string, context: RemedyContext): string {
+  const { facts, commands } = context;
+  const { runs, 'may-run': mayRun } = Object.groupBy(nodes, (id) => behindLostRoute(facts, id) ?? 'silent');
+  if (runs !== undefined) return routeRemedy(statusesOf(facts), runs);
+  if (mayRun !== undefined) return mayRunAdvice(mayRun);
+  const start = howToStart(facts, nodes, commands);
+  const orElse = isLed(context)
+    ? retirementOf(nodes, context).ifLost
+    : 'It cannot be removed while there is no leader.';
+  return nodes.every((id) => placeOf(facts, id)?.isUninstalled)
+    ? `Install ${names} again${start}. ${orElse}`
+    : `Start ${names}${start}, or fix ${nodes.length === 1 ? 'its' : 'their'} network. ${orElse}`;
+}
+
+/** How to give up the first of these members. Only one membership change can run at a time. */
+function retirementOf(
+  nodes: readonly string[],
+  { facts, commands, during }: RemedyContext,
+): { readonly ifLost: string; readonly ifDamaged: string } {
+  const [id = ''] = nodes;
+  const lost = `If ${nodes.length === 1 ? 'it' : id} will not return`;
+  const place = placeOf(facts, id);
+  // Removing only the member would leave the key of a deployed host valid, and the host in the plan.
+  const deploy = replaceCommand(place, id);
+  if (deploy !== null) return { ifLost: `${lost}, replace it: \`${deploy}\``, ifDamaged: `Replace it: \`${deploy}\`` };
+  if (place?.platform === 'kubernetes') {
+    const renew = `delete its volume claim, and then its pod${howTo([place], 'restart')}.`;
+    return { ifLost: `If its volume is lost, ${renew}`, ifDamaged: `To replace its data, ${renew}` };
+  }
+  // A replacement keeps the number of voters, so it is preferred if a blank controller is waiting.
+  const blanks = membersOf(facts)
+    .filter(mayJoin)
+    .map((row) => row.id);
+  const joining = blanks.find((each) => during?.workflow === 'join' && during.node === each);
+  const blank = joining ?? blanks[0];
+  if (blank === undefined)
+    return {
+      ifLost: `${lost}: ${commands.remove(id)}`,
+      ifDamaged: `${commands.remove(id)}, reset its data directory, and join it again.`,
+    };
+  const instead = joining === undefined ? '' : ', instead of this join';
+  return {
+    ifLost: `${lost}${instead}: ${commands.replace(id, blank)}`,
+    ifDamaged: `Replace it${instead}: ${commands.replace(id, blank)}`,
+  };
+}

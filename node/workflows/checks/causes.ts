@@ -1,0 +1,69 @@
+/** Finds the state of the members that lies behind a finding, so that all such findings give the remedy of the status. Pure. */
+import { remedyFor } from '../../../messaging/rules/health/causes.js';
+import { shellCommands } from '../../../messaging/rules/health/commands.js';
+import { staleAfterMs } from '../../../messaging/rules/health/limits.js';
+import { type ClusterFacts, heard } from '../../../messaging/rules/health/members.js';
+import { membersAt } from '../../../messaging/rules/health/route-reasons.js';
+import { lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
+import type { Cause, Finding } from '../../../messaging/wire/schemas/operations.js';
+import { membersOf, votersOf } from '../../raft/index.js';
+import { type Facts, heardOf, inabilityIn, progressOf, statusesNow } from '../facts.js';
+import type { Check, Subject } from './check.js';
+
+/** Causes that need an operator come before those that pass by themselves. */
+const byUrgency: readonly Cause['type'][] = [
+  'unreachable',
+  'damaged',
+  'disk-full',
+  'out-of-contact',
+  'not-acknowledging',
+  'catching-up',
+];
+
+function causeAt(facts: Facts, id: string): Cause['type'] | null {
+  const inability = inabilityIn(facts, id);
+  if (inability === null) return null;
+  if (inability === 'full') return 'disk-full';
+  if (inability === 'unanswered') return 'not-acknowledging';
+  if (inability !== 'away') return 'catching-up';
+  const own = heardOf(facts, id);
+  if (own === undefined || own.ageMs > staleAfterMs) return 'unreachable';
+  if (own.status.state === 'damaged') return 'damaged';
+  // The last status of a member that has just died is recent too.
+  return (progressOf(facts, id)?.lastContactMs ?? 0) > own.ageMs + staleAfterMs ? 'out-of-contact' : 'unreachable';
+}
+
+function causeAmong(facts: Facts, ids: readonly string[]): Cause | undefined {
+  const cutOff = membersAt(lostRoutesAmong(statusesNow(facts)));
+  if (cutOff.some((id) => ids.includes(id))) return { type: 'route-lost', nodes: [...cutOff] };
+  return byUrgency
+    .map((type) => ({ type, nodes: ids.filter((id) => causeAt(facts, id) === type) }))
+    .find(({ nodes }) => nodes.length > 0);
+}
+
+function concerned({ configuration }: Facts, { dependsOn }: Check, { target, parameters }: Subject): readonly string[] {
+  if (dependsOn === undefined) return [];
+  const all = dependsOn === 'members' ? membersOf(configuration) : votersOf(configuration);
+  if (dependsOn === 'target') return all.filter((id) => id === target || target === '');
+  // These workflows are themselves the remedy for their target.
+  const isLeaving = parameters.workflow === 'remove' || parameters.workflow === 'replace';
+  return all.filter((id) => !(isLeaving && id === target));
+}
+
+/** Undefined if the members on which the check depends are healthy. */
+export function causeAndRemedy(
+  facts: Facts,
+  check: Check,
+  subject: Subject,
+): Pick<Finding, 'cause' | 'remedy'> | undefined {
+  const cause = causeAmong(facts, concerned(facts, check, subject));
+  if (cause === undefined) return undefined;
+  const cluster: ClusterFacts = {
+    now: 0,
+    startedAt: null,
+    cluster: facts.cluster,
+    connection: { up: true, since: 0, lastHeardAt: 0 },
+    nodes: new Map(facts.heard.map(({ status, ageMs }) => [status.node, heard(status, -ageMs)])),
+  };
+  return { cause, remedy: remedyFor(cause, { facts: cluster, commands: shellCommands, during: subject.parameters }) };
+}
