@@ -5,8 +5,10 @@ import { renameDurably } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { laterAuthority, withRenewals } from '../../messaging/nats/authority-renewal.js';
-import { asRequestError, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
+import { asRequestError, type Msg, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
 import { formatCreds, userClaimsOf, writeSecretFile as write } from '../../messaging/nats/creds.js';
+import { isUnanswered } from '../../messaging/nats/failure.js';
+import { moveConnection, otherServersOf } from '../../messaging/nats/move.js';
 import { createKeyPair, publicKeyOf } from '../../messaging/nats/nkeys.js';
 import { requestAnswer } from '../../messaging/nats/request.js';
 import { pollUntil } from '../../messaging/util/poll.js';
@@ -165,7 +167,14 @@ async function submitKey(connection: NatsConnection, token: EnrolmentToken, publ
   const subjects = subjectsOf(token.cluster);
   try {
     const body = JSON.stringify({ v: protocolVersion, publicKey });
-    const answer = await requestAnswer(connection, subjects.enrolment(token.router), body, requestMaxMs);
+    // The route to the service's server may be lost.
+    const ask = ([next, ...others]: readonly string[]): Promise<Msg> =>
+      requestAnswer(connection, subjects.enrolment(token.router), body, requestMaxMs).catch(async (error: unknown) => {
+        if (next === undefined || !isUnanswered(error)) throw error;
+        await moveConnection(connection, next, requestMaxMs);
+        return ask(others);
+      });
+    const answer = await ask(otherServersOf(connection));
     const reply = validate(enrolmentReplySchema, answer.json(), 'internal', 'the answer is not understood');
     if (!reply.ok) throw QuorateError.fromWire(reply.error);
     return reply;

@@ -12,6 +12,8 @@ import {
 } from '../../messaging/nats/connection.js';
 import { readSeed } from '../../messaging/nats/credential-files.js';
 import { formatCreds, parseCreds, writeSecretFile } from '../../messaging/nats/creds.js';
+import { isUnanswered } from '../../messaging/nats/failure.js';
+import { moveConnection, otherServersOf } from '../../messaging/nats/move.js';
 import { createKeyPair, publicKeyOf, signText } from '../../messaging/nats/nkeys.js';
 import { requestAnswer } from '../../messaging/nats/request.js';
 import { retryWhile } from '../../messaging/util/poll.js';
@@ -93,10 +95,31 @@ export async function obtainCreds({ cluster, router, connection, seed, own }: Ke
 
 type Issued = EnrolmentReply & { readonly ok: true };
 
+/** Limits the logins while nobody answers anywhere, as during an election. */
+const moveEveryMs = 2_000;
+
+/**
+ * Returns a function that sends a request, through the next server if earlier ones got no answer. The route to the responder may
+ * be lost, and a router's key cannot read the status to find that out. The key itself limits the request to one cluster.
+ */
+function askingEachServer(connection: NatsConnection) {
+  let movedAtMs = performance.now();
+  return (subject: string, body: string, timeoutMs: number) =>
+    requestAnswer(connection, subject, body, timeoutMs).catch(async (error: unknown) => {
+      const [next] = otherServersOf(connection);
+      if (isUnanswered(error) && next !== undefined && performance.now() - movedAtMs >= moveEveryMs) {
+        await moveConnection(connection, next, timeoutMs);
+        movedAtMs = performance.now();
+      }
+      throw error;
+    });
+}
+
 async function requestJwt(connection: NatsConnection, subject: string, request: EnrolmentRequest): Promise<Issued> {
   const timeout = attemptMaxMs + attemptRoundTrips * (await connection.rtt().catch(() => 0));
+  const ask = askingEachServer(connection);
   const attempt = async (): Promise<Issued> => {
-    const answer = await requestAnswer(connection, subject, JSON.stringify(request), timeout);
+    const answer = await ask(subject, JSON.stringify(request), timeout);
     const reply = validate(enrolmentReplySchema, answer.json(), 'internal', 'the answer is not understood');
     if (!reply.ok) throw QuorateError.fromWire(reply.error);
     return reply;

@@ -49,6 +49,7 @@ export async function showEvents(context: CommandContext, given: EventOptions): 
     const end = (): void => done.abort();
     signal.addEventListener('abort', end);
     const show = eventPrinter(out, given, end);
+    void warnOfGaps(context, session);
     if (since === undefined && until === undefined)
       return aborted(done.signal).finally(session.client.watchEvents(show));
     const once = given.once || until !== undefined;
@@ -145,6 +146,13 @@ async function replay(
   } finally {
     stop();
   }
+}
+
+/** NATS keeps no events for a client that has lost its server, or the route to the leader. */
+async function warnOfGaps({ out }: CommandContext, { connection }: Session): Promise<void> {
+  for await (const { type } of connection.status())
+    if (type === 'reconnect')
+      out.warn(`reconnected through ${connection.getServer()}, so events may be missing here; --since shows past ones`);
 }
 
 /** Shows the past events that the controllers have stored, oldest first. */

@@ -2,9 +2,11 @@
  * Moves the connection of a command to a NATS server through which the leader answers. It looks only while the command waits for
  * the leader or watches the cluster, so a command that talks to one controller stays with it. `leader-choice.ts` decides.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { isUncertain } from '../../messaging/clients/api/may-be-done.js';
+import { isUnanswered } from '../../messaging/nats/failure.js';
 import { staleAfterMs } from '../../messaging/rules/health/limits.js';
 import { otherMembersOf } from '../../messaging/rules/health/routes.js';
 import { type QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
@@ -202,6 +204,10 @@ export class LeaderSearch {
       return result;
     } catch (error) {
       count(isUncertain(toQuorateError(error)));
+      // A single attempt ends before the search would begin.
+      const isFirstRead = needsLeader && !changes && options.retry === false && this.#leaderSeen === undefined;
+      if (isFirstRead && isUnanswered(error) && (await this.moveToLeader(await collectStatuses(this.#options.client))))
+        return await this.#options.client.request(verb, params, options);
       throw error;
     } finally {
       this.#requests -= Number(needsLeader);

@@ -7,7 +7,7 @@ import {
   type NatsConnection,
   toNatsOptions,
 } from '../../messaging/nats/connection.js';
-import { moveConnection } from '../../messaging/nats/move.js';
+import { moveConnection, otherServersOf } from '../../messaging/nats/move.js';
 import { OtherServers } from './other-servers.js';
 import { LeaderSearch, type SessionClient } from './search.js';
 
@@ -24,10 +24,7 @@ export function sessionClientOf(
     client,
     timeoutMs,
     // The console gives its connection new addresses when the hosts are planned again.
-    addresses: () =>
-      connection
-        .getServers()
-        .flatMap(({ listen, gossiped }) => (gossiped || listen === connection.getServer() ? [] : listen)),
+    addresses: () => otherServersOf(connection),
     others: new OtherServers(async (server) => {
       const servers = [urlOf(server, dialled.servers)];
       const other = await connect({ ...toNatsOptions(dialled), servers, reconnect: false });

@@ -24,7 +24,7 @@ import { readCreds, readSecret, readSeed, renewable, tlsMaterial } from './crede
 import { parseCreds } from './creds.js';
 import { expiriesOf } from './expiry.js';
 import { exceededLimitOf, isInboxRefused, NoServerAnswers, natsFailureOf, refusedInboxRemedy } from './failure.js';
-import { isHangUp, refusalAfterGreeting } from './hang-up.js';
+import { isHangUp, mayHideRefusal, refusalAfterGreeting } from './hang-up.js';
 import { leaveLameDucks } from './lame-duck.js';
 import { withLookupTime } from './lookup-time.js';
 import { withMoves } from './move.js';
@@ -95,7 +95,7 @@ export async function openConnection(options: ConnectionOptions): Promise<NatsCo
     });
     return connection;
   } catch (error) {
-    const found = isHangUp(error) ? await Promise.all(servers.map(failureAt)) : [];
+    const found = mayHideRefusal(error) ? await Promise.all(servers.map(failureAt)) : [];
     throw found.find((failure) => failure?.code === 'nats-refused') ?? asConnectionError(error, servers, options);
   }
 }
@@ -120,7 +120,7 @@ async function tryServer(server: string, options: ConnectionOptions): Promise<Qu
       await trial.close();
       return null;
     } catch (error) {
-      const reason = isHangUp(error) && trials === 1 ? await refusalAfterGreeting(server) : null;
+      const reason = mayHideRefusal(error) && trials === 1 ? await refusalAfterGreeting(server) : null;
       if (reason !== null || !isHangUp(error) || trials === trialsMax)
         return asConnectionError(reason ?? error, [server], options);
     }

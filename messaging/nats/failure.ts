@@ -43,6 +43,8 @@ export function natsFailureOf(error: unknown): NatsFailure {
   return failures[error.name] ?? failures[code] ?? natsFailureOf(error.cause);
 }
 
+export const isUnanswered = (error: unknown): boolean => ['no-responders', 'timeout'].includes(natsFailureOf(error));
+
 /** Whether the client or the server gave up waiting. The server reports a late login only as text, in the innermost cause. */
 export function hasTimedOut(error: unknown): boolean {
   if (!(error instanceof Error)) return false;

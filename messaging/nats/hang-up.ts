@@ -13,6 +13,13 @@ export function isHangUp(error: unknown): boolean {
   return error instanceof Error && /\b(EPIPE|ECONNRESET)\b|^connection closed$|socket disconnected/.test(error.message);
 }
 
+/** A server sends its refusal in plain text, which a client that has begun the TLS handshake reads as a damaged record. */
+export function mayHideRefusal(error: unknown): boolean {
+  return (
+    isHangUp(error) || (error instanceof Error && /packet length too long|wrong version number/.test(error.message))
+  );
+}
+
 /** Connects without writing anything, and returns the error that the server sends after its greeting; null if there is none. */
 export function refusalAfterGreeting(server: string): Promise<Error | null> {
   const address = parseAddress(server);

@@ -34,3 +34,13 @@ export async function moveConnection(connection: NatsConnection, server: string,
     everyMs: arrivalPollMs,
   });
 }
+
+/** The `HOST:PORT` of each configured server, except the current one. Taking the first each time visits them all. */
+export function otherServersOf(connection: NatsConnection): readonly string[] {
+  const all = connection
+    .getServers()
+    .flatMap(({ listen, gossiped }) => (gossiped ? [] : listen))
+    .sort();
+  const current = connection.getServer();
+  return [...all.filter((each) => each > current), ...all.filter((each) => each < current)];
+}

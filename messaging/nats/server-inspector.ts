@@ -7,6 +7,7 @@ import { readTextFile } from '../files/text-file.js';
 import type { NatsServerStatus } from '../wire/schemas/hosts.js';
 import { addressOf } from './address.js';
 import { certificatesOf, expiryOf } from './certificates.js';
+import { exceededLimitOf } from './failure.js';
 import { maxPayloadNeededBytes } from './needs.js';
 import type { ConnectionOptions } from './options.js';
 import { probeServer } from './server-probe.js';
@@ -48,8 +49,9 @@ export class ServerInspector {
       handshakeFirst: this.#files.handshakeFirst,
       secureContext: this.#trust?.secureContext,
     };
-    const probe = await probeServer(server, given, this.#answerMaxMs).catch(() => null);
-    if (probe === null) return { status: { address, state: 'down' }, peers: [] };
+    const probe = await probeServer(server, given, this.#answerMaxMs).catch((error: unknown) => exceededLimitOf(error));
+    if (typeof probe !== 'object')
+      return { status: { address, state: 'down', ...(probe === 'connections' && { full: true }) }, peers: [] };
     const { info, tls } = probe;
     // Servers announce IP addresses, for which clients check the name that they were configured with.
     const isTrusted = tls === null || tls.problem === null || tls.problem === 'ERR_TLS_CERT_ALTNAME_INVALID';

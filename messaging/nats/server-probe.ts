@@ -12,6 +12,9 @@ import * as z from 'zod';
 import { parseOrUndefined } from '../util/try-or.js';
 import { QuorateError } from '../wire/errors.js';
 import { isWebSocket, parseAddress } from './address.js';
+import { exceededLimitOf } from './failure.js';
+import { mayHideRefusal, refusalAfterGreeting } from './hang-up.js';
+import { limitRemedies } from './needs.js';
 
 const infoSchema = z.object({
   server_id: z.string(),
@@ -73,6 +76,9 @@ export async function probeServer(url: string, tls: TlsGiven | undefined, timeou
   try {
     return await probeSocket(url, tls, timeoutMs);
   } catch (error) {
+    const refusal = mayHideRefusal(error) ? await refusalAfterGreeting(url) : null;
+    if (exceededLimitOf(refusal) === 'connections')
+      throw new QuorateError('nats-refused', 'maximum connections exceeded', limitRemedies.connections);
     const isFirst = tls?.handshakeFirst === true;
     // Client and server may disagree on whether the TLS handshake comes first, so try the other order. If only the
     // server expects TLS first, each side waits for the other until one gives up.

@@ -92,7 +92,7 @@ export const errorTable = {
   ),
   'no-leader': entry(
     'The cluster currently has no leader.',
-    'Wait for the election. If there is still no leader after a few seconds, check which voters are unreachable: `quorate members`.',
+    'Wait for the election. If there is still no leader after a few seconds, check which voters are unreachable, and whether a route between NATS servers is lost: `quorate status`.',
     true,
   ),
   'leadership-lost': entry(

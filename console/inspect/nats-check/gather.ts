@@ -2,6 +2,7 @@
  * Tests each NATS server: its INFO line, login, permissions, round-trip time, and whether messages reach the other
  * servers.
  */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as z from 'zod';
 import { readTextFile } from '../../../messaging/files/text-file.js';
@@ -14,15 +15,18 @@ import {
 import { isOwnScopeKey } from '../../../messaging/nats/creds.js';
 import { expiriesOf } from '../../../messaging/nats/expiry.js';
 import { denialOf, hasTimedOut } from '../../../messaging/nats/failure.js';
+import { isToLeafNode } from '../../../messaging/nats/past-leaf-nodes.js';
 import { isLoopback } from '../../../messaging/nats/security.js';
 import { type Certificate, probeServer, type TlsGiven } from '../../../messaging/nats/server-probe.js';
 import { hasLeafPortFault } from '../../../messaging/rules/operations/server-versions.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { overRouterLink } from '../../auth/key-request.js';
+import { roundTripMaxMs } from '../../leader-search/statuses.js';
 import type { NatsFacts, Role, RouteFacts, ServerFacts } from './facts.js';
 import { hasLeafPort } from './leaf-port.js';
 import { tryLimits } from './limits.js';
+import { brokenRoutesByStatus } from './routes-by-status.js';
 import { recordingStreams } from './streams.js';
 import { principalOf, subjectsTriedOf, type Tried } from './subjects-tried.js';
 
@@ -165,7 +169,7 @@ function watchRefusals(connection: NatsConnection, refused: (operation: string, 
 
 /**
  * Tests the routes between the servers, using the first subject on which the credentials allow both publishing and
- * subscribing. Returns null if there is no such subject.
+ * subscribing. Without such a subject, it returns null unless the controllers' answers show a broken route.
  */
 async function tryRoutes(entered: readonly Entered[], options: GatherOptions): Promise<readonly RouteFacts[] | null> {
   if (entered.length < 2) return [];
@@ -179,7 +183,13 @@ async function tryRoutes(entered: readonly Entered[], options: GatherOptions): P
     const heard = await exchange(entered, subject, options.timeoutMs, roundTripMs);
     if (heard !== null) return heard;
   }
-  return null;
+  if (options.role === 'router') return null;
+  const broken = await brokenRoutesByStatus(
+    entered.filter(({ connection }) => !isToLeafNode(connection)),
+    options,
+    roundTripMaxMs + roundTrips * roundTripMs,
+  );
+  return broken.length === 0 ? null : broken;
 }
 
 /**

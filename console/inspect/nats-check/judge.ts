@@ -117,7 +117,7 @@ function routeFindings({ servers, routes }: NatsFacts): readonly Finding[] {
     fail(
       check,
       `messages sent to ${from} do not arrive at ${to}`,
-      'Put both into one NATS cluster: check `cluster { routes }` of their configurations, and the account of the user on each.',
+      'Put both into one NATS cluster: check `cluster { routes }` of their configurations, the network between their cluster ports, and the account of the user on each.',
     ),
   );
 }

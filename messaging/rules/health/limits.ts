@@ -30,3 +30,8 @@ export const clockOffsetMsMax = 15_000;
 export const certificateWarnDays = 30;
 /** A member reports its stalls and its unrequested elections for this long. */
 export const instabilityWindowMs = 600_000;
+/**
+ * Contact or silence between two members is reported after this time. It is longer than a status stays valid, so that the
+ * reports from before and after a death or a restart cannot disagree.
+ */
+export const lastingMs = 6_000;

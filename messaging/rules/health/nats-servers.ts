@@ -81,10 +81,11 @@ export function payloadReasons(facts: ClusterFacts): readonly Reason[] {
 
 /** Describes a server that is not up. */
 export function serverProblemOf(
-  { address, state, discovered }: NatsServerStatus,
+  { address, state, discovered, full }: NatsServerStatus,
   place: Place,
 ): { readonly problem: string; readonly remedy: string } {
   const server = `NATS server ${address}`;
+  if (full === true) return { problem: `${server} is at its limit of connections`, remedy: limitRemedies.connections };
   if (state === 'untrusted')
     return { problem: `${server} has no valid certificate`, remedy: renewalRemedy(place.platform, 'certificate') };
   if (state === 'isolated')

@@ -61,6 +61,14 @@ export function behindLostRoute(facts: ClusterFacts, id: string): 'runs' | 'may-
   return isolated.some(({ name }) => server === undefined || name === server) ? 'may-run' : null;
 }
 
+/** Whether a lost route explains why the member `id` misses another. Routers on that server are then silent too. */
+export function isRouteLostAt(facts: ClusterFacts, id: string): boolean {
+  return (
+    facts.nodes.get(id)?.status.peers?.some(({ node, heard }) => !heard && behindLostRoute(facts, node) !== null) ===
+    true
+  );
+}
+
 export const mayRunAdvice = (ids: readonly string[]): string =>
   `${inOrder(ids)} may be running behind a lost route, so fix that first. With all NATS servers in --nats, the status looks there too.`;
 

@@ -2,8 +2,10 @@
  * Finds lost routes between NATS servers from the members' reports of whom they hear. NATS forwards a message over one
  * route only, so two members can each hear a third and not each other. A missing report proves nothing. Pure.
  */
+
 import { byText } from '../../util/words.js';
 import type { NodeStatus } from '../../wire/schemas/status.js';
+import { lastingMs } from './limits.js';
 import { majority } from './voters.js';
 
 export interface RouteEnd {
@@ -32,6 +34,12 @@ export function serverOfMember(statuses: readonly NodeStatus[], id: string): str
   return own?.name || own?.server || (reports.find(({ heard }) => heard) ?? reports[0])?.server;
 }
 
+/** A leader hears the member's statuses, but neither its messages nor the reader's request have reached that member. */
+function isOneWay(leader: NodeStatus, id: string, answered: readonly NodeStatus[]): boolean {
+  const silentMs = leader.raft?.progress.find((each) => each.id === id)?.lastContactMs ?? 0;
+  return silentMs >= lastingMs && !answered.some(({ node }) => node === id);
+}
+
 /** @param statuses only recent ones */
 export function lostRoutesAmong(statuses: readonly NodeStatus[]): readonly LostRoute[] {
   const found = new Map<string, LostRoute>();
@@ -41,7 +49,7 @@ export function lostRoutesAmong(statuses: readonly NodeStatus[]): readonly LostR
       // A member that has just returned is still missed for a moment, so it must have been running for as long.
       const provesRunning = (each: NodeStatus) =>
         each.node === node ? hears(each, own.node) !== undefined : hears(each, node);
-      if (heard || !members.some(provesRunning)) continue;
+      if (!(heard ? isOneWay(own, node, members) : members.some(provesRunning))) continue;
       const [first = '', second = ''] = [own.node, node].sort(byText);
       const endOf = (id: string): RouteEnd => ({ node: id, server: serverOfMember(members, id) });
       const route = [endOf(first), endOf(second)] as const;

@@ -28,6 +28,8 @@ export const natsServerStatusSchema = z.object({
   state: orNewer(z.enum(['up', 'down', 'isolated', 'untrusted'])),
   /** True if the controller knows the server only because other servers have announced it. */
   discovered: z.boolean().optional(),
+  /** True if the server counts as `down` because it is at its limit of connections. */
+  full: z.boolean().optional(),
   /** The server's `max_payload`, if it is less than controllers need. */
   maxPayloadBytes: z.number().optional(),
   /** Expiry of the server's certificate, in milliseconds since 1970. */

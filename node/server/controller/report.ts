@@ -89,7 +89,10 @@ export class Report {
       ...this.#context.hostWatch?.status(),
       clusterId: state.clusterId(),
       instability: status.raft === null ? undefined : replica.member?.instability(),
-      peers: status.raft === null ? undefined : watches.board.peers.report(otherMembersOf(status)),
+      peers:
+        status.raft === null
+          ? undefined
+          : watches.board.peers.report(otherMembersOf(status), this.#context.clock.monotonicMs()),
       uninstalled: watches.uninstalled.ids,
       untestedLeaves: serverAudit.untestedLeaves(),
       leftovers: this.#deps.leftovers.of(status),

@@ -41,6 +41,8 @@ export interface RouterServiceOptions {
   readonly endpoints: () => EndpointList | null;
   /** Whether nothing has been received from a controller recently. By default, no controller is silent. */
   readonly isSilent?: (id: string) => boolean;
+  /** Whether a route between NATS servers is known to be lost. By default, none is. */
+  readonly isRouteLost?: () => boolean;
   /** Returns the verdict on a router's contents. By default, the position that a router reports is trusted. */
   readonly contentsOf?: Standing['contentsOf'];
   readonly publishEvent: (event: RouterServiceEvent) => void;

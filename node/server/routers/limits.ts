@@ -6,6 +6,8 @@ export const serviceLimits = {
   heartbeatsMissedMax,
   /** Grace period in which thousands of routers can reconnect after a NATS server has come back. */
   reconnectGraceMs: 10_000,
+  /** After the loss of a route between NATS servers, that time begins this much later, so that routers can move. */
+  moveGraceMs: 45_000,
   /** The routers of a large fleet spread their attempts to reconnect over this time for each of them. */
   reconnectMsPerRouter: 1,
   routersMax: 100_000,

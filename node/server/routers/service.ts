@@ -85,6 +85,7 @@ export class RouterService {
     refused: 0,
   };
   #isConnected = true;
+  #routeLostAtMs: number | undefined;
   /** Set while a ping to the server has no answer yet. */
   #asking: { readonly atMs: number } | null = null;
   #stopped = false;
@@ -395,6 +396,8 @@ export class RouterService {
     this.#answers.serve(this.#options.serves());
     // Without a connection, no heartbeats can arrive, and events would be sent late.
     if (!this.#isConnected) return;
+    this.#routeLostAtMs = this.#options.isRouteLost?.() ? (this.#routeLostAtMs ?? this.#now()) : undefined;
+    if (this.#now() - (this.#routeLostAtMs ?? -Infinity) < limits.moveGraceMs) this.#presence.listenAgain();
     this.#listen();
     for (const id of this.#presence.takeDueProbes()) this.#tell(id, { v: protocolVersion, what: 'heartbeat-again' });
     this.#directed.tick();

@@ -66,12 +66,14 @@ function judged({ status, peers }: Inspection, connected: Inspection | null): Na
   if (connected === null) return status;
   // A server at its limit of connections may turn the probe away, but still serves this controller.
   if (status.state === 'down' && status.address === connected.status.address) return connected.status;
-  // Servers with a route between them announce the same addresses. With `no_advertise`, routes cannot be judged.
+  // A server announces its own address first, and then those of the servers to which it has a route. With
+  // `no_advertise`, routes cannot be judged.
   const isIsolated =
     status.state === 'up' &&
     status.name !== connected.status.name &&
     status.cluster === connected.status.cluster &&
     peers.length + connected.peers.length > 0 &&
-    !peers.some((peer) => connected.peers.includes(peer));
+    !connected.peers.includes(peers[0] ?? '') &&
+    !peers.includes(connected.peers[0] ?? '');
   return isIsolated ? { ...status, state: 'isolated' } : status;
 }

@@ -58,6 +58,7 @@ export async function startKeyedMesh(program: string | undefined) {
     urls,
     routes,
     admin,
+    auth: (line: string) => auth(store, line),
     health,
     /** Mends all routes, and makes ctrl1 the leader. */
     async reset(): Promise<void> {

@@ -1,9 +1,11 @@
 /** Lasting losses of routes between real NATS servers. The simulator checks the time limits, and all other sets of routes. */
+
 import test, { type ExecutionContext } from 'ava';
 import type { RouterClient } from '../../../messaging/index.js';
 import { findTool } from '../../support/checkout.js';
 import { hasLoopbackHosts } from '../../support/operator-mode.js';
 import { eventually } from '../../support/wait.js';
+import { enrol } from '../../system/security/operator-world.js';
 import { startKeyedMesh } from './keyed-mesh.js';
 
 type Mesh = Awaited<ReturnType<typeof startKeyedMesh>>;
@@ -30,6 +32,7 @@ async function checkStatus(t: ExecutionContext, mesh: Mesh, lost: readonly strin
   const health = await eventually(namesRoutes, { what: 'the status to name the routes', timeoutMs });
   t.like(health, hasQuorum ? { level: 'warn', failuresSurvived: 0 } : { level: 'bad' });
   t.notRegex(JSON.stringify(health), /recover|Start |members remove/);
+  t.regex((await mesh.admin('check nats')).stdout, /do not arrive at/);
   if (hasQuorum) return;
   const { code, stdout } = await mesh.admin('recover --dry-run');
   t.is(code, 0);
@@ -46,6 +49,11 @@ async function checkWrites(
   const ids = Array.from({ length: 6 }, (_, at) => `s${row}-${at}`);
   for (const id of ids)
     t.like(await mesh.admin(`model create service --id ${id} --name ${id} --timeout 30s`), { code: 0 });
+  t.notRegex((await mesh.admin('members remove ctrl2 --dry-run')).stdout, /Start |will not return/);
+  for (const at of [1, 2, 3]) {
+    const token = await mesh.auth(`enrol router new${row}-${at}`);
+    t.like(await enrol(token.stdout.trim()), { code: 0 }, token.stderr);
+  }
   const hasAll = ({ model }: RouterClient) => ids.every((id) => model.get('service', id) !== undefined);
   await eventually(() => routers.every(hasAll), { what: 'the routers to have the writes', timeoutMs });
 }

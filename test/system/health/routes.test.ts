@@ -1,4 +1,5 @@
 /** The rules for lost routes between NATS servers, from given statuses. */
+
 import test from 'ava';
 import { quorumFinding } from '../../../console/deploy/quorum-check.js';
 import { type MoveFacts, serverWithLeader } from '../../../console/leader-search/leader-choice.js';
@@ -8,6 +9,7 @@ import { judgeHealth } from '../../../messaging/rules/health/judge.js';
 import { type LostRoute, lostRoutesAmong, spareVotersOver } from '../../../messaging/rules/health/routes.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { prioritiesOf } from '../../../node/server/leader/preference.js';
+import { NatsServerList } from '../../../node/server/watch/nats-servers.js';
 import { PeerWatch } from '../../../node/server/watch/peers.js';
 import { progressOf, statusOf } from '../../ui/console/fixtures.js';
 
@@ -21,6 +23,9 @@ function member(text: string, more: More = {}): NodeStatus {
 }
 const members = (text: string): NodeStatus[] => text.split(', ').map((each) => member(each));
 const healthOf = (...statuses: NodeStatus[]) => judgeHealth(factsOf(statuses, 'demo'));
+const silentToLeader = (lastContactMs: number): More => ({
+  raft: { progress: [progressOf('n3', { active: false, lastContactMs })] },
+});
 const leaderless = { raft: { role: 'pre-candidate', leader: null, hasQuorum: false, progress: [] } } satisfies More;
 
 for (const [title, statuses, expected] of [
@@ -32,6 +37,8 @@ for (const [title, statuses, expected] of [
   ['both miss each other', members('n2 -n3, n3 -n2'), 'n2,n3'],
   ['only one direction works', members('n2 -n3, n3 +n2'), 'n2,n3'],
   ['the witness is of another cluster', [member('n1 -n3'), member('n2 +n3', { clusterId: 'other' })], ''],
+  ['only its statuses reach the leader', [member('n1 +n3', silentToLeader(9_000))], 'n1,n3'],
+  ['it has only just died', [member('n1 +n3', silentToLeader(2_000))], ''],
   ['both use one server', [member('n1 -n3'), member('n3 -n1', { nats: member('n1').nats })], ''],
 ] as const)
   test(`lost routes if ${title}`, (t) => {
@@ -111,7 +118,7 @@ test('a member reports only lasting contact and silence, and does not count its 
       watch.echoed(nowMs);
       if (isHeard) watch.heard({ node: 'n2' });
     }
-    return watch.report(['n2'])[0]?.heard;
+    return watch.report(['n2'], nowMs)[0]?.heard;
   };
   const reports = [
     after(3, true),
@@ -121,7 +128,9 @@ test('a member reports only lasting contact and silence, and does not count its 
     after(2, false),
     after(1, true),
   ];
-  t.deepEqual(reports, [undefined, true, true, undefined, false, undefined]);
+  t.deepEqual(reports, [undefined, true, undefined, undefined, false, undefined]);
+  t.true(after(7, true));
+  t.deepEqual(watch.report(['n2'], nowMs + 9_000), [], 'the first status after a pause');
 });
 
 const onEpoch = (node: string, epoch: number, more: More = {}) =>
@@ -155,3 +164,18 @@ for (const [title, facts, answers, doesMove] of moves)
     const chosen = serverWithLeader({ leaderSeen: undefined, mayHaveChanged: false, here: [], elsewhere, ...facts });
     t.is(chosen, doesMove ? 's0' : undefined);
   });
+
+test('a server is isolated if it shares only a third peer with the own one', async (t) => {
+  const at = (name: string, ...others: string[]) => ({
+    status: { address: `${name}:4222`, name, state: 'up' as const },
+    peers: [name, ...others],
+  });
+  const stateOf = async (probed: ReturnType<typeof at>) =>
+    (
+      await new NatsServerList(async () => probed).look(
+        { expected: ['c:4222'], announced: null, connected: at('a', 'b') },
+        0,
+      )
+    )[0]?.state;
+  t.deepEqual([await stateOf(at('c', 'b')), await stateOf(at('b', 'a', 'c'))], ['isolated', 'up']);
+});

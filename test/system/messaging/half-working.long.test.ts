@@ -1,12 +1,17 @@
 /** Slow name servers, and limits of NATS that are lowered at run time. */
+
 import dns from 'node:dns';
 import test from 'ava';
+import { addIdentity } from '../../../console/auth/operator/index.js';
 import { resolverOptions } from '../../../console/session/name-lookups.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
+import { ServerInspector } from '../../../messaging/nats/server-inspector.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { untilHealth } from '../../support/health.js';
 import { startNatsServer } from '../../support/nats.js';
+import { startOperatorServers } from '../../support/operator-mode.js';
+import { startQuorate } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';
 
 test.serial('a client connects and reconnects although every lookup takes longer than an attempt', async (t) => {
@@ -64,4 +69,25 @@ test.serial('limits that are lowered at run time are named', async (t) => {
   cluster.nats.reload('max_connections: 1');
   await eventually(() => /nats-error.*max_connections/.test(cluster.node('n1').logs()), { what: 'the remedy' });
   t.notRegex(cluster.node('n1').logs(), /missing subjects/);
+});
+
+test.serial('a limit of connections is named behind TLS too', async (t) => {
+  const {
+    store,
+    urls: [url = ''],
+  } = await startOperatorServers('demo', 1, undefined, async (text) => `${text}max_connections: 1\n`);
+  const credsFile = await addIdentity(store, { role: 'operator', name: 'admin', access: 'admin' }, Date.now());
+  const options = { servers: [url], name: 'test', credsFile, tls: { caFile: store.authorityFile } };
+  const first = await openConnection(options);
+  t.teardown(() => first.close());
+  await t.throwsAsync(openConnection(options), { message: /maximum connections exceeded/i });
+  t.like((await new ServerInspector(options.tls).inspect(url)).status, { state: 'down', full: true });
+});
+
+test.serial('a follower of events is told of a gap', async (t) => {
+  const server = await startNatsServer();
+  const follower = await startQuorate(['events', '--nats', server.url, '--cluster', 'demo']);
+  t.teardown(() => void follower.kill());
+  const isWarned = async () => follower.logs().includes('events may be missing') || void (await server.restart());
+  await t.notThrowsAsync(eventually(isWarned, { what: 'the warning', intervalMs: 1_000, show: follower.logs }));
 });

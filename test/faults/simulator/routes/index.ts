@@ -59,13 +59,14 @@ async function setUp(
 }
 
 /** Returns a function that waits for the end of the activity. */
-async function beginActivity({ fleet, servers }: Mesh, { during }: Situation): Promise<() => Promise<void>> {
+async function beginActivity({ fleet, servers }: Mesh, { during, size }: Situation): Promise<() => Promise<void>> {
   const { random, time } = fleet.site;
   if (during === 'writes') return async () => {};
   if (during === 'rollout') {
     const trial = new RolloutTrial(fleet, undefined);
     await trial.start();
-    trial.excuses.add('router lost');
+    // A leader that loses its quorum, or cannot tell an isolated server from a dead one, may undo the rollout.
+    if (size > 3) trial.excuses.add('router lost');
     trial.drive();
     await fleet.wait(0, 6);
     return () => trial.finish();

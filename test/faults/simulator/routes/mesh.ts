@@ -53,6 +53,7 @@ export class Mesh {
 
   async found(leader: number, priority = 0): Promise<void> {
     const { fleet, machines } = this;
+    fleet.allow('cluster', 'timeline');
     for (const [at, machine] of machines.entries())
       machine.start({
         bootstrapExpect: machines.length,

@@ -33,6 +33,11 @@ export const ofThree: readonly Situation[] = setsOfThree.flatMap((lost) =>
   }),
 );
 
+/** The leader stays behind its lost route, so the routers of the stages fall silent until they have moved. */
+export const rollouts: readonly Situation[] = faults.flatMap((fault) =>
+  [1, 2].map((other) => ({ size: 3, leader: 0, lost: [[0, other]], fault, isPreferred: true, during: 'rollout' })),
+);
+
 export function drawOfFive(random: Random, count: number): readonly Situation[] {
   return Array.from({ length: count }, (_, at) => ({
     size: 5,
