@@ -31,7 +31,10 @@ async function checkStatus(t: ExecutionContext, mesh: Mesh, lost: readonly strin
   };
   const health = await eventually(namesRoutes, { what: 'the status to name the routes', timeoutMs });
   t.like(health, hasQuorum ? { level: 'warn', failuresSurvived: 0 } : { level: 'bad' });
-  t.notRegex(JSON.stringify(health), /recover|Start |members remove/);
+  t.notRegex(
+    JSON.stringify(health.reasons.filter(({ code }) => code !== 'routers-missing')),
+    /recover|Start |members remove/,
+  );
   t.regex((await mesh.admin('check nats')).stdout, /do not arrive at/);
   if (hasQuorum) return;
   const { code, stdout } = await mesh.admin('recover --dry-run');

@@ -245,12 +245,20 @@ export class BusConnection {
     return answer;
   }
 
-  requestMany(
+  async requestMany(
     subject: string,
     payload: Payload,
-    { maxWait, strategy = () => true }: { maxWait: number; strategy?: GoesOn },
-  ): Promise<readonly Message[]> {
-    return this.#ask(subject, payload, maxWait, strategy);
+    { maxWait, strategy }: { maxWait: number; strategy?: GoesOn },
+  ): Promise<Iterable<Message> | AsyncIterable<Message>> {
+    return strategy ? this.#ask(subject, payload, maxWait, strategy) : this.#asTheyArrive(subject, payload, maxWait);
+  }
+
+  async *#asTheyArrive(subject: string, payload: Payload, waitMs: number): AsyncGenerator<Message> {
+    const answers = new EventEmitter();
+    const asked = this.#ask(subject, payload, waitMs, (answer) => answers.emit('answer', answer));
+    void Promise.allSettled([asked]).then(() => answers.emit('end'));
+    for await (const [answer] of on(answers, 'answer', { close: ['end'] })) yield answer;
+    await asked;
   }
 
   #ask(subject: string, payload: Payload, waitMs: number, goesOn: GoesOn): Promise<readonly Message[]> {
