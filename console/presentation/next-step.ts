@@ -15,6 +15,8 @@ export function nextStepOf(operation: OperationView, hint: (command: string) => 
     case 'recover':
     case 'new-cluster':
       return joinTwo;
+    case 'adopt':
+      return `Next, see what else needs attention: ${hint('attention')}`;
     case 'rollback':
       return `To make it a cluster again: ${hint('migrate')}`;
     case 'promote':

@@ -176,11 +176,13 @@ function reasonLines(quickFix: QuickFix, width: number): readonly Spans[] {
 }
 
 /** Describes the last incident and how it ended. It uses the otherwise empty line below the controllers. */
-function incidentSpans({ keyOf }: Viewport, last: LastIncident | null): Spans {
+function incidentSpans({ keyOf, width }: Viewport, last: LastIncident | null): Spans {
   if (last === null) return [];
   const tone = last.lasts ? 'warn' : 'dim';
   const key = keyOf('history');
-  return [{ ...joinPhrases([' ', last]), tone }, ...(key === '' ? [] : keyHintSpans(key, tone))];
+  const told = { ...joinPhrases([' ', last]), tone } as const;
+  const withKey = [told, ...keyHintSpans(key, tone)];
+  return key !== '' && withKey.map(({ text }) => text).join('').length <= width ? withKey : [told];
 }
 
 function membersInfo(facts: Facts): Spans {

@@ -180,7 +180,7 @@ function markedLines(mark: Spans[number], lines: readonly Spans[]): readonly Spa
 function snapshotLines(viewport: Viewport, { aim }: WorkflowOverlay, { snapshotAt }: OperationPlan): readonly Spans[] {
   if (snapshotAt === undefined) return [];
   const { node, listing } = (aim.type === 'start' && aim.file) || {};
-  const { origin, newer = 0, unlisted = [] } = listing ?? {};
+  const { origin, newer = 0, namesakes = [], unlisted = [] } = listing ?? {};
   const about = [formatTime(snapshotAt), origin ?? [], node ? `on ${node}` : []].flat().join(', ');
   const age = volatile(
     formatAge(wallTime(viewport) - snapshotAt),
@@ -197,6 +197,7 @@ function snapshotLines(viewport: Viewport, { aim }: WorkflowOverlay, { snapshotA
       'warn',
       `${listed(unlisted)} ${unlisted.length === 1 ? 'has not listed its' : 'have not listed their'} snapshots, and may hold a newer one.`,
     ),
+    ...note(namesakes.length > 0, 'warn', `This is the file on ${node}. With the same name: ${listed(namesakes)}`),
     ...note(newer > 0, 'info', `${plural(newer, 'newer snapshot')} ${newer === 1 ? 'exists' : 'exist'}: ${backups}`),
   ];
 }

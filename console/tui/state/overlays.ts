@@ -23,6 +23,8 @@ export interface SnapshotListing {
   readonly origin: SnapshotView['origin'];
   /** Number of newer files. */
   readonly newer: number;
+  /** The ids of other files with the same name. */
+  readonly namesakes: readonly string[];
   /** The controllers whose files are unknown. */
   readonly unlisted: readonly string[];
 }

@@ -165,6 +165,10 @@ export const unreadChanges: ChangeList = {
 
 /** The snapshots of each controller. Errors are recorded per controller. */
 export interface SnapshotData extends Poll {
+  /** Number of snapshots that this console has asked for, and that are not written yet. */
+  readonly writing?: number | undefined;
+  /** Whether the files may have changed since the last poll began. */
+  readonly isOutdated?: boolean;
   readonly byNode: ReadonlyMap<string, { readonly views: readonly SnapshotView[]; readonly error: WireError | null }>;
 }
 
@@ -291,6 +295,8 @@ export interface View {
   /** The filter that is being typed, or the search if `list` is null. Esc restores the text `before`. */
   readonly prompt: { readonly list: ListName | null; readonly input: TextInput; readonly before: string } | null;
   readonly flash: {
+    /** Of a refused command: the letters of its verb that a confirmation would still bring. */
+    readonly expects?: string | undefined;
     readonly level: Level;
     readonly sentence: string;
     readonly remedy: string;

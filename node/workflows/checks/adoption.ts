@@ -30,7 +30,7 @@ export const whatRoutersLose: Check = {
     if (routers.length === 0 && givenUp)
       return warn(
         `${givenUp}. All routers load the model again`,
-        'First copy those files, and make the changes that you need again: `quorate diff -f FILE` shows what differs. An offline router with the scope `own` may hold further changes, and then raises the alarm again when it returns.',
+        'First copy those files: `quorate import FILE` brings their changes back, and `quorate diff -f FILE` shows what differs. An offline router with the scope `own` may hold further changes, and then raises the alarm again when it returns.',
       );
     if (routers.length === 0)
       return fail(

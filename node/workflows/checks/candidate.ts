@@ -46,8 +46,13 @@ function ofCandidate(
     answer: (facts, subject) =>
       facts.probe.type === 'answered'
         ? judge(facts.probe, facts, subject)
-        : fail('unknown: the candidate did not answer', unreachableRemedy),
+        : (notAsked(facts, subject) ?? fail('unknown: the candidate did not answer', unreachableRemedy)),
   };
+}
+
+/** A member is not probed, so its silence is no cause of its own. */
+function notAsked(facts: Facts, subject: Subject): Answer | undefined {
+  return isMemberNow(facts, subject.target) ? memberAlready(facts, subject) : undefined;
 }
 
 const unreachableRemedy =
@@ -57,9 +62,14 @@ export const candidateReachable: Check = {
   name: 'candidate-reachable',
   remedy: unreachableRemedy,
   ofCandidate: true,
-  answer: ({ probe }, { target }) => {
+  answer: (facts, subject) => {
+    const { probe } = facts;
+    const { target } = subject;
     if (probe.type === 'answered') return ok(`${target} answers`);
-    return fail(`${target} does not answer${probe.type === 'unreachable' ? `: ${probe.reason}` : ''}`);
+    return (
+      notAsked(facts, subject) ??
+      fail(`${target} does not answer${probe.type === 'unreachable' ? `: ${probe.reason}` : ''}`)
+    );
   },
 };
 

@@ -118,3 +118,38 @@ test('a command says what it needs once its list is complete and empty', (t) => 
   );
   t.regex(frameOf(after(burst('rollout abort'), 10, noRollout)), /› Rollout.*needs an unfinished rollout/s);
 });
+
+test('the confirmation of a refused command is dropped, and the refusal stays', (t) => {
+  for (const command of ['remove hq-1', 'replace n7 n8', 'restore nope.db']) {
+    const refused = answered(command);
+    const then = stateAfter(refused, ...typing(command), ...keys('enter'));
+    t.deepEqual(
+      { ...then.view, flash: then.view.flash?.sentence },
+      { ...refused.view, flash: refused.view.flash?.sentence },
+    );
+    for (const state of [refused, then]) t.is(stateAfter(state, ...typing(':')).view.overlay?.kind, 'palette');
+  }
+});
+
+test('a restore reads the list again, and waits for a snapshot that is being written', (t) => {
+  const restore = (state: State) => stateAfter(state, ...typing(':restore'), ...keys('enter'));
+  const afterOldList = restore(after(answered('backups'), 100));
+  t.is(preparingOf(after(afterOldList, 10, ...early, listed('n3', file('new.db', 0))))?.name, 'new.db');
+  const whileWriting = after(restore(burst('snapshot n2')), 10, ...early, ...late);
+  t.is(after(whileWriting, listWaitMaxMs).view.overlay?.kind, 'waiting');
+});
+
+test('a restore names the other files with the same name', (t) => {
+  const lists = [listed('n1'), listed('n2', file('same.db', 9)), listed('n3', file('same.db', 5))];
+  t.like(preparingOf(after(burst('restore same.db'), 10, ...lists)), {
+    node: 'n3',
+    listing: { namesakes: ['n2/same.db'] },
+  });
+});
+
+test('a named target is taken, or refused for its own cause', (t) => {
+  t.like(burst('rollback n2').view.overlay, { aim: { parameters: { workflow: 'rollback', node: 'n2' } } });
+  t.like(preparingOf(burst('restore "./a b.db"')), { node: null, name: './a b.db' });
+  t.is(burst('rollback n9').view.flash?.sentence, 'n9 is unknown.');
+  t.is(burst('join n2').view.flash?.sentence, 'n2 is a member already.');
+});

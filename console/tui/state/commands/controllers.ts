@@ -35,6 +35,16 @@ export function controllerCommands(state: State): readonly Command[] {
   return [...details, ...offers, ...replacements, add];
 }
 
+/** `recover ID` and `rollback ID` keep that controller, in place of the recommended one. Their checks judge the choice. */
+export function survivorCommand(state: State, verb: string, node: string): Command | undefined {
+  if (verb !== 'recover' && verb !== 'rollback') return undefined;
+  const offer = offersOf(state).find(({ id }) => id === verb);
+  if (offer === undefined || !membersOf(state).some(({ id }) => id === node)) return undefined;
+  return changing(`${verb} ${node}`, `Continue with ${node} alone`, '', offer.blocked, (now) =>
+    beginWorkflow(now, { workflow: verb, node, leaveBehind: [] }),
+  );
+}
+
 /** Operators choose by habit, so an action has the same digit in every menu, whichever other actions are available. */
 const digits: Readonly<Partial<Record<string, number>>> = {
   show: 1,

@@ -12,13 +12,14 @@ import { rank } from '../lists/search.js';
 import { placeOf, type ScreenName, type State } from '../state.js';
 import { type Command, changing, verbOf } from './command.js';
 import { typedCommand } from './command-line.js';
+import { survivorCommand } from './controllers.js';
 import { commandsOf } from './index.js';
 import { entityHere, undoableHere } from './model.js';
 import { prerequisiteCommand } from './prerequisites.js';
 import { snapshotsNamed } from './snapshots.js';
 
 export const fileVerbs = ['restore', 'verify'] as const;
-export const isLocalPath = (text: string): boolean => /^(\.{0,2}|~)\//u.test(text);
+export const isLocalPath = (text: string): boolean => /^["']?(\.{0,2}|~)\//u.test(text);
 
 /** Number of commands with the same verb that the palette lists before anything is typed. */
 const ofVerbMax = 5;
@@ -35,11 +36,17 @@ export function paletteCommands(state: State, query: string): readonly Command[]
   if (verb === '') return query === '' ? commandsHere(state, commands) : commands;
   const [change = ''] = operands;
   if (verb === 'undo' && parsePosition(change) !== null) return [undoCommand(state, commands, change)];
-  const path = query.trim().slice(verb.length).trim();
+  const path = query
+    .trim()
+    .slice(verb.length)
+    .trim()
+    .replace(/^(["'])(.*)\1$/u, '$2');
   if (verb === 'restore' && isLocalPath(path)) {
     const run: Command['run'] = (now) => prepareRestore(now, { node: null, name: path });
     return [changing(`restore ${path}`, `Restore the file ${path}`, '', restoreBarredBy(state), run)];
   }
+  const onSurvivor = survivorCommand(state, verb, path);
+  if (onSurvivor !== undefined) return [onSurvivor];
   const fileVerb = verb.length < 3 ? undefined : fileVerbs.find((each) => each.startsWith(verb));
   const files = fileVerb && snapshotsNamed(state, path);
   if (fileVerb && files)

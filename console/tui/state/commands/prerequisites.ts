@@ -147,7 +147,29 @@ export function missingWorkflows(state: State, commands: readonly Command[]): re
 /** The entry that says what the command with this verb needs; undefined if there is no such command. */
 export function prerequisiteCommand(state: State, verb: string, operands = ''): Command | undefined {
   const prerequisite = ownValue({ ...workflowPrerequisites(state), ...otherPrerequisites(state) }, verb);
-  return prerequisite === null ? undefined : explanation(verb, prerequisite, unknownIn(state, verb, operands));
+  if (prerequisite === null) return undefined;
+  const entry = explanation(verb, prerequisite, unknownIn(state, verb, operands));
+  const refusal = refusalOfTarget(state, verb, operands);
+  return refusal === undefined ? entry : { ...entry, run: (now) => goTo(flash(now, 'warn', ...refusal), 'members') };
+}
+
+/** Says why the named controller cannot be the target, where the command's prerequisite would mislead. */
+function refusalOfTarget(
+  state: State,
+  verb: string,
+  id: string,
+): readonly [sentence: string, remedy: string] | undefined {
+  const row = membersOf(state).find((each) => each.id === id);
+  if (row === undefined)
+    return id !== '' && (verb === 'recover' || verb === 'rollback')
+      ? [`${id} is unknown.`, 'This screen lists the controllers.']
+      : undefined;
+  if (verb !== 'join' || configurationOf(state) === null) return undefined;
+  if (row.membership !== 'none') return [`${id} is a member already.`, ''];
+  if (row.silent) return [`${id} does not answer.`, 'Start it first.'];
+  return row.record?.status.state === 'blank'
+    ? undefined
+    : [`${id} is not blank.`, `Save its data, and reset it: see ${paletteHint(state, 'attention')}`];
 }
 
 const controllerVerbs = [

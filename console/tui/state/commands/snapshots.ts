@@ -4,7 +4,7 @@ import { type MemberRow, membersOf } from '../../../../messaging/rules/health/me
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import { formatBytes } from '../../../presentation/format.js';
 import { restoreBarredBy, withheldBy } from '../actions/offers.js';
-import { listingOf, prepareRestore, snapshotRows, verifySnapshot } from '../data/snapshots.js';
+import { listingOf, prepareRestore, snapshotRows, verifySnapshot, withOutdatedSnapshots } from '../data/snapshots.js';
 import { flash, flashed } from '../input/navigation.js';
 import { snapshotTimeoutMs } from '../limits.js';
 import type { AnswerTo, Step } from '../messages.js';
@@ -36,7 +36,7 @@ function fileCommands(state: State): readonly Command[] {
       `restore ${row.id}`,
       `Restore ${row.name}`,
       'model snapshot backup',
-      row.problem === null ? blocked : 'the file is damaged',
+      row.problem === null ? blocked : `the file is damaged; ${paletteHint(state, 'backups')} lists the others`,
       (now) => prepareRestore(now, { ...row, listing: listingOf(now, row) }),
     ),
   ]);
@@ -76,15 +76,20 @@ function takeCommands(state: State): readonly Command[] {
 function takeSnapshot(state: State, node: string): Step<State> {
   const count = state.count + 1;
   const request = { verb: 'snapshot.create', node, params: {}, requestId: `${state.nonce}-${count}` } as const;
-  return flashed({ ...state, count }, 'info', `${node} is writing a snapshot ...`, [
+  return flashed({ ...withWriting(state, 1), count }, 'info', `${node} is writing a snapshot ...`, [
     { type: 'request', request, timeoutMs: snapshotTimeoutMs },
   ]);
 }
 
+function withWriting(state: State, more: number): State {
+  return { ...state, snapshots: { ...state.snapshots, writing: Math.max(0, (state.snapshots.writing ?? 0) + more) } };
+}
+
 /** Shows the result as a flash message, because the operator may have moved to another screen. */
-export function takeSnapshotAnswer(state: State, answer: AnswerTo<'snapshot.create'>): Step<State> {
+export function takeSnapshotAnswer(given: State, answer: AnswerTo<'snapshot.create'>): Step<State> {
+  const state = withOutdatedSnapshots(withWriting(given, -1));
   if (!answer.outcome.ok) return [flash(state, 'bad', answer.outcome.error.message, answer.outcome.error.remedy), []];
   const { path, sizeBytes, position } = answer.outcome.value;
   const what = `${answer.request.node} wrote a snapshot: ${formatBytes(sizeBytes)} at ${formatPosition(position)}`;
-  return [flash({ ...state, snapshots: { ...state.snapshots, notBefore: state.now } }, 'ok', what, path), []];
+  return [flash(state, 'ok', what, path), []];
 }

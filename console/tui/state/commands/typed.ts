@@ -2,13 +2,15 @@
  * Runs the text of the palette. Commands take their targets from lists that the console has to fetch, so a command first waits
  * for its list. It reports that a target does not exist only if that list is complete.
  */
+
 import { listenMs } from '../../../../messaging/rules/health/limits.js';
 import { membersOf } from '../../../../messaging/rules/health/members.js';
 import type { Action } from '../../key-bindings.js';
 import { isRolloutTab } from '../actions/stages.js';
-import { snapshotsCompleteness } from '../data/snapshots.js';
+import { snapshotsCompleteness, withOutdatedSnapshots } from '../data/snapshots.js';
 import { flashed, goTo } from '../input/navigation.js';
 import { inputOf } from '../input/text-input.js';
+import { expectingConfirmation } from '../input/typed-ahead.js';
 import { historyMax, listWaitMaxMs } from '../limits.js';
 import type { Step } from '../messages.js';
 import type { WaitingOverlay } from '../overlays.js';
@@ -49,7 +51,9 @@ export function runTyped(given: State, query: string): Step<State> {
   // A rollout is read only while its screen is open.
   const opensRollout = best?.id === 'rollout' && lacksTarget(best) && !isRolloutTab(given);
   const [state, effects] = opensRollout ? goTo(given, 'rollout') : [given, []];
-  const [next, more] = proceed(state, { query, since: state.now });
+  const hasOldFiles =
+    fileVerbs.some((verb) => verb === verbOf(best?.id ?? '')) && (state.snapshots.readAt ?? state.now) < state.now;
+  const [next, more] = proceed(hasOldFiles ? withOutdatedSnapshots(state) : state, { query, since: state.now });
   return [next, [...effects, ...more]];
 }
 
@@ -72,6 +76,7 @@ function proceed(state: State, { query, since }: Pick<WaitingOverlay, 'query' | 
       [],
     ];
     if (source.state === 'pending' && state.now - since < listWaitMaxMs) return show(null);
+    if (source.list === 'the snapshots' && state.snapshots.writing) return show('one is still being written');
     if (lacksTarget(best)) return show(source.state === 'partial' ? source.cause : 'no answer in time');
   }
   if (best !== undefined) return runChosen(state, best);
@@ -83,7 +88,11 @@ function proceed(state: State, { query, since }: Pick<WaitingOverlay, 'query' | 
 export function runChosen(state: State, chosen: Command): Step<State> {
   const history = [...state.view.history.filter((each) => each !== chosen.id), chosen.id].slice(-historyMax);
   const [done, effects] = runCommand(withView(state, { history }), chosen);
-  return [done, [{ type: 'remember', history }, ...effects]];
+  const isRefused = chosen.blocked !== null || chosen.needs !== undefined;
+  return [
+    isRefused ? expectingConfirmation(done, verbOf(chosen.id)) : done,
+    [{ type: 'remember', history }, ...effects],
+  ];
 }
 
 function noCommand(state: State, text: string): string {

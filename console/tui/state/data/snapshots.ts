@@ -69,20 +69,22 @@ function unlistedSoFar(state: State): readonly string[] {
 
 export function snapshotsCompleteness(state: State): Completeness {
   const { snapshots, now } = state;
-  const isAwaited = (id: string) => !snapshots.byNode.has(id) || snapshots.pending > 0 || isDue(snapshots, now);
-  if (holdersOf(state).some(isAwaited)) return { state: 'pending' };
+  const isChanging = snapshots.pending > 0 || snapshots.writing || snapshots.isOutdated || isDue(snapshots, now);
+  if (holdersOf(state).some((id) => isChanging || !snapshots.byNode.has(id))) return { state: 'pending' };
   const unlisted = unlistedSoFar(state);
   return unlisted.length === 0
     ? { state: 'complete' }
     : { state: 'partial', cause: `no answer from ${listed(unlisted)}` };
 }
 
-export function listingOf(state: State, { name, origin, createdAt }: SnapshotRow): SnapshotListing {
+export function listingOf(state: State, { id, name, origin, createdAt }: SnapshotRow): SnapshotListing {
   // The safety backup of a restore is on two controllers.
-  const newer = snapshotRows(state).filter(
-    (each) => (each.createdAt ?? 0) > (createdAt ?? 0) && !(origin === 'automatic' && each.name === name),
+  const others = snapshotRows(state).filter(
+    (each) => each.id !== id && !(origin === 'automatic' && each.name === name),
   );
-  return { origin, newer: new Set(newer.map((each) => each.name)).size, unlisted: unlistedSoFar(state) };
+  const newer = others.filter((each) => (each.createdAt ?? 0) > (createdAt ?? 0));
+  const namesakes = others.flatMap((each) => (each.name === name ? each.id : []));
+  return { origin, newer: new Set(newer.map((each) => each.name)).size, namesakes, unlisted: unlistedSoFar(state) };
 }
 
 export function noSnapshotsText(state: State): string {
@@ -107,15 +109,26 @@ export function pollSnapshots(state: State): Step<State> {
   if (!mayAsk(state)) return [state, []];
   const nodes = holdersOf(state);
   const byNode = new Map([...snapshots.byNode].filter(([node]) => nodes.includes(node)));
-  const hasNewHolder = snapshots.pending === 0 && byNode.size < nodes.length;
-  if (!hasNewHolder && byNode.size === snapshots.byNode.size && (nodes.length === 0 || !isDue(snapshots, now)))
+  const isLacking = snapshots.pending === 0 && (snapshots.isOutdated || byNode.size < nodes.length);
+  if (!isLacking && byNode.size === snapshots.byNode.size && (nodes.length === 0 || !isDue(snapshots, now)))
     return [state, []];
   const effects = nodes.map((node) => pollRequest({ verb: 'snapshot.list', params: {}, node }));
-  return [{ ...state, snapshots: { ...snapshots, byNode, pending: snapshots.pending + nodes.length } }, effects];
+  return [
+    { ...state, snapshots: { ...snapshots, byNode, isOutdated: false, pending: snapshots.pending + nodes.length } },
+    effects,
+  ];
+}
+
+export function withOutdatedSnapshots(state: State): State {
+  return { ...state, snapshots: { ...state.snapshots, isOutdated: true } };
 }
 
 function withoutSnapshots(state: State): State {
-  return withList({ ...state, snapshots: { ...unread, byNode: new Map() } }, 'snapshots', { id: null, index: 0 });
+  return withList(
+    { ...state, snapshots: { ...unread, byNode: new Map(), writing: state.snapshots.writing } },
+    'snapshots',
+    { id: null, index: 0 },
+  );
 }
 
 export function takeSnapshots(state: State, { request, outcome }: AnswerTo<'snapshot.list'>): State {

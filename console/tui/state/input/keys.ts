@@ -21,6 +21,7 @@ import { refresh } from './refresh.js';
 import { openActions, openLog, openSelected } from './selected-row.js';
 import { emptyInput, inputOf, insert, type TextInput } from './text-input.js';
 import { moveToMatch, searchFor } from './text-search.js';
+import { dropTypedAhead } from './typed-ahead.js';
 
 /** The contexts of the screens that have keys of their own. */
 const ownContexts: Readonly<Partial<Record<ScreenName, readonly KeyContext[]>>> = {
@@ -100,6 +101,8 @@ function overlayContexts(overlay: Overlay): readonly KeyContext[] {
 export function pressKey(given: State, key: KeyPress): Step<State> {
   if (isTooSmall(given.size))
     return [given, given.keymap.actionOf(key.name, ['everywhere']) === 'quit' ? [{ type: 'quit' }] : []];
+  const dropped = dropTypedAhead(given, key.name, key.text);
+  if (dropped !== undefined) return [dropped, []];
   const state = given.view.flash === null ? given : withView(given, { flash: null });
   const action = state.keymap.actionOf(key.name, contextsOf(state));
   if (state.view.prompt !== null) return inPrompt(state, state.view.prompt, action, key.text);
