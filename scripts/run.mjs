@@ -7,6 +7,7 @@ import { root, setUpWith } from './lib/say.mjs';
 const programs = {
   bench: {
     writes: { file: 'dist/test/bench/main.js', tool: 'etcd' },
+    client: { file: 'dist/test/bench/client/main.js' },
     fleet: { file: 'dist/test/bench/fleet/main.js', tool: 'etcd' },
     sites: { file: 'dist/test/bench/sites/main.js', tool: 'etcd' },
     servers: { file: 'dist/test/bench/servers/cpu.js', tool: 'etcd' },

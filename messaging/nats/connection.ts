@@ -28,10 +28,10 @@ import { isHangUp, mayHideRefusal, refusalAfterGreeting } from './hang-up.js';
 import { leaveLameDucks } from './lame-duck.js';
 import { withLookupTime } from './lookup-time.js';
 import { withMoves } from './move.js';
+import { addMultiplexer } from './multiplexer.js';
 import { publicKeyOf, signText } from './nkeys.js';
 import type { ConnectionOptions } from './options.js';
 import { explainOutages } from './outage.js';
-import { noteKey } from './private-inbox.js';
 import { withMonotonicDelay } from './reconnect-delay.js';
 import { withoutUserInfo } from './security.js';
 import { inOrder, ownFirst } from './server-order.js';
@@ -80,7 +80,7 @@ export async function openConnection(options: ConnectionOptions): Promise<NatsCo
   if (report !== undefined) void explainOutages(connecting, { servers, failureAt, isWanted, report });
   try {
     const connection = await connecting;
-    noteKey(connection, options);
+    addMultiplexer(connection, options);
     void watchOver(
       connection,
       options.untilNextCheck ?? options.provenEveryMs ?? provenEveryMs,

@@ -33,25 +33,23 @@ export class Batches {
   readonly #sendOne: (attempt: Attempt) => Promise<unknown>;
   #gathered: Gathered[] = [];
   #length = 0;
-  #isUnderstood = true;
+  readonly #moves: () => number;
+  /** The number of moves when a leader last refused a batch. The next one may run a version that supports batches. */
+  #refusedAt: number | undefined;
 
-  /** `sendOne` sends one message, and resolves to the result in its answer. */
-  constructor(sendOne: (attempt: Attempt) => Promise<unknown>) {
+  /** `sendOne` sends one message, and resolves to the result in its answer. `moves` counts leader changes. */
+  constructor(sendOne: (attempt: Attempt) => Promise<unknown>, moves: () => number) {
+    this.#moves = moves;
     this.#sendOne = sendOne;
   }
 
   /** Resolves to the result of the request, or rejects with its error. */
   send(attempt: Attempt): Promise<unknown> {
     if (!this.#fits(attempt)) this.#flush();
-    if (!this.#isUnderstood || !isBatched(attempt.verb)) return this.#sendOne(attempt);
+    if (this.#refusedAt === this.#moves() || !isBatched(attempt.verb)) return this.#sendOne(attempt);
     if (this.#gathered.length === 0) process.nextTick(() => this.#flush());
     this.#length += attempt.body.length;
     return new Promise((resolve, reject) => this.#gathered.push({ attempt, resolve, reject }));
-  }
-
-  /** Enables batching again after a leader change, because the new leader may run a version that supports batches. */
-  leaderChanged(): void {
-    this.#isUnderstood = true;
   }
 
   #fits({ subject, body }: Attempt): boolean {
@@ -83,7 +81,7 @@ export class Batches {
       for (const { reject } of batch) reject(error);
       return;
     }
-    if (error instanceof QuorateError && error.code === 'invalid-request') this.#isUnderstood = false;
+    if (error instanceof QuorateError && error.code === 'invalid-request') this.#refusedAt = this.#moves();
     this.#sendEach(batch);
   }
 

@@ -2,13 +2,14 @@
  * A typed client for the controllers' API. Requests reach the leader through a subject that only the leader subscribes
  * to. Every retry uses the same request id, so a repeated change is applied only once.
  */
+
 import { randomUUID } from 'node:crypto';
 import type { z } from 'zod';
-import { asRequestError, NatsEvents } from '../../nats/connection.js';
+import { asRequestError } from '../../nats/connection.js';
 import { isInboxRefused } from '../../nats/failure.js';
 import type { Msg, NatsConnection } from '../../nats/legacy-v2-connection.js';
 import { inboxOfKey } from '../../nats/private-inbox.js';
-import { isStreamAck, type Requester, requestAnswer } from '../../nats/request.js';
+import { collectAnswers, requestAnswer } from '../../nats/request.js';
 import { backoffMs } from '../../util/backoff.js';
 import { tryOr } from '../../util/try-or.js';
 import { isRetryable, QuorateError, toQuorateError, validate } from '../../wire/errors.js';
@@ -28,6 +29,7 @@ import { type OperationView, operationViewSchema } from '../../wire/schemas/oper
 import { type NodeStatus, nodeStatusSchema } from '../../wire/schemas/status.js';
 import { subjectsOf, subjectToken } from '../../wire/subjects.js';
 import { type Attempt, Batches } from './batches.js';
+import { leaderWatchOf } from './leader-watch.js';
 import { asUncertain, isUncertainAfter, mayBeDone } from './may-be-done.js';
 
 export interface ApiClientOptions {
@@ -119,14 +121,12 @@ const attemptTimeoutMs = 2_500;
  */
 const changeTimeoutMs = 600;
 const changeTimeoutMaxMs = 5_000;
-/** Time that a new leader gets to answer the requests that it has already received, before the client repeats them. */
-const newLeaderAnswersMs = 50;
 /**
  * Timeout for slow work on one controller, such as writing or verifying a snapshot. There is no reason to give up
  * early: a retry would start the work again, and NATS reports at once if the controller is gone.
  */
 const workTimeoutMs = 30_000;
-/** Timeout for verbs marked `takesLong`. A leader change ends the attempt early (see `watchForLoss`). */
+/** Timeout for verbs marked `takesLong`. A leader change ends the attempt early (see `LeaderWatch`). */
 const longTimeoutMs = 60_000;
 const retryWaitMinMs = 20;
 const retryWaitMaxMs = 250;
@@ -163,70 +163,20 @@ export function createApiClient(
 ): ApiClient {
   const { connection, cluster, from } = options;
   const subjects = subjectsOf(cluster);
-  const requester: Requester<string, ForeignMessage> = inboxOfKey(connection, subjects, from) ?? connection;
+  const leader = leaderWatchOf(connection, cluster);
+  const batches = new Batches(attemptOnce, () => leader.moves);
   let undecodable = 0;
-  /** Callbacks that fail the attempts that are waiting for an answer from the leader. */
-  const waitingForLeader = new Set<(error: QuorateError) => void>();
-  /** Callbacks that end the waits between attempts. */
-  const pausing = new Set<() => void>();
-  /** Number of leader changes and reconnects so far. */
-  let moves = 0;
-  let watched = false;
-  let lastTerm: number | undefined;
-  const batches = new Batches(attemptOnce);
+  let chosen: { readonly inbox: string | undefined } | undefined;
 
-  /**
-   * Watches for reconnects and leader changes, after which the answers to pending requests are lost, and retries those
-   * requests without waiting for their timeout. A new leader first gets a moment to answer the requests that have
-   * already reached it.
-   */
-  function watchForLoss(): void {
-    if (watched) return;
-    watched = true;
-    connection.subscribe(subjects.event('cluster.leadership.gained'), {
-      callback: (error, message) => {
-        const event = error === null ? eventSchema.safeParse(parseJson(message), readOnce) : undefined;
-        const term = event?.success === true && 'term' in event.data ? event.data.term : undefined;
-        if (term === undefined || term === lastTerm) return;
-        lastTerm = term;
-        batches.leaderChanged();
-        const sentBefore = [...waitingForLeader];
-        setTimeout(() => abandon(sentBefore, 'leadership-lost'), newLeaderAnswersMs).unref();
-        retryNow();
-      },
-    });
-    void (async () => {
-      for await (const { type } of connection.status()) {
-        if (type !== NatsEvents.Reconnect) continue;
-        abandon(waitingForLeader, 'nats-unreachable');
-        retryNow();
-      }
-    })();
-  }
-
-  function abandon(
-    waiting: Iterable<(error: QuorateError) => void>,
-    code: 'leadership-lost' | 'nats-unreachable',
-  ): void {
-    for (const give of waiting) give(new QuorateError(code));
-  }
-
-  /** Ends all waits between attempts: after a reconnect or an election the next attempt may succeed. */
-  function retryNow(): void {
-    moves += 1;
-    for (const proceed of pausing) proceed();
-  }
-
-  function pause(waitMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const proceed = (): void => {
-        clearTimeout(timer);
-        pausing.delete(proceed);
-        resolve();
-      };
-      const timer = setTimeout(proceed, waitMs);
-      pausing.add(proceed);
-    });
+  /** Calls `use` at once if the inbox is known, so that requests keep their order among the connection's messages. */
+  function withInbox<Result>(timeoutMs: number, use: (inbox: string | undefined) => Promise<Result>): Promise<Result> {
+    if (chosen !== undefined) return use(chosen.inbox);
+    const choose = (inbox: string | undefined): Promise<Result> => {
+      chosen = { inbox };
+      return use(inbox);
+    };
+    const found = inboxOfKey(connection, subjects, from, timeoutMs);
+    return found instanceof Promise ? found.then(choose) : choose(found);
   }
 
   async function request<V extends ApiVerb>(
@@ -257,7 +207,7 @@ export function createApiClient(
     let timeouts = 0;
     let cause: unknown;
     for (let attempt = 0; ; attempt += 1) {
-      const movesBefore = moves;
+      const movesBefore = leader.moves;
       const leftMs = deadline - performance.now();
       try {
         const attemptMs = takesLong(verb)
@@ -282,7 +232,7 @@ export function createApiClient(
         }
         // Skip the wait if a leader change or a reconnect happened during this attempt. The old leader's refusal may
         // arrive after the new leader was announced.
-        if (moves === movesBefore) await pause(wait);
+        if (leader.moves === movesBefore) await leader.pause(wait);
       }
     }
   }
@@ -318,7 +268,7 @@ export function createApiClient(
     let response: z.output<typeof apiResponseSchema>;
     try {
       const answer = send(subject, body, Math.max(1, timeoutMs));
-      message = to === 'leader' ? await unlessItIsLost(answer) : await answer;
+      message = to === 'leader' ? await leader.unlessLost(answer) : await answer;
       const json = parseJson(message);
       if (json === undefined) throw new QuorateError('internal', `the answer to the request ${verb} is not JSON`);
       response = validate(apiResponseSchema, json, 'internal', 'the answer is not valid');
@@ -338,16 +288,8 @@ export function createApiClient(
   function send(subject: string, body: string, timeout: number): Promise<ForeignMessage> {
     // A program's stand-in for a connection may answer only through `request`.
     return 'publish' in connection
-      ? requestAnswer(requester, subject, body, timeout)
+      ? withInbox(timeout, (inbox) => requestAnswer<string, ForeignMessage>(connection, subject, body, timeout, inbox))
       : connection.request(subject, body, { timeout });
-  }
-
-  function unlessItIsLost(answer: Promise<ForeignMessage>): Promise<ForeignMessage> {
-    watchForLoss();
-    return new Promise((resolve, reject) => {
-      waitingForLeader.add(reject);
-      void answer.then(resolve, reject).then(() => waitingForLeader.delete(reject));
-    });
   }
 
   function watch<Schema extends z.ZodType>(
@@ -370,20 +312,20 @@ export function createApiClient(
   async function collectStatus(waitMs: number, heard?: (status: NodeStatus) => void): Promise<NodeStatus[]> {
     const found = new Map<string, NodeStatus>();
     const body = JSON.stringify({ v: protocolVersion, requestId: randomUUID(), params: {} });
-    try {
-      const answers = await requester.requestMany(subjects.api('all', from, 'status.get'), body, { maxWait: waitMs });
-      for await (const message of answers) {
-        if (isStreamAck(message)) continue;
-        const response = apiResponseSchema.safeParse(parseJson(message), readOnce);
-        const status =
-          response.success && response.data.ok ? nodeStatusSchema.safeParse(response.data.result, readOnce) : undefined;
-        if (status?.success !== true) {
-          undecodable += 1;
-          continue;
-        }
-        found.set(status.data.node, status.data);
-        heard?.(status.data);
+    const subject = subjects.api('all', from, 'status.get');
+    const take = (message: ForeignMessage): void => {
+      const response = apiResponseSchema.safeParse(parseJson(message), readOnce);
+      const status =
+        response.success && response.data.ok ? nodeStatusSchema.safeParse(response.data.result, readOnce) : undefined;
+      if (status?.success !== true) {
+        undecodable += 1;
+        return;
       }
+      found.set(status.data.node, status.data);
+      heard?.(status.data);
+    };
+    try {
+      await withInbox(waitMs, (inbox) => collectAnswers(connection, subject, body, { waitMs, inbox }, take));
     } catch (error) {
       const failure = asRequestError(error, 'the request status.get');
       if (failure.code !== 'no-responders') throw failure;

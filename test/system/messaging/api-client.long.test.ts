@@ -227,3 +227,15 @@ test('a long-running request is not resent while the controller works on it', as
   await Promise.all([connection.close(), leader.close()]);
   await server.stop();
 });
+
+test('600 clients share two subscriptions, and closing the connection ends an open request', async (t) => {
+  const connection = await openConnection({ servers: [(await startNatsServer()).url], name: 'client' });
+  const subscribe = mock.method(connection, 'subscribe');
+  const ask = () =>
+    createApiClient({ connection, cluster, from: 'test' }).request('members.list', {}, { retry: false });
+  for (let at = 0; at < 600; at++) await t.throwsAsync(ask(), { code: 'no-responders' });
+  t.is(subscribe.mock.callCount(), 2);
+  connection.subscribe(subjectsOf(cluster).apiTo('leader'), { callback: () => void connection.close() });
+  await t.throwsAsync(ask(), { code: 'nats-unreachable' });
+  await t.throwsAsync(ask(), { code: 'nats-unreachable' });
+});
