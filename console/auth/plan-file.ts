@@ -9,6 +9,7 @@ import * as z from 'zod';
 import { ownPath } from '../../messaging/files/own-path.js';
 import { readTextFile, reasonOf } from '../../messaging/files/text-file.js';
 import { lastMoveOf, mergeHosts, movedEntry } from '../../messaging/rules/registers/host-register.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError, validate } from '../../messaging/wire/errors.js';
 import { nodeIdSchema } from '../../messaging/wire/identifiers.js';
 import type { HostEntry } from '../../messaging/wire/schemas/hosts.js';
@@ -77,8 +78,24 @@ export function readPlan(store: AuthStore): Plan | null {
 
 /** Also deletes the bundles of former hosts. */
 export function writePlan(store: AuthStore, plan: Plan): void {
-  store.write(fileOf(store), `${JSON.stringify(plan, null, 2)}\n`);
+  store.write(fileOf(store), `${JSON.stringify(withUnknownKeys(plan, fileOf(store)), null, 2)}\n`);
   if (plan.platform === 'systemd') for (const id of plan.retired) rmSync(bundleFileOf(store, id), { force: true });
+}
+
+const storedSchema = z.looseObject({ hosts: z.array(z.looseObject({ id: z.string() })).optional() });
+
+/** Adds what newer versions have written into the file, for the plan and for each host that stays. */
+function withUnknownKeys(plan: Plan, file: string): object {
+  const stored = tryOr(() => storedSchema.parse(JSON.parse(readTextFile(file))), undefined);
+  const unknownIn = (value: object | undefined, known: object) =>
+    Object.fromEntries(Object.entries(value ?? {}).filter(([key]) => !Object.hasOwn(known, key)));
+  const whole = { ...plan, ...unknownIn(stored, { ...hostsPlanSchema.shape, ...kubernetesPlanSchema.shape }) };
+  if (plan.platform !== 'systemd') return whole;
+  const storedHosts = new Map(stored?.hosts?.map((host) => [host.id, host]));
+  return {
+    ...whole,
+    hosts: plan.hosts.map((host) => ({ ...host, ...unknownIn(storedHosts.get(host.id), hostSchema.shape) })),
+  };
 }
 
 /** @throws QuorateError `invalid-config` if the folder has no plan for hosts. */

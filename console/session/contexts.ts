@@ -10,6 +10,7 @@ import { replaceFileSync } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { firstProblem, plainWords } from '../../messaging/util/schema-problem.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { withFileLock } from '../local/file-lock.js';
 import { userFolder } from '../local/user-folders.js';
@@ -48,6 +49,8 @@ export type Context = Readonly<Partial<Record<ContextKey, string | readonly stri
   ContextMark & {
     /** In place of `nats`: the context of the nats CLI that has the address and the credentials. */
     readonly natsContext?: string | undefined;
+    /** Why the context cannot be used: the file has a key or a value for it that this version does not know. */
+    readonly problem?: string;
   };
 
 const connectionValue = z.union([z.string(), z.array(z.string())]).optional();
@@ -57,9 +60,9 @@ export const contextSchema = z.strictObject({
   label: labelSchema.optional(),
   color: z.enum(markColors).optional(),
 });
-const fileSchema = z.strictObject({
+const fileSchema = z.looseObject({
   current: contextNameSchema.nullable().default(null),
-  contexts: z.record(contextNameSchema, contextSchema).default({}),
+  contexts: z.record(contextNameSchema, z.looseObject({})).default({}),
 });
 
 export interface Contexts {
@@ -74,18 +77,49 @@ export function contextsPath(env: NodeJS.ProcessEnv): string {
 
 /** @throws QuorateError `invalid-config` if the file exists but cannot be read. */
 export function readContexts(path: string): Contexts {
-  if (!existsSync(path)) return { current: null, byName: {} };
+  const { current, contexts } = readFile(path);
+  return {
+    current,
+    byName: Object.fromEntries(Object.entries(contexts).map(([name, each]) => [name, contextOf(each)])),
+  };
+}
+
+const isKnown = ([key, value]: [string, unknown]): boolean => contextSchema.safeParse({ [key]: value }).success;
+
+function contextOf(stored: Record<string, unknown>): Context {
+  const { data, error } = contextSchema.safeParse(stored, plainWords);
+  return error === undefined
+    ? data
+    : { ...Object.fromEntries(Object.entries(stored).filter(isKnown)), problem: firstProblem(error, 'it') };
+}
+
+/** @throws QuorateError `invalid-config`, because an unknown key may say where or how to connect */
+export function requireUsable(name: string, { problem }: Context, path: string): void {
+  if (problem === undefined) return;
+  throw new QuorateError('invalid-config', `the context ${name} in ${path} cannot be read: ${problem}`, {
+    remedy:
+      'Use the newer version of quorate that wrote it, or correct the file. `quorate context use NAME` selects another context.',
+  });
+}
+
+/** @param texts whether numbers and booleans are read as text */
+function readFile(path: string, texts = true): z.infer<typeof fileSchema> {
+  if (!existsSync(path)) return { current: null, contexts: {} };
   const text = readTextFile(path, { what: 'the contexts file', remedy: contextsRemedy });
   let given: unknown;
   try {
-    given = parseYaml(text, { texts: true }) ?? {};
+    given = parseYaml(text, { texts }) ?? {};
   } catch (error) {
     if (error instanceof YamlProblem && !error.isSyntax) throw yamlError(error, text, path);
     throw invisibleCause(text, path) ?? unreadable(path, 'it is not valid YAML', error);
   }
   const parsed = fileSchema.safeParse(given, plainWords);
-  if (parsed.success) return { current: parsed.data.current, byName: parsed.data.contexts };
-  throw invisibleCause(text, path) ?? unreadable(path, firstProblem(parsed.error, 'the content'));
+  if (!parsed.success) throw invisibleCause(text, path) ?? unreadable(path, firstProblem(parsed.error, 'the content'));
+  // A no-break space in the indentation turns a known key into an unknown one.
+  const keys = [parsed.data, ...Object.values(parsed.data.contexts)].flatMap(Object.keys);
+  const invisible = keys.some((key) => key.includes('\u00a0')) ? invisibleCause(text, path) : null;
+  if (invisible !== null) throw invisible;
+  return parsed.data;
 }
 
 /** Replaces the contexts with the result of `change`, which it returns. Commands that run at the same time lose nothing. */
@@ -96,9 +130,21 @@ export function changeContexts<Changed extends Contexts>(
   makeDirectory(dirname(path));
   return withFileLock(path, () => {
     const changed = change(readContexts(path));
-    replaceFileSync(path, toYaml({ current: changed.current, contexts: changed.byName }), { isShared: true });
+    replaceFileSync(path, toYaml(withUnknownKeys(changed, path)), { isShared: true });
     return changed;
   });
+}
+
+/** The content of the file, with what newer versions have written into it. */
+function withUnknownKeys({ current, byName }: Contexts, path: string): object {
+  const stored = tryOr(() => readFile(path, false), null) ?? readFile(path);
+  const contexts = Object.entries(byName).map(([name, { problem, ...known }]) => {
+    const unknown = Object.entries(problem === undefined ? {} : (stored.contexts[name] ?? {})).filter(
+      (entry) => !isKnown(entry) && !(entry[0] in known),
+    );
+    return [name, { ...known, ...Object.fromEntries(unknown) }];
+  });
+  return { ...stored, current, contexts: Object.fromEntries(contexts) };
 }
 
 /** Adds or replaces a context. If no context is in use, this one is selected. */

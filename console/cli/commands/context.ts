@@ -6,6 +6,7 @@ import { shellOption } from '../../../messaging/util/shell-word.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { type ContextMark, markColors } from '../../presentation/context-mark.js';
+import { clean } from '../../presentation/text.js';
 import {
   type Context,
   changeContexts,
@@ -234,7 +235,10 @@ const listCommand = defineCommand({
       const { current, byName } = readContexts(contextsPath(context.env));
       const json = { current, contexts: byName };
       const rows = Object.entries(byName).map(([name, each]) => ({ name, context: each, used: name === current }));
-      if (rows.length > 0) return { json, lines: tableLines(context.out, rows, columns) };
+      const notes = rows.flatMap(({ name, context: { problem } }) =>
+        problem === undefined ? [] : `Context ${name} cannot be used: ${clean(problem)}`,
+      );
+      if (rows.length > 0) return { json, lines: tableLines(context.out, rows, columns), notes };
       return {
         json,
         lines: [],

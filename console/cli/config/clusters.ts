@@ -6,7 +6,7 @@
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { readCluster } from '../../session/cluster-view.js';
-import { contextsPath, readContexts } from '../../session/contexts.js';
+import { contextsPath, readContexts, requireUsable } from '../../session/contexts.js';
 import { type ClientSettings, withSession } from '../../session/session.js';
 import type { CommandContext, Target } from '../../terminal/context.js';
 import { Output } from '../../terminal/output.js';
@@ -26,6 +26,7 @@ const lookMaxMs = 3_000;
 export function settingsOf({ env }: Pick<CommandContext, 'env'>, name: string, insecure: boolean) {
   const path = contextsPath(env);
   const context = readContexts(path).byName[name] ?? {};
+  requireUsable(name, context, path);
   const { QUORATE_PASSWORD, QUORATE_TOKEN } = env;
   const others = Object.entries(env).filter(([variable]) => !/^(?:QUORATE|NATS)_/.test(variable));
   const sources = withNatsTools(

@@ -1,7 +1,8 @@
 /** Collects the sources of a command's settings: flags, environment, a config file or a context, and the NATS tools. */
+
 import { existsSync } from 'node:fs';
 import { hostConfigPaths } from '../../deploy/layout.js';
-import { chooseContext, contextsPath } from '../../session/contexts.js';
+import { chooseContext, contextsPath, requireUsable } from '../../session/contexts.js';
 import type { Command } from '../framework/command.js';
 import { clientSettings, configSetting, connectionSettings } from './common.js';
 import { type ConfigFile, configFilePath, loadConfigFile } from './file.js';
@@ -82,9 +83,12 @@ export async function inContext(sources: Sources, isFileNamed: boolean, choose: 
   const chosen = chooseContext(named, path);
   if (chosen === null) return file;
   const { name, context } = chosen;
-  const inPlace = withContext(file, name, context, path);
-  if (named !== undefined || file === null || !saysWhere(file)) return inPlace;
+  const inPlace = (): ConfigFile => {
+    requireUsable(name, context, path);
+    return withContext(file, name, context, path);
+  };
+  if (named !== undefined || file === null || !saysWhere(file)) return inPlace();
   const isClusterNamed = flags['cluster'] !== undefined || (env['QUORATE_CLUSTER'] ?? '') !== '';
   const rivals = isClusterNamed ? null : rivalsOf(sources, name, context, path);
-  return rivals !== null && (await choose(rivals, name)) === 'context' ? inPlace : file;
+  return rivals !== null && (await choose(rivals, name)) === 'context' ? inPlace() : file;
 }

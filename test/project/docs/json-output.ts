@@ -301,7 +301,7 @@ const contextsSchema = z.object({
   /** Name of the context in use. */
   current: z.string().nullable(),
   /** Contexts by name, with the keys of the config file. Credentials appear only as file names. */
-  contexts: z.record(z.string(), contextSchema),
+  contexts: z.record(z.string(), contextSchema.extend({ problem: z.string().optional() })),
 });
 
 const supportBundleSchema = z.object({

@@ -1,18 +1,23 @@
 /** The contents of contexts, the support bundle and the manual page, none of which may hold a secret. */
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import test from 'ava';
+import { writePlan } from '../../../console/auth/plan-file.js';
 import { commands, root } from '../../../console/cli/commands/index.js';
 import { withContext } from '../../../console/cli/config/target.js';
 import { renderMan } from '../../../console/cli/help/man.js';
+import { firstPlan } from '../../../console/deploy/plan.js';
 import { withoutSecrets } from '../../../console/inspect/support-bundle.js';
 import { tarOf } from '../../../console/inspect/tar.js';
+import { parseYaml } from '../../../console/model-files/yaml/typed-yaml.js';
 import { chooseContext, readContexts } from '../../../console/session/contexts.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
+import { makeStore } from '../../support/secured.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const nowhere = 'nats://127.0.0.1:1';
@@ -117,10 +122,10 @@ test('the connection of a config file and that of a context are never mixed', (t
   t.is(chooseContext(undefined, 'nowhere.yaml'), null);
 });
 
-test('a contexts file with a secret, an unknown key or invalid YAML is refused', (t) => {
+test('a contexts file with invalid YAML or another structure is refused', (t) => {
   const { directory, file } = home();
   mkdirSync(path.join(directory, 'quorate'));
-  for (const content of ['contexts: { a: { password: x } }', 'contexts: [', 'currant: a']) {
+  for (const content of ['contexts: { a: b }', 'contexts: [']) {
     writeFileSync(file, content);
     t.throws(() => readContexts(file), { instanceOf: QuorateError, message: /cannot be read/ }, content);
   }
@@ -247,4 +252,37 @@ test.serial('no secret stays in a log that is cut inside it, is saved as UTF-16,
   t.regex((await run('support-bundle', '--nats', nowhere, ...logs, '-o', output)).stderr, /is compressed/);
   const packed = gunzipSync(readFileSync(output)).toString().replaceAll('\0', '');
   t.deepEqual([packed.includes('s3cret'), packed.includes('a line')], [false, true]);
+});
+
+test.serial('an unknown key makes only its own context unusable, and outlasts every rewrite', async (t) => {
+  const { directory, file, run } = home();
+  mkdirSync(path.join(directory, 'quorate'));
+  const newer = { cluster: 'a', proxy: { port: 8080, tls: true }, password: 'secret' };
+  writeFileSync(file, JSON.stringify({ version: 2, current: 'a', contexts: { a: newer } }));
+  t.regex((await run('status')).stderr, /context a in .*proxy/s);
+  t.notRegex((await run('context', 'list', '--json')).stdout, /secret/);
+  for (const command of [`add b --cluster b --nats ${nowhere}`, 'mark a --label A', 'use b'])
+    t.like(await run('context', ...command.split(' ')), { code: 0 });
+  t.regex((await run('status')).stderr, /nats-unreachable/);
+  await run('context', 'remove', 'b');
+  t.deepEqual(parseYaml(readFileSync(file, 'utf8')), {
+    version: 2,
+    current: null,
+    contexts: { a: { ...newer, label: 'A' } },
+  });
+  await run('context', 'add', 'a', '--replace', '--cluster', 'a', '--nats', nowhere);
+  t.is(readContexts(file).byName['a']?.problem, undefined);
+});
+
+test('a plan keeps the keys of a newer version', async (t) => {
+  const store = await makeStore('a', []);
+  const plan = firstPlan(['127.0.0.1', '127.0.0.2', '127.0.0.3']);
+  writePlan(store, { ...plan, restoreOn: 'ctrl1' });
+  const file = path.join(store.directory, 'plan.json');
+  const stored = { ...JSON.parse(readFileSync(file, 'utf8')), region: { name: 'eu' } };
+  stored.hosts[1].rack = 7;
+  writeFileSync(file, JSON.stringify(stored));
+  writePlan(store, { ...plan, hosts: plan.hosts.slice(1) });
+  const { restoreOn: _known, ...kept } = stored;
+  t.deepEqual(JSON.parse(readFileSync(file, 'utf8')), { ...kept, hosts: stored.hosts.slice(1) });
 });
