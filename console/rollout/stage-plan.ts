@@ -16,6 +16,7 @@ import {
   namesText,
 } from '../../messaging/rules/rollout/reports.js';
 import { type RouterEffect, routerEffects } from '../../messaging/rules/rollout/router-effects.js';
+import { inChange } from '../../messaging/rules/rollout/rule-health.js';
 import { countOf, withoutFinalAll } from '../../messaging/rules/rollout/stage-sizes.js';
 import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
 import { exposedTo, type RepeatedChange } from '../../messaging/rules/rollout-policy/failed-changes.js';
@@ -94,7 +95,11 @@ interface Placed {
  * that stage has; `too-large`
  */
 export function planStages(given: StageInput): StagePlan | null {
-  const input = { ...given, sizes: withoutFinalAll(given.sizes, given.after) };
+  const input = {
+    ...given,
+    routers: given.routers.map(inChange(() => given)),
+    sizes: withoutFinalAll(given.sizes, given.after),
+  };
   const placed = placeSteps(input);
   const withoutStages = input.policy ? '`--stages none --i-understand CLUSTER`' : '`--stages none`';
   const views = new Map(input.routers.map((view) => [view.id, view]));

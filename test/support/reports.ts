@@ -31,3 +31,13 @@ export function rejecting(given: Partial<ReportSummary['rejections'][number]>, p
   const rejection = { router: 'a', kind: 'config', id: 'web', name: 'web', reason: 'bad', ...given };
   return summaryOf({ rejected: 1, pending }, { rejections: [rejection] });
 }
+
+/** A clock on which each wait is over at once. */
+export const steppingClock = (time: { nowMs: number }) => ({
+  monotonicMs: () => time.nowMs,
+  after(delayMs: number, call: () => void) {
+    time.nowMs += delayMs;
+    call();
+    return () => {};
+  },
+});

@@ -39,6 +39,20 @@ export function routerEffects(
   return effects;
 }
 
+/** The config types that a router gains, loses, or gets new data of. */
+export function touchedTypesIn({
+  before,
+  after,
+}: Readonly<Record<'before' | 'after', readonly Entity[]>>): (router: string) => readonly string[] {
+  const was = dataByRouter(before);
+  const will = dataByRouter(after);
+  return (router) => {
+    const old = was.get(router);
+    const next = will.get(router);
+    return [...(old?.keys() ?? []), ...(next?.keys() ?? [])].filter((type) => old?.get(type) !== next?.get(type));
+  };
+}
+
 /** A config of which a router gets new data, with that data as canonical JSON. */
 export type NewData = Readonly<Record<'id' | 'type' | 'data', string>>;
 

@@ -81,6 +81,13 @@ export const appliedSchema = z.object({
   completeAfter: positionSchema.optional(),
   /** Absent if the router has no health check. */
   health: routerHealthSchema.optional(),
+  /** Of a program with several rules or handlers: those without a config. `health` includes them only if all are idle. */
+  idle: z
+    .array(
+      z.object({ types: z.array(entityIdSchema).max(configTypesReportedMax), health: routerHealthSchema.optional() }),
+    )
+    .max(configTypesReportedMax)
+    .optional(),
   /** The config types for which the program uses the staged data in `spec.next`. Only such routers get it early. */
   configTypes: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /** True if the program does nothing with configs of other types, so that those do not count as applied. */
@@ -97,6 +104,12 @@ export const appliedSchema = z.object({
   retries: z.int().min(0).optional(),
 });
 export type Applied = z.infer<typeof appliedSchema>;
+
+export function worstHealthOf(checks: readonly Pick<Applied, 'health'>[]): Pick<Applied, 'health'> {
+  const all = checks.flatMap(({ health }) => health ?? []);
+  const health = all.find(({ healthy }) => !healthy) ?? all[0];
+  return health === undefined ? {} : { health };
+}
 
 const rejectedEntity = {
   kind: entityKindSchema,

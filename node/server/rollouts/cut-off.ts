@@ -4,7 +4,7 @@ import { idsOf } from '../../../messaging/rules/rollout-policy/admission.js';
 import { isPaused, type RolloutPlan, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 
-type Watched = StagedRollout['onlineAtStart'];
+export type Watched = StagedRollout['onlineAtStart'];
 type Report = Pick<Progress, 'id' | 'presence' | 'isSilent'>;
 type TimedReport = Report & Pick<Progress, 'heardAt' | 'keepaliveMs'>;
 
@@ -16,6 +16,11 @@ export function watchedAtStart(reports: readonly Report[]): Watched {
   const stride = Math.ceil(online.length / watchedMax);
   const routers = online.filter((_, at) => at % stride === 0).map(({ id }) => id);
   return { count: routers.length, routers };
+}
+
+/** Routers that do not answer before a stage cannot be cut off by it. */
+export function withoutAbsent(watched: Watched, absent: ReadonlySet<string>): Watched {
+  return watched && { count: watched.count - absent.size, routers: watched.routers.filter((id) => !absent.has(id)) };
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The leader's part of the rollout policy: it supplies what the rules need to know about the routers. */
 
+import { inChange } from '../../../messaging/rules/rollout/rule-health.js';
 import { countOf, parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
 import { admitRollout, isWellIn, type ProposedRollout } from '../../../messaging/rules/rollout-policy/admission.js';
 import { allowanceRefusal, isInService } from '../../../messaging/rules/rollout-policy/allowance.js';
@@ -129,7 +130,9 @@ export class PolicyGuard {
     const remembered = { failures, repeats: repeated && failedChangeSchema.parse(repeated) };
     if (policy === null) return remembered;
     if (isOverridden) return { ...remembered, overridesPolicy: true };
-    const reports = new Map([...this.#deps.reports().progress()].map(({ id, applied }) => [id, applied]));
+    const reports = new Map(
+      [...this.#deps.reports().progress()].map(inChange(() => change)).map(({ id, applied }) => [id, applied]),
+    );
     const fleet = {
       model: change.before,
       isOnline: this.#isOnline,

@@ -2,6 +2,8 @@
 
 import { cutOffText, failureText, timeoutText } from '../../../messaging/rules/rollout/report-verdict.js';
 import { healthReasonOf, lossOf } from '../../../messaging/rules/rollout/reports.js';
+import { type InChange, inChange } from '../../../messaging/rules/rollout/rule-health.js';
+import { boundedCache, cached } from '../../../messaging/util/caches.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/wire/position.js';
 import {
   type ReportSummary,
@@ -14,11 +16,11 @@ import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
 import type { ModelStore } from '../../model/index.js';
 import { lastChangeOf } from '../../model/transition.js';
-import type { RouterReports } from '../routers/index.js';
+import type { Progress, RouterReports } from '../routers/index.js';
 import { backgroundIn } from './background.js';
 import { isCutOff } from './cut-off.js';
 import type { JudgedStage } from './next-step.js';
-import { type Participants, participantsOf, type Stage } from './participants.js';
+import { originalsIn, type Participants, participantsOf, type Stage } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
 import { returnStateOf } from './replacement.js';
 import { type Outcome, type ReportCounter, summaryOf } from './report-counter.js';
@@ -30,12 +32,13 @@ export interface JudgeContext {
   readonly replica: Replica;
   readonly reports: RouterReports;
   readonly counter: ReportCounter;
-  readonly policy: Pick<PolicyGuard, 'hasJustChanged'>;
+  readonly policy: Pick<PolicyGuard, 'hasJustChanged' | 'changeOf'>;
 }
 
 export class StageJudge {
   readonly #storage: { readonly model: ModelStore };
   readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #inChange = boundedCache<string, InChange>(1);
   #watch: StageWatch | undefined;
   /** Read once for each change of the model or of the stage. */
   #participants: { readonly key: string; readonly value: Participants } | undefined;
@@ -62,6 +65,15 @@ export class StageJudge {
     if (this.#watch !== undefined) this.#watch.askedAtMs = this.#clock.monotonicMs();
   }
 
+  /** The reports of all routers, with the health that counts for this rollout. */
+  reportsOn({ reports, policy }: JudgeContext, rollout: StagedRollout, plan: RolloutPlan): readonly Progress[] {
+    const read = () => policy.changeOf(plan, originalsIn({ rollout, plan, model: this.#storage.model }));
+    return Array.from(
+      reports.progress(),
+      cached<string, InChange>(this.#inChange, rollout.id, () => inChange(read)),
+    );
+  }
+
   /** @param drives whether the caller keeps the bake time running */
   async judge(leading: JudgeContext, rollout: StagedRollout, plan: RolloutPlan, drives: boolean): Promise<JudgedStage> {
     const { reports, counter, policy } = leading;
@@ -78,7 +90,7 @@ export class StageJudge {
       position,
       verdictOf,
       nowMs,
-      reports: new Map(Array.from(reports.progress(), (each) => [each.id, each])),
+      reports: new Map(this.reportsOn(leading, rollout, plan).map((each) => [each.id, each])),
       mayBeOnline: (id) => reports.presence.mayBeOnline(id),
     });
     if (drives)

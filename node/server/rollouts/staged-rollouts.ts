@@ -34,12 +34,19 @@ import { readBarrier, requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import { isGateRaised, type ModelStore, policyOf, writerOf } from '../../model/index.js';
 import type { EventPublisher } from '../publish/events.js';
-import { pauseStartOf, watchedAfterPause, watchedByReplacement } from './cut-off.js';
+import {
+  pauseStartOf,
+  type Watched,
+  watchedAfterPause,
+  watchedAtStart,
+  watchedByReplacement,
+  withoutAbsent,
+} from './cut-off.js';
 import { hasStalled, type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
 import { earlyWith, newcomersIn, participantsOf, type Stage } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
 import { allowsReturn, failuresOfStalled, laterHoldersIn, replacementOf } from './replacement.js';
-import { RollCall } from './roll-call.js';
+import { absentAmong, RollCall } from './roll-call.js';
 import { RolloutStore } from './rollout-store.js';
 import { conditionsWith } from './router-state.js';
 import { type JudgeContext, StageJudge } from './stage-judge.js';
@@ -160,11 +167,7 @@ export class StagedRollouts {
           drivers,
           drive: drive ?? kept,
           ...((isPaused(rollout) || !this.#isDriven(rollout)) && {
-            onlineAtStart: watchedAfterPause(
-              rollout.onlineAtStart,
-              [...leading.reports.progress()],
-              await this.#pausedSinceMs(rollout),
-            ),
+            onlineAtStart: await this.#watchedOnResume(leading, rollout),
           }),
           halted: undefined,
           failedOn: undefined,
@@ -423,13 +426,17 @@ export class StagedRollouts {
 
   async #writeThrough(leading: LeaderContext, given: StagedRollout, stage: number): Promise<StagedRollout> {
     let rollout = given;
+    const isFirst = rollout.stage === 0 && stage > 0 && rollout.drivers !== undefined;
+    const onlineAtStart =
+      rollout.onlineAtStart ??
+      (isFirst ? await this.#answering(leading, watchedAtStart([...leading.reports.progress()])) : undefined);
     this.#judge.restart(leading, { ...rollout, stage });
     if (stage > rollout.stage) {
       const added = this.#store.planOf(rollout).stages.slice(rollout.stage, stage).flat();
       rollout = await this.#store.update(leading, rollout, {
         stage,
         returning: undefined,
-        ...this.#conditionsWith(leading, rollout, added),
+        ...this.#conditionsWith(leading, { ...rollout, onlineAtStart }, added),
       });
     }
     if (rollout.written === stage) return rollout;
@@ -441,10 +448,25 @@ export class StagedRollouts {
     });
   }
 
-  #conditionsWith({ reports }: LeaderContext, rollout: StagedRollout, joining: readonly string[]) {
-    const planned = this.#store.planOf(rollout).stages.flat();
+  async #answering({ reports }: LeaderContext, watched: Watched): Promise<Watched> {
+    return withoutAbsent(watched, await absentAmong(watched?.routers ?? [], reports, this.#clock));
+  }
+
+  /** Only a paused rollout has had its bake time. Any other may itself be the reason why routers do not answer. */
+  async #watchedOnResume(leading: LeaderContext, rollout: StagedRollout): Promise<Watched> {
+    const watched = watchedAfterPause(
+      rollout.onlineAtStart,
+      [...leading.reports.progress()],
+      await this.#pausedSinceMs(rollout),
+    );
+    return isPaused(rollout) ? this.#answering(leading, watched) : watched;
+  }
+
+  #conditionsWith(leading: LeaderContext, rollout: StagedRollout, joining: readonly string[]) {
+    const plan = this.#store.planOf(rollout);
+    const planned = plan.stages.flat();
     const exposed = rollout.stage <= 1 && !rollout.passed ? exposedTo(rollout.repeats) : [];
-    return conditionsWith(rollout, { planned, joining }, [...reports.progress()], exposed);
+    return conditionsWith(rollout, { planned, joining }, this.#judge.reportsOn(leading, rollout, plan), exposed);
   }
 
   async #judged(leading: LeaderContext, rollout: StagedRollout, drives: boolean): Promise<JudgedStage | null> {

@@ -124,6 +124,10 @@ export class RouterReports {
     return asked;
   }
 
+  answersPrompts(router: string): boolean {
+    return this.#options.presence.protocolOf(router) >= promptedHeartbeatSince;
+  }
+
   /** A hello also fetches what a router has missed. A heartbeat is cheaper, but older routers cannot be asked for one. */
   prompt(routers: readonly string[], wanted: 'hello' | 'heartbeat' = 'hello'): void {
     const position = wanted === 'heartbeat' ? this.#options.standing().model : null;
@@ -133,7 +137,7 @@ export class RouterReports {
     for (const router of routers.filter((each) => !this.#promptedAtMs.has(each)).slice(0, promptsAtOnceMax)) {
       this.#promptedAtMs.set(router, nowMs);
       this.#options.presence.ask(router, 'sent');
-      if (position !== null && this.#options.presence.protocolOf(router) >= promptedHeartbeatSince)
+      if (position !== null && this.answersPrompts(router))
         this.#options.tell(router, { v: protocolVersion, what: 'current', position, prompt: true });
       else this.#options.nudge(router, 'an operator is waiting for the report of this router');
     }

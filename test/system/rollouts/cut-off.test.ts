@@ -1,4 +1,5 @@
 /** Which routers a rollout watches for silence. Each letter is a router. */
+
 import test from 'ava';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import {
@@ -7,7 +8,8 @@ import {
   watchedAtStart,
   watchedByReplacement,
 } from '../../../node/server/rollouts/cut-off.js';
-import { firstStage } from '../../support/reports.js';
+import { absentAmong } from '../../../node/server/rollouts/roll-call.js';
+import { firstStage, steppingClock } from '../../support/reports.js';
 
 const activeAtMs = 5_000;
 const soonMs = activeAtMs + firstStage.bakeMs - 1;
@@ -78,4 +80,35 @@ for (const [title, given, silent, lostAtMs, awaits] of replacements)
       pauseStartOf(rollout, activeAtMs),
     );
     t.deepEqual(watched, awaits ? onlineAtStart : undefined);
+  });
+
+const never = Infinity;
+for (const [title, answersAtMs, absent, waitedMs] of [
+  ['a fleet that answers is not kept waiting', { a: 5, b: 20 }, [], 20],
+  ['a dead router is absent', { a: 10, b: never }, ['b'], 2_010],
+  ['a router that cannot be asked is neither absent nor awaited', { old: never }, [], 0],
+  ['slow answers extend the wait, up to a limit', { a: 1_900, b: 3_800, c: 5_700 }, ['c'], 5_000],
+] as const)
+  test(`roll call: ${title}`, async (t) => {
+    const time = { nowMs: 0 };
+    const asked = new Set<string>();
+    const progress = (isWanted = (_id: string) => true) =>
+      Object.entries(answersAtMs)
+        .filter(([id]) => isWanted(id))
+        .map(([id, atMs]) => ({
+          id,
+          presence: 'online' as const,
+          position: null,
+          ended: [],
+          heardAt: asked.has(id) && atMs <= time.nowMs ? atMs : -1,
+        }));
+    const prompt = (ids: readonly string[]) => {
+      for (const id of ids) asked.add(id);
+    };
+    const found = await absentAmong(
+      Object.keys(answersAtMs),
+      { progress, prompt, answersPrompts: (id) => id !== 'old' },
+      steppingClock(time),
+    );
+    t.deepEqual([[...found], time.nowMs], [absent, waitedMs]);
   });

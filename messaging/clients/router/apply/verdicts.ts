@@ -160,6 +160,7 @@ function mergeTwo(one: Applied, other: Applied): Applied {
     ...(replaced.length > 0 && { replaced }),
     ...(one.completeAfter &&
       other.completeAfter && { completeAfter: [one.completeAfter, other.completeAfter, ...dropped].reduce(later) }),
+    ...(one.idle && { idle: one.idle }),
     ...(one.notServing && { notServing: one.notServing }),
     ...(one.configTypes && { configTypes: one.configTypes }),
     ...((one.health ?? other.health) && { health: health ?? other.health }),

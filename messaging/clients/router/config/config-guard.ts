@@ -46,6 +46,12 @@ export class ConfigGuard {
     return reportedHealth(this.#state);
   }
 
+  /** Whether the program runs without a config, so that its health says nothing about one. */
+  get isIdle(): boolean {
+    const { restore, running, health } = this.#state;
+    return restore.error === undefined && (running ? running.data === null : health === undefined);
+  }
+
   get drift(): readonly string[] {
     return this.#drift;
   }

@@ -2,6 +2,7 @@
  * Runs the handlers of `onConfig`: connects each with the model, the file and the report. All types share one loop, so
  * only one change is tried at a time, and a loss of health, of contact or of the process has one suspect.
  */
+
 import { QuorateError, validate } from '../../../wire/errors.js';
 import type { Position } from '../../../wire/position.js';
 import { entityIdSchema } from '../../../wire/schemas/model.js';
@@ -18,6 +19,7 @@ import { type ConfigHandler, HandlerCalls } from './config-handler.js';
 import { ConfigStore, type ConfigStoreOptions } from './config-store.js';
 import { ConfigVersions } from './config-versions.js';
 import type { ConfigTypes } from './effective-config.js';
+import { healthOfRules } from './rule-health.js';
 
 export interface ConfigRunnerOptions extends ConfigStoreOptions {
   readonly model: ModelView;
@@ -97,12 +99,7 @@ export class ConfigRunner {
 
   /** Undefined if there is no handler. */
   report(): Applied | undefined {
-    const merged = mergeReports(
-      [...this.#handled.values()].map(({ versions, guard }) => ({
-        ...versions.report(),
-        ...(guard?.health && { health: guard.health }),
-      })),
-    );
+    const merged = mergeReports([...this.#handled.values()].map(({ versions }) => versions.report()));
     if (merged === undefined) return undefined;
     const all = [...this.#handled];
     const shortened = (paths: readonly string[]) => paths.slice(0, driftReportedMax).map(reasonOf);
@@ -112,12 +109,20 @@ export class ConfigRunner {
     const unchanged = all.flatMap(([, { calls }]) => calls.rendering?.unchanged ?? []);
     const notServing = all.flatMap(([types, { guard }]) => (guard?.hasLostConfig === true ? types : []));
     const isAgent = all.some(([, { calls }]) => calls.rendering);
+    const checked = healthOfRules(
+      all.map(([types, { guard }]) => ({
+        types: [types].flat(),
+        health: guard?.health,
+        isIdle: guard?.isIdle ?? true,
+      })),
+    );
     return {
       ...merged,
+      ...checked,
       configTypes: [...this.#handled.keys()].flat(),
       // Any other program may read further configs with `config()`.
       ...(isAgent && { ignoresOtherTypes: true }),
-      ...(isAgent && merged.health?.healthy === false && { retries: this.#retries.done }),
+      ...(isAgent && checked.health?.healthy === false && { retries: this.#retries.done }),
       ...(unchanged.length > 0 && { unchanged }),
       ...(drift.length > 0 && { drift }),
       ...(editsKeptIn.length > 0 && { editsKeptIn }),

@@ -1,17 +1,20 @@
 /** Plays rollouts on a noisy fleet. The planner, the record's conditions, the judge and the choice of steps are real. */
+
 import { planWithinPolicy } from '../../../../console/rollout/policy.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { toleratedAmong } from '../../../../messaging/rules/rollout-policy/settings.js';
 import type { RolloutPlan, StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import type { RouterVerdict } from '../../../../node/server/rollouts/command-changes.js';
+import { type Watched, watchedAtStart, withoutAbsent } from '../../../../node/server/rollouts/cut-off.js';
 import { nextStep, type RolloutStep } from '../../../../node/server/rollouts/next-step.js';
 import { earlyWith, participantsOf, type Stage, withCanaries } from '../../../../node/server/rollouts/participants.js';
+import { absentAmong } from '../../../../node/server/rollouts/roll-call.js';
 import { conditionsWith } from '../../../../node/server/rollouts/router-state.js';
 import { judgeStage } from '../../../../node/server/rollouts/stage-judge.js';
 import { StageWatch } from '../../../../node/server/rollouts/stage-watch.js';
 import type { Progress } from '../../../../node/server/routers/index.js';
 import { seededRandom } from '../../../support/random.js';
-import { firstStage, written } from '../../../support/reports.js';
+import { firstStage, steppingClock, written } from '../../../support/reports.js';
 import { able, changeOf, config, router } from '../../../system/rollouts/plan-fixtures.js';
 import { type Effect, NoisyFleet } from './noisy-fleet.js';
 
@@ -33,13 +36,15 @@ interface Setup extends Omit<Stage, 'rollout'> {
 }
 
 /** `of` leaves out the changes whose harm never exceeds the tolerance. */
-export function rateOf(
+export async function rateOf(
   scenario: Scenario,
   effect: Effect,
   seeds: number,
-): { readonly right: number; readonly of: number } {
+): Promise<{ readonly right: number; readonly of: number }> {
   const setup = setUp(scenario);
-  const outcomes = Array.from({ length: seeds }, (_, seed) => isDecidedRightly(setup, effect, seed + 1));
+  const outcomes = await Promise.all(
+    Array.from({ length: seeds }, (_, seed) => isDecidedRightly(setup, effect, seed + 1)),
+  );
   return { right: outcomes.filter(Boolean).length, of: outcomes.filter((each) => each !== undefined).length };
 }
 
@@ -68,9 +73,14 @@ function setUp({ routers, sites, policy: { stages, tolerate } }: Scenario): Setu
 }
 
 /** Harm must stop the first stage in which it exceeds the tolerance, and indirect harm the one after it. */
-function isDecidedRightly(setup: Setup, effect: Effect, seed: number): boolean | undefined {
+async function isDecidedRightly(setup: Setup, effect: Effect, seed: number): Promise<boolean | undefined> {
   const fleet = new NoisyFleet(setup.ids, effect, setup.plan.stages.length * bakeMs, seededRandom(seed));
-  const { stoppedIn, plan } = play(setup, fleet);
+  const planned = new Set(setup.plan.stages.flat());
+  fleet.addEarlierTrouble(
+    setup.ids.filter((id) => !planned.has(id)),
+    seededRandom(seed + 1_000_000),
+  );
+  const { stoppedIn, plan } = await play(setup, fleet);
   if (effect === 'harmless') return stoppedIn === undefined;
   if (effect === 'indirect') return stoppedIn !== undefined && stoppedIn <= 2;
   const exceededAt = plan.stages.findIndex((_, at) => {
@@ -80,7 +90,20 @@ function isDecidedRightly(setup: Setup, effect: Effect, seed: number): boolean |
   return exceededAt === -1 ? undefined : stoppedIn !== undefined && stoppedIn <= exceededAt + 1;
 }
 
-function play(setup: Setup, fleet: NoisyFleet): { readonly stoppedIn: number | undefined; readonly plan: RolloutPlan } {
+async function callSample(fleet: NoisyFleet, time: { nowMs: number }): Promise<Watched> {
+  const watched = watchedAtStart(fleet.reports(time.nowMs));
+  const absent = await absentAmong(
+    watched?.routers ?? [],
+    { progress: (isWanted) => fleet.reports(time.nowMs, isWanted), prompt: () => {}, answersPrompts: () => true },
+    steppingClock(time),
+  );
+  return withoutAbsent(watched, absent);
+}
+
+async function play(
+  setup: Setup,
+  fleet: NoisyFleet,
+): Promise<{ readonly stoppedIn: number | undefined; readonly plan: RolloutPlan }> {
   const time = { nowMs: 0 };
   let { plan } = setup;
   let rollout: StagedRollout = {
@@ -89,6 +112,7 @@ function play(setup: Setup, fleet: NoisyFleet): { readonly stoppedIn: number | u
     stages: plan.stages.map(({ length }) => length),
     bakeMs,
     tolerate: setup.tolerate,
+    onlineAtStart: await callSample(fleet, time),
     drivers: ['ann'],
     drive: { timeoutMs },
     reservation: { limit: plan.stages[0]?.length ?? 1, canaries: [], stopped: [] },

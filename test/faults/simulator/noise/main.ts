@@ -23,8 +23,10 @@ const printRow = (cells: readonly unknown[]): void => void process.stdout.write(
 printRow(['routers', 'changed', 'harmless completes', 'direct harm stops', 'indirect harm stops']);
 for (const routers of options.routers.split(',').map(Number))
   for (const sites of [1, 10, routers]) {
-    const rates = (['harmless', 'direct', 'indirect'] as const).map((effect) =>
-      rateOf({ routers, sites, policy: options }, effect, Number(options.seeds)),
+    const rates = await Promise.all(
+      (['harmless', 'direct', 'indirect'] as const).map((effect) =>
+        rateOf({ routers, sites, policy: options }, effect, Number(options.seeds)),
+      ),
     );
     printRow([routers, sites, ...rates.map(({ right, of }) => `${right} of ${of}`)]);
   }

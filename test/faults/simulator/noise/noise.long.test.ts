@@ -10,11 +10,11 @@ test('the measured policy is that of the guide', (t) => {
 });
 
 for (const sites of [1, 200])
-  test(`in a noisy fleet of 200, harmless changes of ${sites} complete, and harmful ones stop`, (t) => {
+  test(`in a noisy fleet of 200, harmless changes of ${sites} complete, and harmful ones stop`, async (t) => {
     const scenario = { routers: 200, sites, policy };
-    t.true(rateOf(scenario, 'harmless', 40).right >= 38);
+    t.true((await rateOf(scenario, 'harmless', 40)).right >= 38);
     for (const effect of ['direct', 'indirect'] as const) {
-      const { right, of } = rateOf(scenario, effect, 40);
+      const { right, of } = await rateOf(scenario, effect, 40);
       t.true(of > 10 && right === of, `${effect}: ${right} of ${of}`);
     }
   });

@@ -1,4 +1,6 @@
 /** Routers that are only their reports, so that a thousand can be simulated hundreds of times. */
+
+import { healthOfRules } from '../../../../messaging/clients/router/config/rule-health.js';
 import type { Applied } from '../../../../messaging/wire/schemas/rollout.js';
 import type { Progress } from '../../../../node/server/routers/index.js';
 import type { Random } from '../../../support/random.js';
@@ -12,6 +14,9 @@ interface Fault {
 }
 
 const troubleChance = 0.01;
+/** The chance of a whole fleet for a recent loss, and for a rule whose program is switched off. */
+const fleetTroubleChance = 0.1;
+const silenceShowsMs = 15_000;
 const rejection = { kind: 'config', id: 'web', version: 2, reason: 'bad', final: true };
 const well: Applied = {
   position: written,
@@ -23,6 +28,15 @@ const well: Applied = {
 const ill: Applied = { ...well, health: { healthy: false } };
 const rejecting: Applied = { ...well, rejected: [rejection], rejectedCount: 1 };
 
+const withIdleRule = (applied: Applied): Applied => ({
+  ...applied,
+  configTypes: ['web.v1', 'vpn.v1'],
+  ...healthOfRules([
+    { types: ['web.v1'], health: applied.health, isIdle: false },
+    { types: ['vpn.v1'], health: { healthy: false }, isIdle: true },
+  ]),
+});
+
 export class NoisyFleet {
   /** The routers that were well when they got the change, and that it harms. */
   readonly harmed = new Set<string>();
@@ -32,6 +46,8 @@ export class NoisyFleet {
   readonly #harm: { readonly kind: Fault['kind']; readonly share: number };
   readonly #faults = new Map<string, Fault>();
   readonly #sessions = new Map<string, Progress['ended']>();
+  readonly #dead = new Set<string>();
+  #applied = { well, ill, rejecting };
   #hasBegun = false;
 
   /** A router's own trouble begins at a random time within `durationMs`, and lasts. */
@@ -50,20 +66,31 @@ export class NoisyFleet {
         : { kind: random.pick(['ill', 'offline', 'restarts', 'rejects'] as const), share: random.pick([1, 0.5, 0.2]) };
   }
 
+  /** @param outside the routers that the change does not concern; most of them may have died a moment ago */
+  addEarlierTrouble(outside: readonly string[], random: Random): void {
+    if (random.chance(fleetTroubleChance))
+      this.#applied = { well: withIdleRule(well), ill: withIdleRule(ill), rejecting: withIdleRule(rejecting) };
+    if (!random.chance(fleetTroubleChance)) return;
+    for (const id of outside.filter(() => random.chance(0.7))) {
+      this.#dead.add(id);
+      this.#faults.set(id, { kind: 'offline', atMs: silenceShowsMs });
+    }
+  }
+
   /** Direct harm hits a share of these routers. Indirect harm hits a share of all others, once the first has the change. */
   give(routers: readonly string[], nowMs: number): void {
     const others = this.#hasBegun ? [] : this.#ids.filter((id) => !routers.includes(id));
     const exposed = { harmless: [], direct: routers, indirect: others }[this.#effect];
     this.#hasBegun = true;
     for (const id of exposed.filter(() => this.#random.chance(this.#harm.share))) {
-      if (this.#faultOf(id, nowMs) !== undefined) continue;
+      if (this.#dead.has(id) || this.#faultOf(id, nowMs) !== undefined) continue;
       this.#faults.set(id, { kind: this.#harm.kind, atMs: nowMs + this.#random.between(1_000, 30_000) });
       this.harmed.add(id);
     }
   }
 
-  reports(nowMs: number): Progress[] {
-    return this.#ids.map((id) => {
+  reports(nowMs: number, isWanted = (_id: string) => true): Progress[] {
+    return this.#ids.filter(isWanted).map((id) => {
       const fault = this.#faultOf(id, nowMs);
       if ((fault === 'restarts' || fault === 'offline') && !this.#sessions.has(id)) {
         const cause = fault === 'offline' ? 'offline' : 'restarted';
@@ -72,11 +99,11 @@ export class NoisyFleet {
       return {
         id,
         position: written,
-        applied: fault === 'ill' ? ill : fault === 'rejects' ? rejecting : well,
+        applied: this.#applied[fault === 'ill' ? 'ill' : fault === 'rejects' ? 'rejecting' : 'well'],
         presence: fault === 'offline' ? 'offline' : 'online',
         isSilent: fault === 'offline',
         ended: this.#sessions.get(id) ?? [],
-        heardAt: nowMs,
+        heardAt: this.#dead.has(id) ? -1 : nowMs,
       };
     });
   }
