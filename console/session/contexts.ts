@@ -90,7 +90,10 @@ function contextOf(stored: Record<string, unknown>): Context {
   const { data, error } = contextSchema.safeParse(stored, plainWords);
   return error === undefined
     ? data
-    : { ...Object.fromEntries(Object.entries(stored).filter(isKnown)), problem: firstProblem(error, 'it') };
+    : {
+        ...Object.fromEntries(Object.entries(stored).filter(isKnown)),
+        problem: firstProblem(error, 'it').replace(/^it: /, 'it '),
+      };
 }
 
 /** @throws QuorateError `invalid-config`, because an unknown key may say where or how to connect */

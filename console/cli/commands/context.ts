@@ -179,7 +179,9 @@ const useCommand = defineCommand({
   settings: { yes: yesSetting },
   examples: { 'Use the staging cluster from now on': 'quorate context use staging' },
   async run(context, { name }) {
-    changeContexts(contextsPath(context.env), () => ({ ...known(context, name), current: name }));
+    const { byName } = changeContexts(contextsPath(context.env), () => ({ ...known(context, name), current: name }));
+    const problem = byName[name]?.problem;
+    if (problem !== undefined) context.out.warn(`this version cannot use the context ${name}: ${clean(problem)}`);
     context.out.result({ current: name }, () => `Context ${name} is in use.`);
     warnOfConfigFile(context, name);
   },

@@ -18,11 +18,6 @@ export function watchedAtStart(reports: readonly Report[]): Watched {
   return { count: routers.length, routers };
 }
 
-/** Routers that do not answer before a stage cannot be cut off by it. */
-export function withoutAbsent(watched: Watched, absent: ReadonlySet<string>): Watched {
-  return watched && { count: watched.count - absent.size, routers: watched.routers.filter((id) => !absent.has(id)) };
-}
-
 /**
  * A rollout can be paused or stand still all night, so the routers that have gone meanwhile are no longer watched.
  * @param sinceMs routers that were lost before this time stay watched, because the change may have cut them off

@@ -34,19 +34,13 @@ import { readBarrier, requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import { isGateRaised, type ModelStore, policyOf, writerOf } from '../../model/index.js';
 import type { EventPublisher } from '../publish/events.js';
-import {
-  pauseStartOf,
-  type Watched,
-  watchedAfterPause,
-  watchedAtStart,
-  watchedByReplacement,
-  withoutAbsent,
-} from './cut-off.js';
+import { Absentees } from './absentees.js';
+import { pauseStartOf, type Watched, watchedAfterPause, watchedAtStart, watchedByReplacement } from './cut-off.js';
 import { hasStalled, type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
 import { earlyWith, newcomersIn, participantsOf, type Stage } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
 import { allowsReturn, failuresOfStalled, laterHoldersIn, replacementOf } from './replacement.js';
-import { absentAmong, RollCall } from './roll-call.js';
+import { RollCall } from './roll-call.js';
 import { RolloutStore } from './rollout-store.js';
 import { conditionsWith } from './router-state.js';
 import { type JudgeContext, StageJudge } from './stage-judge.js';
@@ -76,6 +70,7 @@ export class StagedRollouts {
   readonly #clock: Clock;
   readonly #judge: StageJudge;
   readonly #rollCall = new RollCall();
+  readonly #absentees = boundedCache<string, Absentees>(1);
   readonly #failures = boundedCache<string, FailedChange[]>(1);
   /** When this leader first saw the current rollout. */
   #seen = { key: '', atMs: 0 };
@@ -175,6 +170,7 @@ export class StagedRollouts {
       }
       const isLeftToLeader = drive !== undefined && rollout.drive !== undefined && rollout.stage === 0;
       if (isLeftToLeader && isReturning(rollout)) return rollout;
+      rollout = await this.#withWatched(leading, rollout);
       if (isLeftToLeader && this.#awaitsRollCall(leading, rollout, { type: 'write', stage })) return rollout;
       return stage < rollout.stage ? rollout : this.#writeThrough(leading, rollout, stage);
     });
@@ -224,7 +220,11 @@ export class StagedRollouts {
     if (rollout === undefined || !isUnfinished(rollout)) return;
     const leading = leadingAs(rollout.endedBy ?? rollout.drivers?.[0] ?? rollout.startedBy);
     this.#undrivenMs(leading, rollout);
-    if (needsNoClient(rollout)) await this.#inTurn(leading, () => this.#drive(leading, rollout.id));
+    if (!needsNoClient(rollout)) return;
+    await this.#inTurn(leading, async () => {
+      // A client may have resumed it meanwhile.
+      if (needsNoClient(this.#store.current() ?? rollout)) await this.#drive(leading, rollout.id);
+    });
   }
 
   /** The unfinished rollout, if another may replace it. */
@@ -263,6 +263,7 @@ export class StagedRollouts {
         if (failed === null) return null;
         rollout = await this.#endReturn(leading, rollout, failed);
       }
+      rollout = await this.#withWatched(leading, rollout);
       const judged = await this.#judged(leading, rollout, true);
       const step = nextStep(rollout, judged);
       if (step.type === 'wait') return judged;
@@ -303,7 +304,7 @@ export class StagedRollouts {
 
   #awaitsRollCall({ reports, replica }: LeaderContext, rollout: StagedRollout, step: RolloutStep): boolean {
     const key = [rollout.id, rollout.revision, replica.leadership().term].join(' ');
-    return !this.#rollCall.isComplete(key, this.#routersAddedBy(step, rollout), reports);
+    return !this.#rollCall.isComplete(key, this.#routersAddedBy(step, rollout), reports, this.#absenteesOf(rollout));
   }
 
   #routersAddedBy(step: RolloutStep, rollout: StagedRollout): readonly string[] {
@@ -426,17 +427,13 @@ export class StagedRollouts {
 
   async #writeThrough(leading: LeaderContext, given: StagedRollout, stage: number): Promise<StagedRollout> {
     let rollout = given;
-    const isFirst = rollout.stage === 0 && stage > 0 && rollout.drivers !== undefined;
-    const onlineAtStart =
-      rollout.onlineAtStart ??
-      (isFirst ? await this.#answering(leading, watchedAtStart([...leading.reports.progress()])) : undefined);
     this.#judge.restart(leading, { ...rollout, stage });
     if (stage > rollout.stage) {
       const added = this.#store.planOf(rollout).stages.slice(rollout.stage, stage).flat();
       rollout = await this.#store.update(leading, rollout, {
         stage,
         returning: undefined,
-        ...this.#conditionsWith(leading, { ...rollout, onlineAtStart }, added),
+        ...this.#conditionsWith(leading, rollout, added),
       });
     }
     if (rollout.written === stage) return rollout;
@@ -448,18 +445,27 @@ export class StagedRollouts {
     });
   }
 
-  async #answering({ reports }: LeaderContext, watched: Watched): Promise<Watched> {
-    return withoutAbsent(watched, await absentAmong(watched?.routers ?? [], reports, this.#clock));
+  #absenteesOf({ id }: StagedRollout): Absentees {
+    return cached(this.#absentees, id, () => new Absentees());
   }
 
-  /** Only a paused rollout has had its bake time. Any other may itself be the reason why routers do not answer. */
-  async #watchedOnResume(leading: LeaderContext, rollout: StagedRollout): Promise<Watched> {
-    const watched = watchedAfterPause(
-      rollout.onlineAtStart,
-      [...leading.reports.progress()],
-      await this.#pausedSinceMs(rollout),
-    );
-    return isPaused(rollout) ? this.#answering(leading, watched) : watched;
+  /** Chooses the watched routers before the first stage. Afterwards, adds those that have answered late. */
+  async #withWatched(leading: LeaderContext, rollout: StagedRollout): Promise<StagedRollout> {
+    if (rollout.state !== 'running' || rollout.drivers === undefined) return rollout;
+    const { reports } = leading;
+    const absentees = this.#absenteesOf(rollout);
+    const onlineAtStart =
+      rollout.stage === 0 && rollout.onlineAtStart === undefined
+        ? await absentees.call(watchedAtStart([...reports.progress()]), reports, this.#clock)
+        : absentees.withReturned(rollout.onlineAtStart, reports);
+    return onlineAtStart === rollout.onlineAtStart ? rollout : this.#store.update(leading, rollout, { onlineAtStart });
+  }
+
+  async #watchedOnResume({ reports }: LeaderContext, rollout: StagedRollout): Promise<Watched> {
+    const sinceMs = await this.#pausedSinceMs(rollout);
+    const absentees = this.#absenteesOf(rollout);
+    const watched = absentees.withReturned(rollout.onlineAtStart, reports);
+    return absentees.call(watchedAfterPause(watched, [...reports.progress()], sinceMs), reports, this.#clock, sinceMs);
   }
 
   #conditionsWith(leading: LeaderContext, rollout: StagedRollout, joining: readonly string[]) {

@@ -2,13 +2,14 @@
 
 import test from 'ava';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import { Absentees } from '../../../node/server/rollouts/absentees.js';
 import {
   pauseStartOf,
   watchedAfterPause,
   watchedAtStart,
   watchedByReplacement,
 } from '../../../node/server/rollouts/cut-off.js';
-import { absentAmong } from '../../../node/server/rollouts/roll-call.js';
+import { RollCall } from '../../../node/server/rollouts/roll-call.js';
 import { firstStage, steppingClock } from '../../support/reports.js';
 
 const activeAtMs = 5_000;
@@ -105,10 +106,16 @@ for (const [title, answersAtMs, absent, waitedMs] of [
     const prompt = (ids: readonly string[]) => {
       for (const id of ids) asked.add(id);
     };
-    const found = await absentAmong(
-      Object.keys(answersAtMs),
-      { progress, prompt, answersPrompts: (id) => id !== 'old' },
-      steppingClock(time),
-    );
-    t.deepEqual([[...found], time.nowMs], [absent, waitedMs]);
+    const presence = { ask: () => {} } as never;
+    const reports = { progress, prompt, presence, answersPrompts: (id: string) => id !== 'old' };
+    const routers = Object.keys(answersAtMs);
+    const all = { count: routers.length, routers };
+    const absentees = new Absentees();
+    t.deepEqual(await absentees.call(all, reports, steppingClock(time), 0), all, 'lost before the pause began');
+    const watched = await absentees.call(all, reports, steppingClock(time));
+    t.deepEqual([routers.filter((id) => !watched?.routers.includes(id)), time.nowMs], [absent, waitedMs]);
+    t.is(absentees.withReturned(watched, reports), watched);
+    t.is(new RollCall().isComplete('stage 1', routers, reports, absentees), absent.length === 0);
+    time.nowMs = never;
+    t.deepEqual(absentees.withReturned(watched, reports), all, 'a late answer');
   });

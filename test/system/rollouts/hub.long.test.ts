@@ -64,7 +64,7 @@ async function startHubFleet(t: ExecutionContext) {
     await online(1);
   };
   await quorate(`apply -f ${fleet(stable)} --wait`);
-  return { hub, quorate, routers, online, abandon, closeSites };
+  return { api, link, hub, quorate, routers, online, abandon, closeSites };
 }
 
 test('a hub that needs the change keeps it, and the advice brings the others back', async (t) => {
@@ -99,3 +99,26 @@ for (const [title, command] of [
     const { code, stdout, stderr } = await quorate(`${command} --wait-timeout 20s`);
     t.is(code, 0, stdout + stderr);
   });
+
+test('routers that died a moment ago fail no rollout, not even as its canary', async (t) => {
+  const { quorate, hub, link } = await startHubFleet(t);
+  hub.areSitesClosed = true;
+  link.cut();
+  const { code, stdout, stderr } = await quorate(
+    `apply -f ${fleet(81)} --stages @edge-2 --bake 1ms --wait-timeout 20s`,
+  );
+  t.deepEqual([code, hub.port], [0, 81], stdout + stderr);
+});
+
+test('routers that miss the call at the start are watched once they are heard', async (t) => {
+  const { api, quorate, hub, link, closeSites } = await startHubFleet(t);
+  link.cut();
+  const applying = quorate(`apply -f ${fleet(81)} --stages @edge-1 --bake 2m --wait-timeout 10s`);
+  const watched = async () => (await api.request('rollout.get', {})).rollout?.onlineAtStart?.count;
+  await eventually(async () => hub.port === 81 && (await watched()) === 3, {
+    what: 'three watched routers',
+    ...patience,
+  });
+  await closeSites();
+  t.regex((await applying).stdout, /most routers have fallen silent/);
+});

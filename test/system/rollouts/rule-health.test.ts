@@ -1,7 +1,7 @@
 /** Whose health counts on a router with rules for two programs. */
 
 import test from 'ava';
-import { healthOfRules, type RuleHealth } from '../../../messaging/clients/router/config/rule-health.js';
+import { healthOfRules, namingRule, type RuleHealth } from '../../../messaging/clients/router/config/rule-health.js';
 import { inChange, reportFor } from '../../../messaging/rules/rollout/rule-health.js';
 import { appliedSchema } from '../../../messaging/wire/schemas/rollout.js';
 import { config, router } from './plan-fixtures.js';
@@ -49,5 +49,14 @@ test('an idle rule counts only on the routers that gain or lose its config', (t)
   t.deepEqual(
     ['gains', 'loses', 'neither'].map((id) => judged({ id, applied }).applied.health?.healthy),
     [false, false, true],
+  );
+});
+
+test('a config that was taken back names its rule', (t) => {
+  const refused = { kind: 'config', id: 'a', version: 1, reason: 'bad' };
+  const { rejected } = namingRule({ ...reportOf(), rejected: [refused, { ...refused, reverted: true }] }, ['web']);
+  t.deepEqual(
+    rejected.map(({ reason }) => reason),
+    ['bad', 'web: bad'],
   );
 });

@@ -260,6 +260,7 @@ test.serial('an unknown key makes only its own context unusable, and outlasts ev
   const newer = { cluster: 'a', proxy: { port: 8080, tls: true }, password: 'secret' };
   writeFileSync(file, JSON.stringify({ version: 2, current: 'a', contexts: { a: newer } }));
   t.regex((await run('status')).stderr, /context a in .*proxy/s);
+  t.regex((await run('context', 'use', 'a')).stderr, /cannot use the context a: it has/);
   t.notRegex((await run('context', 'list', '--json')).stdout, /secret/);
   for (const command of [`add b --cluster b --nats ${nowhere}`, 'mark a --label A', 'use b'])
     t.like(await run('context', ...command.split(' ')), { code: 0 });

@@ -6,7 +6,7 @@ import type { OperationPlan, ProgressView, WorkflowParameters } from '../../../m
 import { planFrom } from '../../../node/workflows/engine/plan.js';
 import { recorded } from '../../../node/workflows/engine/record.js';
 import { all, healthy, join, remove, whole } from '../../core/workflows/check-cases.js';
-import { answerOf, healthyState, stateAfter } from './fixtures.js';
+import { alertEvent, answerOf, healthyState, stateAfter } from './fixtures.js';
 import { frameOf } from './frame.js';
 
 function firstScreen(plan: OperationPlan): string {
@@ -74,4 +74,13 @@ test('advice names the palette, unless the command needs a shell', (t) => {
     '`quorate verify`',
   ])
     t.is(consoleRemedy(remedy, ':', undefined), remedy);
+});
+
+test("a router's first start is no event of the overview", (t) => {
+  const overviewWith = (severity: 'info' | 'warning') => {
+    const event = { ...alertEvent('edge-1', 'no file', 0), severity, details: ['router.endpoints.fallback'] };
+    return frameOf(stateAfter(healthyState({ columns: 200, rows: 60 }), { type: 'events', events: [event] }));
+  };
+  t.notRegex(overviewWith('info'), /no file/);
+  t.regex(overviewWith('warning'), /no file/);
 });

@@ -46,9 +46,10 @@ export class ConfigGuard {
     return reportedHealth(this.#state);
   }
 
-  /** Whether the program runs without a config, so that its health says nothing about one. */
+  /** Whether the program runs without a config, or is meant to, so that its health says nothing about one. */
   get isIdle(): boolean {
-    const { restore, running, health } = this.#state;
+    const { restore, running, health, wanted, demand } = this.#state;
+    if (wanted?.data === null && demand !== 'kept') return true;
     return restore.error === undefined && (running ? running.data === null : health === undefined);
   }
 

@@ -19,7 +19,7 @@ import { type ConfigHandler, HandlerCalls } from './config-handler.js';
 import { ConfigStore, type ConfigStoreOptions } from './config-store.js';
 import { ConfigVersions } from './config-versions.js';
 import type { ConfigTypes } from './effective-config.js';
-import { healthOfRules } from './rule-health.js';
+import { healthOfRules, namingRule } from './rule-health.js';
 
 export interface ConfigRunnerOptions extends ConfigStoreOptions {
   readonly model: ModelView;
@@ -99,9 +99,13 @@ export class ConfigRunner {
 
   /** Undefined if there is no handler. */
   report(): Applied | undefined {
-    const merged = mergeReports([...this.#handled.values()].map(({ versions }) => versions.report()));
-    if (merged === undefined) return undefined;
     const all = [...this.#handled];
+    const merged = mergeReports(
+      all.map(([types, { versions }]) =>
+        all.length > 1 ? namingRule(versions.report(), [types].flat()) : versions.report(),
+      ),
+    );
+    if (merged === undefined) return undefined;
     const shortened = (paths: readonly string[]) => paths.slice(0, driftReportedMax).map(reasonOf);
     const drifted = [...this.#handled.values()].filter(({ guard }) => guard?.drift.length);
     const drift = shortened(drifted.flatMap(({ guard }) => guard?.drift ?? []));

@@ -16,6 +16,17 @@ export function healthOfRules(rules: readonly RuleHealth[]): Pick<Applied, 'heal
 
 function named({ types, health }: RuleHealth): NonNullable<Applied['idle']>[number] {
   if (health?.healthy !== false) return { types: [...types], ...(health && { health }) };
-  const reason = `${types.join(', ')}: ${health.reason ?? 'unhealthy'}`.slice(0, reasonCharactersMax).toWellFormed();
+  const reason = withTypes(types, health.reason ?? 'unhealthy');
   return { types: [...types], health: { healthy: false, reason } };
 }
+
+/** Also names the rule in the rejections that its health check has caused. */
+export function namingRule(report: Applied, types: readonly string[]): Applied {
+  const rejected = report.rejected.map((each) =>
+    each.reverted && each.step === undefined ? { ...each, reason: withTypes(types, each.reason) } : each,
+  );
+  return { ...report, rejected };
+}
+
+const withTypes = (types: readonly string[], reason: string): string =>
+  `${types.join(', ')}: ${reason}`.slice(0, reasonCharactersMax).toWellFormed();

@@ -4,11 +4,11 @@ import { planWithinPolicy } from '../../../../console/rollout/policy.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { toleratedAmong } from '../../../../messaging/rules/rollout-policy/settings.js';
 import type { RolloutPlan, StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
+import { Absentees } from '../../../../node/server/rollouts/absentees.js';
 import type { RouterVerdict } from '../../../../node/server/rollouts/command-changes.js';
-import { type Watched, watchedAtStart, withoutAbsent } from '../../../../node/server/rollouts/cut-off.js';
+import { type Watched, watchedAtStart } from '../../../../node/server/rollouts/cut-off.js';
 import { nextStep, type RolloutStep } from '../../../../node/server/rollouts/next-step.js';
 import { earlyWith, participantsOf, type Stage, withCanaries } from '../../../../node/server/rollouts/participants.js';
-import { absentAmong } from '../../../../node/server/rollouts/roll-call.js';
 import { conditionsWith } from '../../../../node/server/rollouts/router-state.js';
 import { judgeStage } from '../../../../node/server/rollouts/stage-judge.js';
 import { StageWatch } from '../../../../node/server/rollouts/stage-watch.js';
@@ -90,14 +90,17 @@ async function isDecidedRightly(setup: Setup, effect: Effect, seed: number): Pro
   return exceededAt === -1 ? undefined : stoppedIn !== undefined && stoppedIn <= exceededAt + 1;
 }
 
-async function callSample(fleet: NoisyFleet, time: { nowMs: number }): Promise<Watched> {
-  const watched = watchedAtStart(fleet.reports(time.nowMs));
-  const absent = await absentAmong(
-    watched?.routers ?? [],
-    { progress: (isWanted) => fleet.reports(time.nowMs, isWanted), prompt: () => {}, answersPrompts: () => true },
+function callSample(fleet: NoisyFleet, time: { nowMs: number }): Promise<Watched> {
+  return new Absentees().call(
+    watchedAtStart(fleet.reports(time.nowMs)),
+    {
+      progress: (isWanted) => fleet.reports(time.nowMs, isWanted),
+      prompt: () => {},
+      presence: { ask: () => {} },
+      answersPrompts: () => true,
+    },
     steppingClock(time),
   );
-  return withoutAbsent(watched, absent);
 }
 
 async function play(
