@@ -126,14 +126,14 @@ export const routersAffected: Check = {
   }),
 };
 
-/** Summarises the differences, for example `Changes 1 identity, 3 services; deletes 1 service`. */
+/** Summarises the differences, for example `It changes 1 identity, 3 services; deletes 1 service`. */
 function inWords(differences: readonly KindDifference[]): string {
   const part = (verb: string, of: 'added' | 'changed' | 'removed') => {
     const counts = differences.flatMap((each) => (each[of] === 0 ? [] : plural(each[of], each.kind)));
     return counts.length === 0 ? [] : `${verb} ${counts.join(', ')}`;
   };
-  const text = [part('restores', 'added'), part('changes', 'changed'), part('deletes', 'removed')].flat().join('; ');
-  return text.charAt(0).toUpperCase() + text.slice(1);
+  const text = [part('Restores', 'added'), part('changes', 'changed'), part('deletes', 'removed')].flat().join('; ');
+  return text.startsWith('Restores') ? text : `It ${text}`;
 }
 
 function answering(restore: RestoreFacts | null): readonly { readonly id: string; readonly answer: RestoreAnswer }[] {

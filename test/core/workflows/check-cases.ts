@@ -522,7 +522,7 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
           { ...each, added: 0, changed: 5, removed: 0 },
         ]),
       }),
-      /^Changes 5 services; deletes 1 identity;/,
+      /^It changes 5 services; deletes 1 identity;/,
     ],
     ['ok', restore, file({ ...healthyFile(), differences: [] }), /the same entities.*journal is cleared/],
   ],

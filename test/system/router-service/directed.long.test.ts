@@ -20,7 +20,7 @@ installRunningTime();
 
 const subjects = subjectsOf(clusterName);
 
-/** A router whose subscriptions can lose messages. */
+/** A router whose subscriptions can lose messages, apart from the answers in its inbox. */
 interface Site {
   readonly client: RouterClient;
   readonly wire: { readonly received: string[]; loses: (subject: string) => boolean };
@@ -35,6 +35,7 @@ async function siteOf(t: ExecutionContext, cluster: FakeCluster, id: string, kee
     connection.subscribe = (subject, given) =>
       subscribe(subject, {
         callback: (error, message) => {
+          if (subject.startsWith(`${options.inbox}.`)) return given?.callback?.(error, message);
           if (message.string().includes('"previousIndex"')) wire.received.push(subject);
           if (!wire.loses(subject)) given?.callback?.(error, message);
         },

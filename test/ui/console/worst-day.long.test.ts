@@ -21,7 +21,7 @@ import { command, confirm, consoleOn, verified, waitMs } from './operator.js';
     t.teardown(() => terminal.kill());
     await terminal.waitForText('3 of 3 voters', waitMs);
     await Promise.all([await cluster.leader(), follower].map((id) => cluster.kill(id)));
-    await terminal.waitForText(/quorate\s+recover\s+--nats/u, waitMs);
+    await terminal.waitForText(':recover', waitMs);
     await terminal.waitForText('NO QUORUM: 1 of 3 voters reachable', waitMs);
     await eventually(
       async () => (await cluster.api.request('status.get', {}, { node: survivor })).raft?.leader === null,
