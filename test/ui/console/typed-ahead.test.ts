@@ -153,3 +153,8 @@ test('a named target is taken, or refused for its own cause', (t) => {
   t.is(burst('rollback n9').view.flash?.sentence, 'n9 is unknown.');
   t.is(burst('join n2').view.flash?.sentence, 'n2 is a member already.');
 });
+
+test('a locked console refuses at once, also just after its start', (t) => {
+  const locked = { ...burst('lock'), startedAt: idle.now };
+  t.regex(stateAfter(locked, ...typing(':remove n3'), ...keys('enter')).view.flash?.sentence ?? '', /is locked/);
+});

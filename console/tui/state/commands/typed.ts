@@ -6,6 +6,7 @@
 import { listenMs } from '../../../../messaging/rules/health/limits.js';
 import { membersOf } from '../../../../messaging/rules/health/members.js';
 import type { Action } from '../../key-bindings.js';
+import { withheldBy } from '../actions/offers.js';
 import { isRolloutTab } from '../actions/stages.js';
 import { snapshotsCompleteness, withOutdatedSnapshots } from '../data/snapshots.js';
 import { flashed, goTo } from '../input/navigation.js';
@@ -31,7 +32,7 @@ function sourceOf(state: State, query: string, best: Command | undefined): Sourc
   const needsFiles = fileVerbs.some((each) => each === verb) && !isLocalPath(operand);
   const isInDoubt =
     lacksTarget(best) ||
-    (best?.changes && best.blocked !== null) ||
+    (best?.changes && best.blocked !== null && withheldBy(state) === null) ||
     (needsFiles && membersOf(state).some(({ silent }) => silent));
   if (isInDoubt && state.now - state.startedAt < listenMs) return { list: 'the controllers', state: 'pending' };
   if (needsFiles) return { list: 'the snapshots', ...snapshotsCompleteness(state) };
