@@ -10,6 +10,7 @@ import type { Session } from '../session/session.js';
 import { confirm } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, inTarget } from '../terminal/context.js';
 import { planLines } from '../terminal/operation-lines.js';
+import { withRouteAdvice } from './advice.js';
 import { confirmPlan, detached, followOperation, type OperationSettings } from './run.js';
 
 type ControlOptions = OperationSettings & { readonly id: string };
@@ -78,7 +79,11 @@ export async function confirmAndResume(
 ): Promise<ExitCode> {
   const { out, signal } = context;
   const { id } = await out.during('Asking the leader', getOperation(session.client, given.id));
-  const plan = await out.during('Running the checks', session.client.request('operation.plan-resume', { id }));
+  const asked = session.client.request('operation.plan-resume', { id });
+  const plan = await out.during(
+    'Running the checks',
+    asked.then((found) => withRouteAdvice(session, given.cluster, found)),
+  );
   const mayRun = plan.mayRun ? resumptionSentences[plan.how] : 'It cannot continue; nothing was changed.';
   if (given.dryRun) {
     out.result(plan, () => [...planLines(out, plan, inTarget(context), given), mayRun]);

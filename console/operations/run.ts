@@ -32,6 +32,7 @@ import { type CommandContext, type ExitCode, followUp, inTarget } from '../termi
 import { planLines } from '../terminal/operation-lines.js';
 import { refusal } from '../terminal/refusal.js';
 import { StepPrinter } from '../terminal/step-printer.js';
+import { withRouteAdvice } from './advice.js';
 import { listSnapshots } from './snapshots.js';
 
 export interface OperationSettings extends ClientSettings, CheckFlags {
@@ -65,7 +66,10 @@ export async function runOperation(
     refuseUnconfirmed(given, parameters);
     const timeoutMs = parameters.workflow === 'restore' ? Math.max(given.timeoutMs, countingMaxMs) : given.timeoutMs;
     const asked = session.client.request('operation.plan', parameters, { timeoutMs, signal });
-    const plan = await out.during('Running the checks', asked);
+    const plan = await out.during(
+      'Running the checks',
+      asked.then((found) => withRouteAdvice(session, given.cluster, found)),
+    );
     if (given.dryRun) {
       out.result(plan, () => [
         ...planLines(out, plan, inTarget(context), given),

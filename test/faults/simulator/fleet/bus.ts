@@ -7,6 +7,7 @@
 import { EventEmitter, on } from 'node:events';
 import { type NatsConnection, NatsEvents } from '../../../../messaging/nats/connection.js';
 import type { Random } from '../../../support/random.js';
+import { Interests, matches } from './interests.js';
 import { Routes } from './routes.js';
 import type { SimulatedProcess, VirtualTime } from './virtual-time.js';
 
@@ -50,7 +51,7 @@ export interface BusConnectionOptions {
 const delayMaxMs = 2;
 
 export class Bus {
-  readonly interests = new Set<Interest>();
+  readonly interests = new Interests<Interest>();
   readonly routes = new Routes();
   readonly time: VirtualTime;
   readonly random: Random;
@@ -69,26 +70,15 @@ export class Bus {
   /** Delivers a message to its subscribers. Returns whether there were any. */
   route(from: BusConnection, subject: string, data: Uint8Array, reply: string | undefined): boolean {
     if (this.loses?.(subject) === true) return true;
-    const tokens = subject.split('.');
-    const matching: Interest[] = [];
     const faultTo = ({ connection }: Interest) => this.routes.faultBetween(from.server, connection.server);
-    for (const each of this.interests)
-      if (matches(each.pattern, tokens) && each.connection.hears(from) && faultTo(each) !== 'closed')
-        matching.push(each);
+    const matching = this.interests
+      .matching(subject)
+      .filter((each) => each.connection.hears(from) && faultTo(each) !== 'closed');
     for (const [queue, group] of Map.groupBy(matching, (each) => each.queue))
       for (const each of queue === undefined ? group : [this.random.pick(group)])
         if (faultTo(each) === undefined) each.connection.deliver(each, subject, data, reply);
     return matching.length > 0;
   }
-}
-
-function matches(pattern: readonly string[], tokens: readonly string[]): boolean {
-  for (let place = 0; place < pattern.length; place += 1) {
-    const wanted = pattern[place];
-    if (wanted === '>') return tokens.length > place;
-    if (wanted !== '*' && wanted !== tokens[place]) return false;
-  }
-  return pattern.length === tokens.length;
 }
 
 const failure = (name: string): Error => Object.assign(new Error(name), { name });
