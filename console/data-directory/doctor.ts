@@ -35,9 +35,14 @@ export async function examineStopped(
 
   const subject = wrong.some((finding) => ofHost.includes(finding)) ? 'this host' : directory;
   const hasLostWrites = findings.some(({ check }) => check === 'lost-writes' || check === 'newer-snapshot');
-  const withoutFailures = hasLostWrites
-    ? `${out.style('warn', '▲')} ${directory} can start, but has lost writes`
-    : `${out.style('good', '✔')} ${directory}: nothing is wrong`;
+  const isReadOnly = findings.some(({ check }) => check === 'read-only');
+  const doubt = isReadOnly
+    ? `is on a read-only disk, and ${hasLostWrites ? 'has lost writes' : 'is undamaged'}`
+    : 'can start, but has lost writes';
+  const withoutFailures =
+    hasLostWrites || isReadOnly
+      ? `${out.style('warn', '▲')} ${directory} ${doubt}`
+      : `${out.style('good', '✔')} ${directory}: nothing is wrong`;
   const verdict =
     wrong.length === 0
       ? withoutFailures

@@ -22,6 +22,8 @@ export interface Change {
   readonly isOfPath?: boolean;
   /** The unit that the change stops or restarts, if it is running. */
   readonly stops?: string;
+  /** A program that it runs, besides the `systemPrograms`. */
+  readonly needs?: string;
   apply(): void;
 }
 
@@ -47,7 +49,14 @@ export function userChanges({ user, home }: Pick<Service, 'user' | 'home'>): rea
   if (idOf('passwd', user) !== null) return [];
   const group = idOf('group', user) === null ? ['--user-group'] : ['--gid', user];
   const options = ['--system', ...group, '--no-create-home', '--home-dir', home, '--shell', '/usr/sbin/nologin'];
-  return [{ key: `user:${user}`, title: `create the user ${user}`, apply: () => run('useradd', ...options, user) }];
+  return [
+    {
+      key: `user:${user}`,
+      title: `create the user ${user}`,
+      needs: 'useradd',
+      apply: () => run('useradd', ...options, user),
+    },
+  ];
 }
 
 /**

@@ -1,26 +1,29 @@
 /** The checks that run before an installation. They change nothing on the host. */
 
-import { lookup } from 'node:dns/promises';
 import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import * as z from 'zod';
 import { readTextFile } from '../../messaging/files/text-file.js';
+import { hostOf } from '../../messaging/nats/address.js';
 import { isLoopback } from '../../messaging/nats/security.js';
 import { fail, ok } from '../../messaging/rules/operations/finding.js';
 import { serverVersionFindings } from '../../messaging/rules/operations/server-versions.js';
 import { shellOption } from '../../messaging/util/shell-word.js';
-import { parseOrUndefined } from '../../messaging/util/try-or.js';
+import { parseOrUndefined, tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { fileNames, hasLeafPortLines } from '../auth/nats-config.js';
 import { program } from '../package-paths.js';
+import { ipAddressesOf } from './addresses.js';
 import type { Bundle } from './bundle.js';
 import * as at from './layout.js';
 import { hostConfigPaths } from './layout.js';
-import { reachFindings } from './programs.js';
+import { oldHostFindings } from './move.js';
+import { programFindings, reachFindings, systemPrograms } from './programs.js';
 import { dataEntries } from './removal.js';
 import type { HostFile } from './services.js';
+import { greetingsAt } from './sightings.js';
 import { outputOf, unitState } from './system.js';
 
 /** Checks the prerequisites of all other checks: systemd, root privileges, and programs that a service can run. */
@@ -35,7 +38,7 @@ export function systemFindings(): readonly Finding[] {
     ];
   if (process.getuid?.() !== 0)
     return [fail('root', 'only root can install or remove a service', 'Run it again with sudo.')];
-  return [process.execPath, program].flatMap(reachFindings);
+  return [...[process.execPath, program].flatMap(reachFindings), ...programFindings(systemPrograms)];
 }
 
 export function natsProgramFindings(file: string | null, { natsFiles }: Bundle): readonly Finding[] {
@@ -60,16 +63,28 @@ export function natsProgramFindings(file: string | null, { natsFiles }: Bundle):
  * Checks that the bundle is for this host's address, because two hosts with the same bundle would be two controllers
  * with the same id.
  */
-export async function addressFinding({ address, id }: Bundle): Promise<Finding> {
+export async function addressFinding({ address, id }: Pick<Bundle, 'address' | 'id'>): Promise<Finding> {
   const own = Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map((each) => each.address));
-  const found = (await lookup(address, { all: true }).catch(() => [])).map((each) => each.address);
-  if (found.some((each) => own.includes(each) || isLoopback(each))) return ok('address', `this host is ${address}`);
+  const found = await ipAddressesOf(address);
+  if (found !== 'unknown' && found.some((each) => own.includes(each) || isLoopback(each)))
+    return ok('address', `this host is ${address}`);
   const has = own.filter((each) => !isLoopback(each) && !each.startsWith('fe80:')).join(', ') || 'no address';
   return fail(
     'address',
-    `the bundle of ${id} is for ${address}, ${found.length === 0 ? 'which cannot be resolved' : `and this host has ${has}`}`,
+    `the bundle of ${id} is for ${address}, ${found === 'unknown' ? 'which cannot be resolved' : `and this host has ${has}`}`,
     `Use the bundle of this host. If ${address} does lead here, through NAT, give --behind-nat.`,
   );
+}
+
+/** If the bundle gives this host another address, checks that this is not the copy of a machine that still runs. */
+export async function moveFindings({ id, cluster, servers, ports: [port = 0] }: Bundle): Promise<readonly Finding[]> {
+  const config = tryOr(() => readTextFile(`${at.natsFolder}/${fileNames.server}`), '');
+  const address = /^server_name: "(.*)"$/m.exec(config)?.[1];
+  if (address === undefined || servers.map(hostOf).includes(address)) return [];
+  if ((await addressFinding({ id, address })).outcome === 'ok') return [];
+  const { accountName } = await import('../auth/operator/account.js');
+  const fromHosts = [await greetingsAt([address], { port })];
+  return oldHostFindings([{ id, address }], { natsCluster: accountName(cluster), fromOperator: new Map(), fromHosts });
 }
 
 export async function portFindings({ ports }: Bundle): Promise<readonly Finding[]> {

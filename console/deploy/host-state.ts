@@ -1,23 +1,36 @@
 /** What `quorate deploy plan --ssh` finds on a host, and whether it installs the bundle there. */
 
-import { fail, ok } from '../../messaging/rules/operations/finding.js';
+import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
 import { parseOrUndefined } from '../../messaging/util/try-or.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { fileNames } from '../auth/nats-config.js';
 import type { PlannedHost } from '../auth/plan-file.js';
 import { type Installed, occupiedRemedy, recordSchema } from './host-checks.js';
 import * as at from './layout.js';
+import { lackFinding, systemPrograms } from './programs.js';
 import { changedHostKey, type Login, runSsh, type SshOptions, sshLine } from './ssh.js';
+import { systemFolders } from './system.js';
 
 export interface HostState {
-  readonly installed: Omit<Installed, 'madeAt'> | null;
+  readonly installed: Omit<Installed, 'madeAt'> | null | 'unknown';
   readonly isRunning: boolean;
   /** The address for which the running controller was installed. Null if its files have changed since its start. */
   readonly runsAt: string | null;
+  /** The address in the installed bundle. */
+  readonly installedFor?: string | undefined;
+  /** The programs that an installation needs, and the host does not have. */
+  readonly lacks?: readonly string[];
 }
 
 const natsConfig = `${at.natsFolder}/${fileNames.server}`;
-const script = `echo; cat ${at.recordFile} 2>/dev/null
+const script = `PATH=$PATH:${systemFolders.join(':')}
+echo; cat ${at.recordFile} 2>/dev/null; echo
+[ ! -e ${at.recordFile} ] || echo quorate-installed
+sed -n 's/^server_name:/quorate-address/p' ${natsConfig} 2>/dev/null
+getent passwd ${at.users.quorate} >/dev/null || first=useradd
+for each in quorate "\${NATS_SERVER:-nats-server}" ${systemPrograms.join(' ')} $first; do
+  command -v "$each" >/dev/null || echo "quorate-lacks $each"
+done
 systemctl --quiet is-active ${at.units.controller} || exit 0
 echo quorate-running
 started=$(TZ=UTC systemctl show --property ActiveEnterTimestamp --value ${at.units.controller})
@@ -34,7 +47,11 @@ export async function readHostState(login: Login, options: SshOptions): Promise<
     return fail('host-ready', `cannot log in to ${login.address}: ${failure}`, remedy);
   }
   return {
-    installed: recordSchema.safeParse(parseOrUndefined(/^\{.*?^\}/ms.exec(stdout)?.[0] ?? '')).data ?? null,
+    installed:
+      recordSchema.safeParse(parseOrUndefined(/^\{.*?^\}/ms.exec(stdout)?.[0] ?? '')).data ??
+      (/^quorate-installed$/m.test(stdout) ? 'unknown' : null),
+    installedFor: /^quorate-address "(.*)"$/m.exec(stdout)?.[1],
+    lacks: stdout.match(/(?<=^quorate-lacks ).+/gm) ?? [],
     isRunning: /^quorate-running$/m.test(stdout),
     runsAt: /^server_name: "(.*)"$/m.exec(stdout)?.[1] ?? null,
   };
@@ -43,13 +60,20 @@ export async function readHostState(login: Login, options: SshOptions): Promise<
 export type Wanted = PlannedHost & Pick<Installed, 'cluster' | 'account'>;
 
 export const holds = ({ installed }: HostState, { id, account }: Wanted): boolean =>
-  installed?.id === id && installed.account === account;
+  installed !== 'unknown' && installed?.id === id && installed.account === account;
 
 /** This function is pure. */
 export function stateFinding(state: HostState, wanted: Wanted, isMove: boolean): Finding {
   const check = 'host-ready';
-  const { installed } = state;
+  const { installed, lacks = [] } = state;
   const { id, address } = wanted;
+  if (lacks.length > 0 && needsBundle(state, wanted)) return lackFinding(address, lacks);
+  if (installed === 'unknown')
+    return (isMove ? fail : warn)(
+      check,
+      `could not check which controller ${address} has: ${at.recordFile} is damaged`,
+      '`quorate deploy install` on that host says how to repair it.',
+    );
   if (holds(state, wanted) || (installed === null && !isMove)) return ok(check, `${address} is ready for ${id}`);
   if (installed === null)
     return fail(

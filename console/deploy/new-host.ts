@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { fail, ok } from '../../messaging/rules/operations/finding.js';
+import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
 import { parseOrUndefined } from '../../messaging/util/try-or.js';
 import { versionRangeSchema } from '../../messaging/wire/protocol.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
@@ -57,6 +57,12 @@ export async function newHostFinding(
     if (trial.failure !== null)
       return fail(check, `${host.address} would refuse its bundle`, trial.stderr.trim() || trial.failure);
   }
+  if (program === undefined)
+    return warn(
+      check,
+      `could not check the version of Quorate on ${host.address}`,
+      'The join checks it after the installation.',
+    );
   return ok(check, `${host.address} is reachable through ssh, and has Quorate`);
 }
 

@@ -1,8 +1,10 @@
 /** Chooses the paths by which units name Node and nats-server, and notices when another program is behind them. */
+
 import { accessSync, closeSync, constants, openSync, readlinkSync, readSync, realpathSync, statSync } from 'node:fs';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { fail } from '../../messaging/rules/operations/finding.js';
 import { tryOr } from '../../messaging/util/try-or.js';
+import { inOrder } from '../../messaging/util/words.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { systemFolders } from './system.js';
 
@@ -16,6 +18,21 @@ function isProgram(file: string): boolean {
 function programsNamed(name: string, env: NodeJS.ProcessEnv): readonly string[] {
   const folders = [...(env['PATH'] ?? '').split(delimiter).filter((each) => each.startsWith('/')), ...systemFolders];
   return folders.map((folder) => join(folder, name)).filter(isProgram);
+}
+
+/** Every installation and removal runs these programs. */
+export const systemPrograms = ['systemctl', 'getent', 'sync'];
+
+export const lackFinding = (host: string, names: readonly string[]): Finding =>
+  fail(
+    'programs',
+    `${host} lacks the ${names.length === 1 ? 'program' : 'programs'} ${inOrder(names)}`,
+    'Install what is missing (see "Requirements" in docs/guides/deployment.md), and run the same command again.',
+  );
+
+export function programFindings(names: readonly string[]): readonly Finding[] {
+  const missing = [...new Set(names)].filter((name) => programsNamed(name, process.env).length === 0);
+  return missing.length === 0 ? [] : [lackFinding('this host', missing)];
 }
 
 /** Prefers a link to the program, because an upgrade may point the link elsewhere, and delete the file. */

@@ -1,5 +1,6 @@
 /** Judges whether the cluster keeps its quorum while a host is stopped. All functions are pure. */
 
+import { exceededLimitOf } from '../../messaging/nats/failure.js';
 import { configurationOf } from '../../messaging/rules/health/members.js';
 import { statusesOf } from '../../messaging/rules/health/places.js';
 import { splitQuorumWarning } from '../../messaging/rules/health/route-reasons.js';
@@ -56,6 +57,16 @@ export function unansweredFinding(error: unknown, running: Readonly<Record<'nats
   const { code, message } = toQuorateError(error);
   const isCutOff = code === 'nats-refused' || (code === 'nats-unreachable' && !running.nats);
   if (!isCutOff && running.controller) return unknownFinding(message);
+  // An open connection outlives a failed lookup, and a limit of connections.
+  if (running.controller && (code === 'nats-unreachable' || exceededLimitOf(error) !== undefined))
+    return withVariant(
+      'unchecked',
+      warn(
+        check,
+        `could not check whether the cluster needs this controller: ${message}`,
+        'Check `quorate status` on another machine.',
+      ),
+    );
   return ok(check, 'the controller of this host is not connected to the cluster');
 }
 

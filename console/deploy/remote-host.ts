@@ -3,24 +3,19 @@
  * and locks the host. The lock excludes commands from any machine and folder, and ends when this process does.
  */
 
-import { join } from 'node:path';
 import * as z from 'zod';
-import { readTextFile } from '../../messaging/files/text-file.js';
 import { pollUntil } from '../../messaging/util/poll.js';
-import { parseOrUndefined } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { nodeStatusSchema } from '../../messaging/wire/schemas/status.js';
 import type { PlannedHost } from '../auth/plan-file.js';
-import { packageRoot } from '../package-paths.js';
 import { NothingChanged } from '../terminal/refusal.js';
 import { recordSchema } from './host-checks.js';
+import { answerIn, type Observation, observeFrom, stepWords } from './host-steps.js';
 import { savedFolder } from './layout.js';
 import type { PackageFile } from './package-file.js';
 import { downtimeAdvice } from './quorum-check.js';
 import {
   changedHostKey,
   type Login,
-  remoteWord,
   runSsh,
   type SshOptions,
   type SshResult,
@@ -59,12 +54,6 @@ const previousSchema = stagedSchema.extend({
 });
 export type Previous = z.infer<typeof previousSchema>;
 
-const observationSchema = z.object({
-  /** Unknown if the host could not ask NATS. */
-  statuses: z.array(nodeStatusSchema).or(z.literal('unknown')).catch('unknown'),
-  isRunning: z.boolean(),
-});
-
 const stepFailures = {
   discard_staged: 'the package could not be deleted',
   hold_gates: 'the upgrade could not be marked as pending',
@@ -78,21 +67,6 @@ const heartbeatMs = 5_000;
 /** Exit codes of `host.sh`. The script is sent with each step, so they do not depend on the release of the host. */
 const refusedExitCode = 3;
 const lockedExitCode = 75;
-
-/** Finds the script's answer among the other output that a login may cause. */
-function answerIn<T>(stdout: string, schema: z.ZodType<T>): T | undefined {
-  return schema.safeParse(parseOrUndefined(/^quorate-host (.*)\n/m.exec(stdout)?.[1] ?? '')).data;
-}
-
-export function stepWords(
-  step: string,
-  { timeoutMs }: Pick<SshOptions, 'timeoutMs'>,
-  args: readonly string[],
-): readonly string[] {
-  const script = readTextFile(join(packageRoot, 'deploy', 'ssh', 'host.sh'));
-  const command = `script=${remoteWord(script)}; eval "$script"`;
-  return ['sh', '-c', command, 'quorate-deploy', step, String(Math.ceil(timeoutMs / 1_000)), ...args];
-}
 
 export class RemoteHost {
   readonly planned: PlannedHost;
@@ -132,7 +106,7 @@ export class RemoteHost {
     throw new NothingChanged('check-failed', `${host.id} on ${host.address}: ${cause}`, {
       details: { isLocked },
       remedy: isRefused
-        ? 'Run the same command again when the host is installed, and no other command is changing it.'
+        ? 'Run the same command again when the host has its bundle and its programs, and no other command is changing it.'
         : `${stderr}\nMake \`${sshLine(host, ['true'])}\` work without a password. If the host is lost, replace it first: \`quorate deploy add ADDRESS --replaces ${host.id}\`.`.trim(),
     });
   }
@@ -178,10 +152,8 @@ export class RemoteHost {
     throw new QuorateError('check-failed', `${this.id} on ${this.planned.address} has no way back: ${cause}`, remedy);
   }
 
-  /** What the host itself sees of the cluster. */
-  async observe(): Promise<z.infer<typeof observationSchema> | 'unknown'> {
-    if (!this.#isLocked) return 'unknown';
-    return answerIn((await this.#run('observe', [], '')).stdout, observationSchema) ?? 'unknown';
+  async observe(): Promise<Observation> {
+    return this.#isLocked ? observeFrom(this.#login, this.#options) : 'unknown';
   }
 
   async perform(step: keyof typeof stepFailures): Promise<void> {

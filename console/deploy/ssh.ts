@@ -55,6 +55,17 @@ export const remoteWord = (word: string): string =>
 const asRoot = (user: string, words: readonly string[]): string =>
   [...(user === 'root' ? [] : ['sudo', '-n']), ...words].map(remoteWord).join(' ');
 
+/** Within single quotes, csh and fish also give a meaning to `!`, a backslash and a line break. */
+const isPortable = (word: string): boolean => /^[ -~]*$/.test(word) && !/['!\\]/.test(word);
+
+/** sshd gives the command to the user's login shell, so words that shells read differently are encoded for `sh`. */
+function forAnyShell(words: readonly string[]): readonly string[] {
+  const count = words.findLastIndex((word) => !isPortable(word)) + 1;
+  if (count === 0) return words;
+  const encoded = Buffer.from(`exec ${words.slice(0, count).map(remoteWord).join(' ')} "$@"`).toString('base64');
+  return ['sh', '-c', `line=$(echo ${encoded} | base64 -d) && eval "$line"`, 'sh', ...words.slice(count)];
+}
+
 /** The command line with which an operator runs `words` on the host. */
 export function sshLine({ user, address }: Login, words: readonly string[]): string {
   return `ssh ${shellWord(`${user}@${address}`)} ${asRoot(user, words)}`;
@@ -75,7 +86,10 @@ export function changedHostKey(login: Login, stderr: string): { cause: string; r
 
 export function startSsh({ user, address }: Login, words: readonly string[], options: SshOptions): SshSession {
   const { env, signal, timeoutMs } = options;
-  const ssh = spawn('ssh', [...sshOptions, '-l', user, '--', address, asRoot(user, words)], { env, signal });
+  const ssh = spawn('ssh', [...sshOptions, '-l', user, '--', address, asRoot(user, forAnyShell(words))], {
+    env,
+    signal,
+  });
   const output = { stdout: Buffer.alloc(0), stderr: Buffer.alloc(0) };
   for (const name of ['stdout', 'stderr'] as const)
     ssh[name].on('data', (chunk: Buffer) => {

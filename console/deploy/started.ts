@@ -1,6 +1,7 @@
 /** Waits for evidence that the services of a host work. */
 
 import { createApiClient } from '../../messaging/clients/api/client.js';
+import { rulesOfStrangers } from '../../messaging/clients/router/sync/greeting.js';
 import { openConnection } from '../../messaging/nats/connection.js';
 import { ok, warn } from '../../messaging/rules/operations/finding.js';
 import { hasLogField } from '../../messaging/util/log-line.js';
@@ -129,16 +130,35 @@ export function controllerFinding(
   return warn(check, `${id} runs and can reach the others, but is still blank`, '`quorate status` says why.');
 }
 
+const adoptionRemedy =
+  'Run `quorate routers adopt` on your machine. If the router has the only copy of the model, import that first.';
+
+/** Whether a line of the router's log says that it does not follow the cluster that answers. */
+const refusesCluster = (line: string): boolean =>
+  hasLogField(line, 'code', 'router.timeline.conflict') ||
+  (hasLogField(line, 'code', 'router.endpoints.refused') && [...rulesOfStrangers].some((rule) => line.includes(rule)));
+
 /** Waits until the router has received the model. A router answers no requests, so this watches its log. */
-export async function awaitRouter(id: string, patience: Patience): Promise<Finding> {
+export async function awaitRouter(id: string, patience: Patience, tell: (text: string) => void): Promise<Finding> {
   const unit = at.units.router;
   const state = unitState(unit);
-  const lines = (): readonly string[] => logOf(state, 1_000).split('\n');
-  const isLive = (): true | undefined => lines().some((line) => hasLogField(line, 'phase', 'live')) || undefined;
+  const waiting = `router ${id} reaches the cluster, but keeps the model of an earlier one until it is adopted`;
+  let awaitsAdoption = false;
+  const isLive = (): true | undefined => {
+    const lines = logOf(state, 1_000).split('\n');
+    if (lines.some((line) => hasLogField(line, 'phase', 'live'))) return true;
+    if (!awaitsAdoption && lines.some(refusesCluster)) {
+      awaitsAdoption = true;
+      tell(`${waiting}. ${adoptionRemedy}`);
+    }
+    return undefined;
+  };
   const isOld = Date.now() - state.startedAt > patience.timeoutMs;
   if (isOld && state.isActive)
     return ok('router', `router ${id} runs; \`quorate routers\` shows whether it is in sync`);
   if ((await whileRunning([unit], patience, isLive)) === undefined)
-    throw silence(`router ${id} runs, but has not received the model`, unit);
+    throw awaitsAdoption
+      ? new QuorateError('timeout', waiting, adoptionRemedy)
+      : silence(`router ${id} runs, but has not received the model`, unit);
   return ok('router', `router ${id} runs, and has received the model`);
 }

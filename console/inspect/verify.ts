@@ -18,7 +18,9 @@ export async function verifyModels(
 ): Promise<ExitCode> {
   const { out, signal } = context;
   const view = await out.during('Asking the controllers', readCluster(client, given.cluster));
-  const members = view.rows.filter((row) => row.membership !== 'none');
+  const ofCluster = view.rows.filter((row) => row.membership !== 'none');
+  const members =
+    ofCluster.length > 0 ? ofCluster : view.rows.filter(({ record }) => record?.status.state === 'standalone');
   if (members.length === 0) throw new QuorateError('no-responders');
   const compared = await out.during(
     'Hashing the models of the members',
@@ -79,13 +81,14 @@ async function acknowledge(
     throw new QuorateError('operation-failed', `${listed(missing.map(({ node }) => node))} could not be compared`, {
       remedy: 'Start or remove these members, then try again. Any of them may hold the lost writes.',
     });
-  const alarmed = members.filter(({ record }) => record?.status.alarms.some(({ code }) => code === 'voted-after-loss'));
-  for (const { id } of alarmed) await client.request('loss.acknowledge', {}, { node: id });
-  out.note(
-    alarmed.length === 0
-      ? 'No member has the alarm voted-after-loss.'
-      : `The alarm voted-after-loss is cleared on ${listed(alarmed.map(({ id }) => id))}.`,
+  const codes = ['voted-after-loss', 'lost-writes'];
+  const alarms = members.flatMap(({ id, record }) =>
+    (record?.status.alarms ?? []).flatMap(({ code }) => (codes.includes(code) ? { id, code } : [])),
   );
+  for (const { id } of alarms) await client.request('loss.acknowledge', {}, { node: id });
+  if (alarms.length === 0) out.note(`No member has the alarm ${codes.join(' or ')}.`);
+  for (const [code, cleared] of Map.groupBy(alarms, (alarm) => alarm.code))
+    out.note(`The alarm ${code} is cleared on ${listed(cleared.map(({ id }) => id))}.`);
 }
 
 function differenceSentence(agreeing: readonly string[], differing: readonly string[]): string {

@@ -13,7 +13,7 @@ import type { ClientSettings, Session } from '../session/session.js';
 import { type ConfirmFlags, confirm, namedInScript, refuseUnnamed } from '../terminal/confirm.js';
 import { type CommandContext, followUp, inTarget } from '../terminal/context.js';
 import { findingLines } from '../terminal/operation-lines.js';
-import { chooseFounders, replannedHosts } from './founders.js';
+import { chooseFounders, replannedHosts, unseenFindings } from './founders.js';
 import { begin, blankAmong, collectMs, planBeginning } from './leaderless.js';
 import { bringFile, hashFile, takeFrom } from './stage-file.js';
 
@@ -78,6 +78,7 @@ export async function beginEmpty(
   const controllers = founders.map(({ node }) => node);
   const signs = signsOf(founders);
   const preview = [
+    ...findingLines(out, unseenFindings(founders)),
     ...signs.map((sign) => `${out.style('warn', '▲')} ${sign}`),
     `${listed(controllers)} would begin an empty cluster. It holds none of the earlier one's entities.`,
   ].join('\n');

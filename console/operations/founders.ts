@@ -1,8 +1,10 @@
 /** Decides which blank controllers begin an empty cluster when an operator asks for one. */
 
 import { dirname } from 'node:path';
+import { warn } from '../../messaging/rules/operations/finding.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { folderFlags } from '../auth/folder-flags.js';
 import { readPlan, stayingHosts } from '../auth/plan-file.js';
@@ -56,4 +58,17 @@ export function chooseFounders<Status extends Blank>(
   if (blanks.some(({ node, version }) => node === first && isNewer('0.8.0', version)))
     throw refusal(`Install Quorate 0.8.0 or later on the host of ${first}, and restart its controller.`);
   return { founders: blanks.filter(({ node }) => replanned.founders.includes(node)), first };
+}
+
+/** Members of the earlier cluster may run behind a NATS server that the blank controllers do not reach. */
+export function unseenFindings(blanks: readonly Pick<NodeStatus, 'natsServers'>[]): readonly Finding[] {
+  const reports = Map.groupBy(
+    blanks.flatMap(({ natsServers = [] }) => natsServers),
+    ({ address }) => address,
+  );
+  const unseen = [...reports].flatMap(([address, all]) => (all.some(({ state }) => state === 'up') ? [] : address));
+  const sentence = `Could not check whether members of the earlier cluster run at ${listed(unseen)}: NATS there is down, or has no route.`;
+  return unseen.length === 0
+    ? []
+    : [warn('servers-heard', sentence, 'Make sure that no such member runs. `quorate check nats` tests the servers.')];
 }

@@ -26,6 +26,7 @@ import type { SessionClient } from '../leader-search/search.js';
 import { allRouters } from '../model-files/cluster/read-routers.js';
 import { countsInWords, formatTime, listed, plural } from '../presentation/format.js';
 import { mayBeLost } from '../presentation/recovery.js';
+import { unseenFindings } from './founders.js';
 
 /** How long to collect statuses. This is longer than a round trip needs, because an overlooked controller could have newer data. */
 export const collectMs = 1_500;
@@ -154,6 +155,7 @@ async function planSuccessor(client: ApiClient, parameters: Of<'new-cluster'>): 
       `${name} is intact, is from the cluster ${contents.cluster}, and holds ${countsInWords(contents.entities)}`,
       `Check that it is meant for ${cluster}.`,
     ),
+    ...unseenFindings(heard),
     ok('no-such-cluster', `no member of ${cluster} answers, and ${node} is blank`),
   ];
   const plan = { parameters, findings, before: impactOf(0, 0), confirmation: cluster, snapshotAt: contents.createdAt };

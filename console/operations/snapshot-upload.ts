@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { snapshotHeaderProblem } from '../../messaging/files/sqlite-header.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { uploadChunkBytesMax } from '../../messaging/wire/schemas/api.js';
+import { uploadChunkBytes } from '../../messaging/wire/schemas/api.js';
 import type { WorkflowParameters } from '../../messaging/wire/schemas/operations.js';
 import { harmless } from '../presentation/text.js';
 
@@ -73,7 +73,7 @@ export async function upload(
       signal.throwIfAborted();
       const offset = answer.receivedBytes;
       onProgress?.(offset);
-      const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(uploadChunkBytesMax), position: offset });
+      const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(uploadChunkBytes), position: offset });
       if (bytesRead === 0) throw new QuorateError('snapshot-invalid', `${path} changed while it was read`);
       const chunk = { offset, data: buffer.subarray(0, bytesRead).toString('base64') };
       answer = await client.request('restore.stage', { sha256, sizeBytes, chunk, dryRun }, { signal, node });

@@ -27,6 +27,13 @@ refuse() {
   exit $refusal_code
 }
 
+need() {
+  for needed; do
+    command -v "$needed" >/dev/null ||
+      refuse "the program $needed is not installed" "Install $needed on the host, and run the same command again."
+  done
+}
+
 # The seconds that this step has left. The command waits 30 s longer, so that it receives the cause of a failure.
 left() {
   set -- $((deadline - $(date +%s)))
@@ -74,6 +81,7 @@ await_other_steps() {
 
 # Prints facts about the host, and then locks it for as long as bytes keep arriving on standard input.
 hold() {
+  said=$(need flock timeout head 2>&1) || refuse "$(echo "$said" | sed 1q)"
   # Exit code 75 (EX_TEMPFAIL) tells the command that another command is working on this host.
   refusal_code=75
   exec 9>>/run/quorate-deploy.lock
@@ -137,6 +145,7 @@ versions_here() {
 
 # Installs the package from standard input next to the one in use, and prints its versions. $1 is its SHA-256.
 stage() {
+  need sha256sum mktemp sync
   await_other_steps
   # --prefix would also move the host's global configuration of npm, which may name a mirror.
   npm_config_globalconfig=$(npm config get globalconfig)
@@ -165,16 +174,19 @@ discard_staged() {
 # Unpacks the archive $1 into memory, if it exists.
 unpack() {
   [ -f "$1" ] || return 0
+  need tar gzip
   tar -xpf "$1" -C "$unpacked" 2>/dev/null && tar -xOf "$1" ${units%% *} 2>/dev/null | grep -q ExecStart ||
     refuse "$1 is damaged" 'Delete that file on the host, which then keeps its present units and bundle.'
 }
 
 # Verifies everything that the way back will install, and unpacks the files. $1 is true if the package goes back too.
 verify_way_back() {
+  need mktemp find sync
   unpacked=$(mktemp -d -p /run)
   trap 'rm -rf "$unpacked"' EXIT
   unpack $saved/files.tar
   $1 || return 0
+  need sha256sum
   unpack "$previous.tar"
   kept=$previous
   [ -d "$kept" ] || kept=$package
@@ -191,9 +203,13 @@ verify_way_back() {
   fi
 }
 
+has_saved_settings() {
+  [ -f $saved/after.yaml ] && [ "$(cat $settings)" = "$(cat $saved/after.yaml)" ]
+}
+
 # The settings go back only if the operator has not edited them since.
 restores_settings() {
-  cmp -s $settings $saved/after.yaml && [ -s $saved/before.yaml ]
+  has_saved_settings && [ -s $saved/before.yaml ]
 }
 
 # Takes the host back, and fails unless both services then keep running. Keys, data and the edits of the operator never go
@@ -304,6 +320,8 @@ nats_problem() {
 # Runs the checks of an installation. The quorum is checked when it is the turn of this host. $2 is set in a dry run.
 check() {
   receive "$1"
+  need tar gzip sync
+  [ -z "$1" ] || need find
   option=$("$node" "$next/$main" deploy install --help | grep -o -m 1 -e --accept-downtime || :)
   output=$(install_with "$next" --dry-run $option) || refuse "$output"
   # Releases before 0.5.0 do not check the settings themselves.
@@ -330,7 +348,7 @@ switch() {
   output=$(install_with "$next" --dry-run) || refuse "$output"
   # A second attempt must not replace the last state that worked.
   if [ ! -f $saved/go-back ] || { [ -n "$1" ] && [ ! -f "$saved/incarnation-$1" ]; }; then save "$1"; fi
-  cmp -s $settings $saved/after.yaml || replace $settings $saved/before.yaml
+  has_saved_settings || replace $settings $saved/before.yaml
   trap 'replace $settings $saved/after.yaml; flush' EXIT
   if [ -n "$2" ]; then
     : >$saved/upgrade
@@ -392,6 +410,30 @@ observe() {
   ' "$state"
 }
 
+# Prints the greeting of the NATS server at each address, or why there is none. $1 is the port, and $2 is set if the TLS
+# handshake comes first. It sends no data.
+probe() {
+  node=node
+  if [ -f $drop_in ]; then locate; fi
+  "$node" -e '
+    const [port, tlsFirst, ...hosts] = process.argv.slice(1);
+    const greet = (host) => new Promise((resolve) => {
+      const socket = require(tlsFirst ? "node:tls" : "node:net").connect({ host, port, rejectUnauthorized: false });
+      let text = "";
+      socket.on("data", (chunk) => {
+        const line = /^INFO (.*)\r\n/.exec((text += chunk))?.[1];
+        // On a copied disk, /etc/hosts may lead the old name to the new machine.
+        const isOwn = socket.remoteAddress === socket.localAddress || socket.remoteAddress.startsWith("127.");
+        if (line) resolve(isOwn ? "own" : JSON.parse(line));
+      });
+      socket.on("error", (error) => resolve(error.code));
+      setTimeout(resolve, require("node:net").isIP(host) ? 4000 : 16000, "ETIMEDOUT");
+      socket.on("lookup", () => setTimeout(resolve, 4000, "ETIMEDOUT"));
+    });
+    Promise.all(hosts.map(greet)).then((all) => console.log("\nquorate-host", JSON.stringify(all))).then(process.exit);
+  ' "$@"
+}
+
 # Prints the version that a rollback would leave on this host, the protocol version that the data needs, and why the
 # services would not start.
 inspect() {
@@ -419,6 +461,6 @@ roll_back() {
   way_back true
 }
 
-# `deploy install` uses this step too, also before the first installation.
-[ "$step" = with_unit_settings ] || locate
+# These steps also run before the first installation.
+case $step in with_unit_settings | probe) ;; *) locate ;; esac
 "$step" "$@"

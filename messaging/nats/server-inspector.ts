@@ -18,6 +18,8 @@ export interface Inspection {
   readonly peers: readonly string[];
   /** Changes when the server restarts. */
   readonly id?: string;
+  /** True if the certificate is valid, but not for this address. */
+  readonly isMisnamed?: boolean;
 }
 
 interface Trust {
@@ -54,7 +56,8 @@ export class ServerInspector {
       return { status: { address, state: 'down', ...(probe === 'connections' && { full: true }) }, peers: [] };
     const { info, tls } = probe;
     // Servers announce IP addresses, for which clients check the name that they were configured with.
-    const isTrusted = tls === null || tls.problem === null || tls.problem === 'ERR_TLS_CERT_ALTNAME_INVALID';
+    const isMisnamed = tls?.problem === 'ERR_TLS_CERT_ALTNAME_INVALID';
+    const isTrusted = tls === null || tls.problem === null || isMisnamed;
     const status: NatsServerStatus = {
       address,
       name: info.server_name || info.server_id,
@@ -63,7 +66,7 @@ export class ServerInspector {
       ...(info.max_payload < maxPayloadNeededBytes && { maxPayloadBytes: info.max_payload }),
       ...expiriesIn(tls?.chain ?? [], this.#trust?.authorities ?? []),
     };
-    return { status, peers: info.connect_urls, id: info.server_id };
+    return { status, peers: info.connect_urls, id: info.server_id, isMisnamed };
   }
 
   async #readFiles(): Promise<void> {

@@ -6,7 +6,7 @@ import type { ApiClient } from '../clients/api/client.js';
 import { rolloutText } from '../rules/rollout/reports.js';
 import { validate } from '../wire/errors.js';
 import { identifierSchema } from '../wire/identifiers.js';
-import { uploadChunkBytesMax } from '../wire/schemas/api.js';
+import { uploadChunkBytes } from '../wire/schemas/api.js';
 import type { EntityDraft } from '../wire/schemas/model.js';
 import type { Rollout } from '../wire/schemas/rollout.js';
 import type { Cluster, SettleOptions } from './cluster-api.js';
@@ -103,7 +103,7 @@ export class LocalCluster implements Cluster {
     const send = async (): Promise<boolean> => {
       let { state, receivedBytes: offset } = await this.api.request('restore.stage', staged);
       while (state === 'missing' || (state === 'receiving' && offset < bytes.length)) {
-        const chunk = { offset, data: bytes.subarray(offset, offset + uploadChunkBytesMax).toString('base64') };
+        const chunk = { offset, data: bytes.subarray(offset, offset + uploadChunkBytes).toString('base64') };
         ({ state, receivedBytes: offset } = await this.api.request('restore.stage', { ...staged, chunk }));
       }
       // Continue after a failure too, because the checks of the workflow then report what is wrong with the file.

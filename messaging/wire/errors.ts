@@ -243,7 +243,7 @@ export const errorTable = {
   ),
   'read-only-disk': entry(
     'The file system is read-only.',
-    'If the kernel made it read-only after an error (`dmesg`), unmount it, repair it with fsck, and mount it again. Otherwise mount it writable: `mount -o remount,rw`, or ReadWritePaths= in systemd.',
+    'If it may hold the last copy of a model, first save that on another disk: `quorate snapshot save FILE --data-dir DIR`. If the kernel made it read-only after an error (`dmesg`), unmount it, repair it with fsck, and mount it again. Otherwise mount it writable: `mount -o remount,rw`, or ReadWritePaths= in systemd.',
   ),
   'too-many-files': entry(
     'The process cannot open more files or sockets.',

@@ -33,7 +33,7 @@ import { type DirectoryLock, lockDirectory, lockFileName } from './directory/loc
 import { backupsFolderName, modelFileName, raftFileName, restoreFolderName } from './directory/names.js';
 import { OpenFiles } from './directory/open-files.js';
 import { finishReset } from './directory/reset.js';
-import { dropDamagedTail, markCopyAsRecovering } from './log/data-loss.js';
+import { dropDamagedTail, markCopyAsRecovering, noteLostWrites } from './log/data-loss.js';
 import { type InstallCommit, type PendingInstall, SqliteRaftStore } from './log/raft-store.js';
 import { type PreparedHash, prepareInThread } from './model/hash-model.js';
 import { HashQueue } from './model/hash-queue.js';
@@ -132,6 +132,7 @@ export function openStorage(options: StorageOptions): DirectoryStorage {
     raft = new SqliteRaftStore(join(options.directory, raftFileName), { ...options, layOutLog: true });
     const model = openModel(options.directory, raft);
     dropDamagedTail({ raft, model });
+    noteLostWrites(options.directory, raft, model);
     if (raft.isCopy()) {
       markCopyAsRecovering({ raft, model });
       // Discard any promise to found a cluster. Since the copy was made, the controller may have founded that cluster

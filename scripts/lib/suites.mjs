@@ -22,7 +22,19 @@ export const suites = {
   faults: { folders: ['faults', 'bench'], tools: ['spin'] },
   hosts: {
     folders: ['project/deploy', 'project/hosts'],
-    tools: ['sshd', 'nginx', 'jq', 'promtool', 'prometheus', 'etcd', 'kube-apiserver', 'kubectl', ...otherServers],
+    tools: [
+      'sshd',
+      'tcsh',
+      'fish',
+      'nginx',
+      'jq',
+      'promtool',
+      'prometheus',
+      'etcd',
+      'kube-apiserver',
+      'kubectl',
+      ...otherServers,
+    ],
   },
   package: {
     folders: ['project/docs', 'project/package', 'project/setup', 'support'],

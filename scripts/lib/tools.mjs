@@ -180,6 +180,17 @@ export const tools = [
     without: 'the tests that reach hosts through ssh are skipped',
     remedies: ['Debian, Ubuntu: apt-get install openssh-server'],
   },
+  ...['tcsh', 'fish'].map((name) => ({
+    name,
+    versionArguments: ['--version'],
+    versionPattern: /(\d+)\.(\d+)/,
+    versionMin: [3, 0],
+    package: { name, dependencies: /^libpcre2-32/ },
+    file: name === 'tcsh' ? 'bin/tcsh' : 'usr/bin/fish',
+    onRequest: true,
+    without: `${name} is not tested as a login shell`,
+    remedies: [`Debian, Ubuntu: apt-get install ${name}`],
+  })),
   {
     name: 'jq',
     variable: 'JQ',

@@ -21,6 +21,8 @@ export type ToolName =
   | 'age-keygen'
   | 'spin'
   | 'sshd'
+  | 'tcsh'
+  | 'fish'
   | 'jq';
 
 /** Root of the checkout. This file runs as `dist/test/support/checkout.js`. */

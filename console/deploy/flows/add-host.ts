@@ -1,10 +1,9 @@
 /** Adds a host to a planned cluster. All checks that can do so run before a key is issued or the host is touched. */
 
-import { lookup } from 'node:dns/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
 import { fail, warn } from '../../../messaging/rules/operations/finding.js';
-import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
 import { serversOf } from '../../auth/deployment.js';
@@ -17,6 +16,7 @@ import { type Session, withSession } from '../../session/session.js';
 import { type CommandContext, type ExitCode, usageError } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { bareReason, requireChecks } from '../../terminal/refusal.js';
+import { aliasFindings, ipAddressesOf } from '../addresses.js';
 import { newHostFinding } from '../new-host.js';
 import { withHost } from '../plan.js';
 import { staleFolderRemedy } from '../rolling/checks.js';
@@ -53,7 +53,11 @@ export async function addHost(context: CommandContext, given: AddOptions): Promi
     throw usageError('--ssh and --no-wait contradict each other', 'Give one of them.');
   const waits = !given.noWait && !given.dryRun;
   if (waits) await refuseBeforeWaiting(context, given, store, host);
-  const findings = await clusterFindings(context, given, store, host);
+  const ofAddress = await addressFindings(host, store);
+  const findings =
+    ofAddress[0]?.outcome === 'fail'
+      ? ofAddress
+      : [...(await clusterFindings(context, given, store, host)), ...ofAddress];
   requireChecks(out, findings, given.verbose);
   warnOfAuthority(out, store);
   const bundle = bundleFileOf(store, host.id);
@@ -163,12 +167,15 @@ function workflowOf({ id, replaces }: PlannedHost): WorkflowParameters {
 /** These checks need the new controller, so only the workflow can run them. `quorum-after` counts its vote. */
 const needsCandidate = ({ check }: Finding): boolean => check.startsWith('candidate-') || check === 'quorum-after';
 
-/** A name that this machine cannot resolve is left to the checks on the host. */
-async function hostOnSameMachine(added: PlannedHost, hosts: readonly PlannedHost[]): Promise<PlannedHost | undefined> {
-  const others = hosts.filter(({ id }) => id !== added.replaces);
-  const resolving = [added, ...others].map(({ address }) => lookup(address, { all: true }).catch(() => []));
-  const [own = [], ...theirs] = await Promise.all(resolving);
-  return others.find((_, at) => theirs[at]?.some(({ address }) => own.some((each) => each.address === address)));
+async function addressFindings(added: PlannedHost, store: AuthStore): Promise<readonly Finding[]> {
+  const { hosts } = readHostsPlan(store);
+  if (hosts.some(({ id }) => id === added.id)) return [];
+  const resolved = async (host: PlannedHost) => ({ ...host, ips: await ipAddressesOf(host.address) });
+  const [own, ...others] = await Promise.all([
+    resolved(added),
+    ...hosts.filter(({ id }) => id !== added.replaces).map(resolved),
+  ]);
+  return aliasFindings(own, others);
 }
 
 /** Asks the cluster. --dry-run and --no-wait also work without one, and then warn that nothing was checked. */
@@ -180,11 +187,6 @@ async function clusterFindings(
 ): Promise<readonly Finding[]> {
   const { hosts } = readHostsPlan(store);
   const isPlanned = hosts.some(({ id }) => id === host.id);
-  const twin = isPlanned ? undefined : await hostOnSameMachine(host, hosts);
-  if (twin !== undefined) {
-    const remedy = `If that machine was reinstalled, give ${shellOption('replaces', twin.id)}.`;
-    return [fail('address', `${host.address} is another name of ${twin.address}, the host of ${twin.id}`, remedy)];
-  }
   try {
     refuseOtherCluster(context, given, store);
     return await withSession(context, given, async ({ client }) => {

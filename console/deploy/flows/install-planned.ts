@@ -14,6 +14,9 @@ import type { CommandContext } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { requireChecks } from '../../terminal/refusal.js';
 import { type HostState, holds, needsBundle, readHostState, stateFinding } from '../host-state.js';
+import { greetingsFrom, observeFrom } from '../host-steps.js';
+import { isCutOff } from '../move.js';
+import type { Answers, Greetings, NatsPort } from '../sightings.js';
 import { installThroughSsh } from '../ssh.js';
 import { admin } from './folder.js';
 
@@ -48,6 +51,25 @@ export class Installer {
     requireChecks(this.#context.out, findings, false);
   }
 
+  /** For each host, the address that its installed bundle has. */
+  async installedFor(hosts: readonly PlannedHost[]): Promise<Answers> {
+    return new Map(
+      (await this.#read(hosts)).map(({ host, state }) => [host.address, state.installedFor ?? host.address]),
+    );
+  }
+
+  /** What each of the hosts finds at these addresses. */
+  greetings(
+    hosts: readonly PlannedHost[],
+    addresses: readonly string[],
+    port: NatsPort,
+  ): Promise<readonly Greetings[]> {
+    const { user, timeoutMs } = this.#given;
+    return Promise.all(
+      hosts.map((host) => greetingsFrom({ ...host, user }, addresses, port, { ...this.#context, timeoutMs })),
+    );
+  }
+
   async install(folder: Access, plan: HostsPlan, hosts: readonly PlannedHost[]): Promise<void> {
     const { out } = this.#context;
     const { user, timeoutMs } = this.#given;
@@ -57,12 +79,22 @@ export class Installer {
         out.note(`  ${id} runs on ${address} already, and keeps its present bundle`);
         continue;
       }
-      const acceptsDowntime = host.movedAt !== undefined && isCutOff(host, await heardStatuses(folder));
+      const acceptsDowntime = host.movedAt !== undefined && (await this.#isCutOff(folder, host)) !== 'no';
       const target = { user, address, bundle: bundleFileOf(folder.store, id), acceptsDowntime };
       const installing = installThroughSsh(target, { ...this.#context, timeoutMs });
       out.note(await out.during(`Installing ${id} on ${address}`, installing));
     }
     await out.during('Waiting for the controllers', this.#verify(folder, plan, hosts));
+  }
+
+  /** If that is unknown, the installation itself warns that it could not check the quorum. */
+  async #isCutOff(folder: Access, host: PlannedHost): Promise<ReturnType<typeof isCutOff>> {
+    const { user, timeoutMs } = this.#given;
+    const [heard, seen] = await Promise.all([
+      heardStatuses(folder),
+      observeFrom({ ...host, user }, { ...this.#context, timeoutMs }),
+    ]);
+    return isCutOff(host.id, heard, seen === 'unknown' ? seen : seen.statuses);
   }
 
   /** Each host has only shown that its own services run. */
@@ -114,10 +146,3 @@ export async function heardStatuses(folder: Access): Promise<Heard> {
   const view = await withControllers({ ...folder, servers }, (client) => readCluster(client, cluster), { who: admin });
   return view instanceof QuorateError ? 'unknown' : statusesOf(view.facts);
 }
-
-/**
- * A moved host that knows only old addresses cannot check the quorum, so its installation needs --accept-downtime. One
- * that has reached the server of another host votes, and keeps that check.
- */
-export const isCutOff = ({ id }: PlannedHost, heard: Heard): boolean =>
-  heard === 'unknown' || !heard.some(({ node }) => node === id);

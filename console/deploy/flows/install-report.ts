@@ -5,6 +5,7 @@ import { checkLines, findingLines } from '../../terminal/operation-lines.js';
 import { done, type Output } from '../../terminal/output.js';
 import { failedCheck } from '../../terminal/refusal.js';
 import type { Change } from '../changes.js';
+import { programFindings } from '../programs.js';
 import { flushDisks } from '../system.js';
 
 /**
@@ -55,6 +56,7 @@ export class Report {
   apply(changes: readonly Change[]): void {
     const out = this.#out;
     const due = changes.filter(({ key }) => !this.#changes.has(key));
+    this.require(programFindings(due.flatMap(({ needs }) => needs ?? [])));
     const paths = due.filter(({ isOfPath }) => isOfPath === true);
     for (const change of due) {
       this.#changes.set(change.key, change.title);

@@ -13,6 +13,7 @@ import { changesFor, userChanges } from '../changes.js';
 import { systemFindings } from '../host-checks.js';
 import * as at from '../layout.js';
 import { hostConfigPaths } from '../layout.js';
+import { programFindings } from '../programs.js';
 import { routerService } from '../services.js';
 import { awaitRouter } from '../started.js';
 import { run } from '../system.js';
@@ -32,7 +33,11 @@ export async function installRouter({ out, signal }: CommandContext, given: Rout
   const token = issued && { ...issued, servers: [...(given.servers ?? issued.servers)] };
   const id = token?.router ?? String(installed);
   const report = new Report(out, id, given);
-  report.require([...systemFindings(), ...(token === null ? [] : otherRouterFindings(token))]);
+  report.require([
+    ...systemFindings(),
+    ...programFindings(['chown', 'journalctl']),
+    ...(token === null ? [] : otherRouterFindings(token)),
+  ]);
   const agent = await given.readAgent();
   report.check(agent === null ? [] : agentFindings(agent));
   const service = routerService(token, agent, given.servers);
@@ -51,7 +56,12 @@ export async function installRouter({ out, signal }: CommandContext, given: Rout
   } else if (!given.dryRun) handOver();
   report.apply(changesFor([service]));
   const patience = { timeoutMs: given.timeoutMs, signal };
-  await report.end(() => out.during(`Waiting for ${id}`, awaitRouter(id, patience)));
+  await report.end(() =>
+    out.during(
+      `Waiting for ${id}`,
+      awaitRouter(id, patience, (text) => out.warn(text)),
+    ),
+  );
 }
 
 function otherRouterFindings(token: { readonly cluster: string; readonly router: string }): readonly Finding[] {

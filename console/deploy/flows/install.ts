@@ -14,6 +14,7 @@ import { certificateFindings, natsConfigFindings } from '../bundle-checks.js';
 import { changesFor } from '../changes.js';
 import {
   addressFinding,
+  moveFindings,
   natsProgramFindings,
   occupancyFinding,
   portFindings,
@@ -59,7 +60,7 @@ export async function installBundle(context: HostContext, given: InstallOptions)
     ...(await portFindings(bundle)),
   ]);
   report.require([...certificateFindings(bundle, Date.now()), ...natsConfigFindings(bundle, natsProgram ?? '')]);
-  report.require(settingsFindings(bundle, given));
+  report.require([...settingsFindings(bundle, given), ...(await moveFindings(bundle))]);
   const nats = natsService(bundle, natsProgram ?? '');
   // Write the installation record first, so that a rerun recognises an interrupted installation as its own.
   const first = { ...nats, files: [recordOf(bundle), ...nats.files] };

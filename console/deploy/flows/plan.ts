@@ -67,6 +67,11 @@ export async function planDeployment(context: CommandContext, given: PlanOptions
     ({ id }) => !store.exists() || !wasRevoked(store.read(), { role: 'controller', name: id }),
   );
   if (relocated === null) await installer?.check(due);
+  // This also completes an interrupted move.
+  if (relocated === null && plan.platform === 'systemd' && due.some(({ movedAt }) => movedAt !== undefined)) {
+    const { checkOldHosts } = await import('./relocate.js');
+    await checkOldHosts(context, { stored: plan, plan, due }, { folder: accessOf(given), installer });
+  }
   const made = await (plan.platform === 'systemd'
     ? forHosts(store, cluster, plan, given.dryRun)
     : forKubernetes(store, cluster, plan, given.dryRun));

@@ -1,26 +1,41 @@
 /** Gives a planned cluster other addresses: its hosts move, or new hosts succeed the lost ones. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { probeServer } from '../../../messaging/nats/server-probe.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import type { Access } from '../../auth/access.js';
 import { serversOf } from '../../auth/deployment.js';
 import { folderFlags } from '../../auth/folder-flags.js';
 import { answeringServers } from '../../auth/keys.js';
+import { accountName } from '../../auth/operator/account.js';
 import { bundleFileOf, type HostsPlan, type PlannedHost, stayingHosts } from '../../auth/plan-file.js';
 import type { AuthStore } from '../../auth/store.js';
 import { listed } from '../../presentation/format.js';
 import { type ConfirmFlags, confirm, refuseWrongName } from '../../terminal/confirm.js';
 import type { CommandContext } from '../../terminal/context.js';
-import { type Answers, type Move, moveCommand, movedPlan, moveRefusal, sshFlag } from '../move.js';
+import { requireChecks } from '../../terminal/refusal.js';
+import {
+  addressesLeft,
+  isCutOff,
+  type Move,
+  moveCommand,
+  movedPlan,
+  moveRefusal,
+  type OldHost,
+  oldHostFindings,
+  sshFlag,
+} from '../move.js';
 import { relocationRefusal, successorPlan } from '../plan.js';
+import { answersIn, type Greetings, greetingsAt, type NatsPort, type Sightings } from '../sightings.js';
 import { shortPath } from './folder.js';
-import { heardStatuses, type Installer, isCutOff } from './install-planned.js';
+import { heardStatuses, type Installer } from './install-planned.js';
 
-export interface Relocation extends ConfirmFlags, Move {
+interface Looking {
   readonly folder: Access;
-  readonly isReachable: boolean;
   readonly installer: Installer | null;
+}
+
+export interface Relocation extends ConfirmFlags, Move, Looking {
+  readonly isReachable: boolean;
 }
 
 /** A plan, and the work that it leaves. */
@@ -34,27 +49,50 @@ export interface Procedure {
   next(flag: string): readonly string[];
 }
 
-const answerMaxMs = 2_000;
+const portOf = ({ deployment: { port }, tlsFirst }: Access): NatsPort => ({ port, tlsFirst });
 
-/** Reads only the greetings, because the certificate of a moved server is not valid at its new address. */
-async function answersAt({ deployment, tlsFirst }: Access, addresses: readonly string[]): Promise<Answers> {
-  const { accountName } = await import('../../auth/operator/account.js');
-  const probes = addresses.map(async (address) => {
-    const [url = ''] = serversOf({ ...deployment, hosts: [address] });
-    const probe = await probeServer(url, { handshakeFirst: tlsFirst }, answerMaxMs).catch(() => null);
-    return probe?.info.cluster === accountName(deployment.cluster) ? [[address, probe.info.server_name] as const] : [];
-  });
-  return new Map((await Promise.all(probes)).flat());
+/** Looks at the old addresses from this machine and from the `witnesses`. `seen` is what this machine has found already. */
+async function lookAt(
+  old: readonly OldHost[],
+  witnesses: readonly PlannedHost[],
+  { folder, installer }: Looking,
+  seen: Greetings,
+): Promise<Sightings> {
+  const addresses = old.map(({ address }) => address);
+  const [more, fromHosts = []] = await Promise.all([
+    greetingsAt(
+      addresses.filter((each) => !seen.has(each)),
+      portOf(folder),
+    ),
+    old.length === 0 ? [] : installer?.greetings(witnesses, addresses, portOf(folder)),
+  ]);
+  return { natsCluster: accountName(folder.deployment.cluster), fromOperator: new Map([...seen, ...more]), fromHosts };
+}
+
+/** Checks the machines that the hosts have left. @throws QuorateError `check-failed` */
+export async function checkOldHosts(
+  { out }: CommandContext,
+  { stored, plan, due }: Pick<Procedure, 'plan' | 'due'> & { readonly stored: HostsPlan },
+  given: Looking,
+  seen: Greetings = new Map(),
+): Promise<void> {
+  const moved = due.filter(({ movedAt }) => movedAt !== undefined);
+  const installedFor =
+    (await given.installer?.installedFor(moved)) ?? answersIn(seen, accountName(given.folder.deployment.cluster));
+  const old = addressesLeft(stored, plan, installedFor);
+  const findings = oldHostFindings(old, await lookAt(old, moved, given, seen));
+  if (findings.length > 0) requireChecks(out, findings, false);
 }
 
 const addressesOf = (plan: HostsPlan): string[] => stayingHosts(plan).map(({ address }) => address);
 
 /** Stores the plan with the new addresses. @throws QuorateError `check-failed`, `usage` */
-export async function moveHosts({ out }: CommandContext, stored: HostsPlan, given: Relocation): Promise<Procedure> {
+export async function moveHosts(context: CommandContext, stored: HostsPlan, given: Relocation): Promise<Procedure> {
+  const { out } = context;
   const { folder, hosts } = given;
   const { store } = folder;
-  const answers = await answersAt(folder, [...new Set([...addressesOf(stored), ...hosts])]);
-  const refusal = moveRefusal(stored, given, answers);
+  const seen = await greetingsAt([...addressesOf(stored), ...hosts], portOf(folder));
+  const refusal = moveRefusal(stored, given, answersIn(seen, accountName(folder.deployment.cluster)));
   if (refusal !== null) throw refusal;
   const plan = movedPlan(stored, hosts, Date.now());
   const heard = await heardStatuses(folder);
@@ -62,12 +100,17 @@ export async function moveHosts({ out }: CommandContext, stored: HostsPlan, give
     heard !== 'unknown' && heard.some(({ node, host }) => node === id && host?.name === address);
   const due = stayingHosts(plan).filter((host) => host.movedAt !== undefined && !hasArrived(host));
   await given.installer?.check(due, true);
+  await checkOldHosts(context, { stored, plan, due }, given, seen);
   for (const [at, { id, address }] of stayingHosts(stored).entries())
     if (address !== hosts[at]) out.note(`${id} moves from ${address} to ${hosts[at]}.`);
   out.warn('if the disks were copied, the old machines must stay off: two copies of a controller can lose writes.');
   if (!given.dryRun) await (await import('../write-bundles.js')).adoptPlan(store, plan, Date.now());
   const { dir } = folderFlags(store);
-  const installs = due.map((host) => installLine(store, host, isCutOff(host, heard) ? ' --accept-downtime' : ''));
+  const installs = due.map((host) =>
+    installLine(store, host, isCutOff(host.id, heard, 'unknown') === 'no' ? '' : ' --accept-downtime'),
+  );
+  if (given.installer === null && heard === 'unknown' && due.length > 0)
+    out.warn('could not check whether the cluster has a quorum. If it accepts writes, leave out --accept-downtime.');
   return {
     plan,
     due,
@@ -117,7 +160,10 @@ export async function replaceLostHosts(
   await refuseIfAlive();
   refuseWrongName(given.understood, cluster);
   const plan = successorPlan(stored, given.hosts, deployment);
-  const answers = await answersAt(folder, given.hosts);
+  const seen = await greetingsAt([...addressesOf(stored), ...given.hosts], portOf(folder));
+  const answers = new Map(
+    [...answersIn(seen, accountName(cluster))].filter(([address]) => given.hosts.includes(address)),
+  );
   const move = `\`${moveCommand(stored, given, answers)}${folderFlags(store).dir}\``;
   if (answers.size > 0)
     out.warn(
@@ -125,6 +171,9 @@ export async function replaceLostHosts(
     );
   else if (!given.yes) out.note(`If the hosts still have their disks, start them, or move them instead: ${move}`);
   await installer?.check(plan.hosts);
+  const old = stayingHosts(stored).filter(({ address }) => !given.hosts.includes(address));
+  const findings = oldHostFindings(old, await lookAt(old, plan.hosts, given, seen));
+  if (findings.length > 0) requireChecks(out, findings, false);
   const lost = listed(stored.hosts.map(({ id, address }) => `${id} on ${address}`));
   out.warn(`the new plan revokes the keys of ${lost}. A host that does not answer may still be running.`);
   if (given.dryRun) return successorProcedure(folder, plan);
@@ -155,13 +204,14 @@ function successorProcedure(folder: Access, plan: HostsPlan): Procedure {
       '3. Only the routers. Copy model.json from the data directory of a router:',
       `  quorate bootstrap${flag}`,
       `  quorate import model.json${flag}`,
-      'Once the routers know these addresses (see below):',
-      `  quorate routers adopt${flag}`,
       '',
       'Give the cluster the records of this folder:',
       `  quorate auth push${folderFlags(folder.store).dir}`,
       '',
+      'Routers with a newer model than the cluster wait until you adopt them, and so does the next command.',
       ...routerLines(folder, plan),
+      'Meanwhile, on this machine:',
+      `  quorate routers adopt${flag}`,
     ],
   };
 }

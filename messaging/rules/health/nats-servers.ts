@@ -7,7 +7,7 @@ import type { NatsServerStatus, Place } from '../../wire/schemas/hosts.js';
 import { type ClusterFacts, configurationOf, withoutSilent } from './members.js';
 import { placeOfServer, statusesOf } from './places.js';
 import type { Reason } from './reason.js';
-import { howTo, renewalRemedy } from './remedies.js';
+import { howTo, moveTemplate, renewalRemedy } from './remedies.js';
 import { spareVoters } from './voters.js';
 
 const isUp = ({ state }: NatsServerStatus): boolean => state === 'up';
@@ -81,11 +81,16 @@ export function payloadReasons(facts: ClusterFacts): readonly Reason[] {
 
 /** Describes a server that is not up. */
 export function serverProblemOf(
-  { address, state, discovered, full }: NatsServerStatus,
+  { address, state, discovered, full, misnamed }: NatsServerStatus,
   place: Place,
 ): { readonly problem: string; readonly remedy: string } {
   const server = `NATS server ${address}`;
   if (full === true) return { problem: `${server} is at its limit of connections`, remedy: limitRemedies.connections };
+  if (misnamed === true && place.platform === 'systemd')
+    return {
+      problem: `${server} has the certificate of another address`,
+      remedy: `If hosts have moved: \`${moveTemplate}\`.`,
+    };
   if (state === 'untrusted')
     return { problem: `${server} has no valid certificate`, remedy: renewalRemedy(place.platform, 'certificate') };
   if (state === 'isolated')

@@ -42,6 +42,8 @@ export function replaceCommand(place: Place | null, id: string): string | null {
   return place?.platform === 'systemd' ? `quorate deploy add ADDRESS ${shellOption('replaces', id)} --ssh USER` : null;
 }
 
+export const moveTemplate = 'quorate deploy plan --move --hosts HOST,... --ssh USER';
+
 /** How to renew the certificates of the NATS servers, or their authority as well. */
 export function renewalRemedy(platform: Place['platform'], what: 'certificate' | 'authority'): string {
   const create = `\`quorate auth certificate${what === 'authority' ? ' --authority' : ''}\``;

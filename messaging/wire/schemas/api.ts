@@ -109,7 +109,9 @@ export const backupNameSchema = z
 /** If true, the file is only checked. It then gives way to other files first, and takes the place of none that waits. */
 const forDryRunSchema = z.boolean().optional();
 
-/** Largest piece of a file in one request. As base64 it stays well below NATS's default `max_payload` of 1 MiB. */
+/** The piece of a file that clients send in one request. As base64, it fits the smallest accepted `max_payload`. */
+export const uploadChunkBytes = 256 * 1024;
+/** The largest piece that controllers accept. Clients before 0.9.0 send this size. */
 export const uploadChunkBytesMax = 384 * 1024;
 
 export const logLevelSchema = z.enum(logLevels);
@@ -432,13 +434,14 @@ export const apiVerbs = {
     result: z.object({}),
   },
   'loss.acknowledge': {
-    summary: 'Clears the alarm `voted-after-loss` of a member, after an operator has compared the models.',
+    summary:
+      'Clears the alarms `voted-after-loss` and `lost-writes` of a controller, after an operator has compared the models.',
     to: 'node',
     changes: true,
     since: 5,
     params: none,
     result: z.object({
-      /** False if the member did not have the alarm. */
+      /** False if the member had neither alarm. */
       acknowledged: z.boolean(),
     }),
   },

@@ -30,6 +30,8 @@ export const natsServerStatusSchema = z.object({
   discovered: z.boolean().optional(),
   /** True if the server counts as `down` because it is at its limit of connections. */
   full: z.boolean().optional(),
+  /** True if the server is `untrusted` because its certificate is for another address. */
+  misnamed: z.boolean().optional(),
   /** The server's `max_payload`, if it is less than controllers need. */
   maxPayloadBytes: z.number().optional(),
   /** Expiry of the server's certificate, in milliseconds since 1970. */

@@ -80,7 +80,7 @@ export interface HandlerDeps {
   readonly catalogue: BackupCatalogue;
   readonly downloads: SnapshotDownloads;
   readonly bootstrapper: Pick<Bootstrapper, 'overruleSigns' | 'beginSuccessor'>;
-  readonly watches: Pick<Watches, 'dataLoss' | 'rivals'>;
+  readonly watches: Pick<Watches, 'dataLoss' | 'lostWrites' | 'rivals'>;
 }
 
 /** Number of rows searched in one step. A step takes a few milliseconds, even with a filter. */
@@ -318,7 +318,9 @@ export function createHandlers(
       return {};
     },
 
-    'loss.acknowledge': (_params, { from }) => ({ acknowledged: deps.watches.dataLoss.acknowledge(from) }),
+    'loss.acknowledge': (_params, { from }) => ({
+      acknowledged: [deps.watches.dataLoss.acknowledge(from), deps.watches.lostWrites.clear(from)].includes(true),
+    }),
 
     'key.get': () => controllerKey.describe(),
     'key.create': () => controllerKey.create(),

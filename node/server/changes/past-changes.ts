@@ -150,10 +150,8 @@ export class Counts {
   }
 }
 
-/**
- * Size limit of a list in an answer: half of NATS's default message limit. A change of a config can be up to 128 KiB.
- */
-const listedBytesMax = 512 * 1024;
+/** Size limit of a list in an answer. It leaves room within the smallest accepted `max_payload`. */
+const listedBytesMax = 448 * 1024;
 
 /** Keeps a list of entities or changes within the size of an answer. */
 export class AnswerRoom {

@@ -24,6 +24,7 @@ import type { ClusterPlan } from '../start/cluster-plan.js';
 import { EarlierCluster } from '../start/earlier-cluster.js';
 import { Recovery } from '../start/recovery.js';
 import { Watches } from '../watch/index.js';
+import { watchOldAddresses } from '../watch/old-addresses.js';
 import { Leftovers } from './leftovers.js';
 import { Report } from './report.js';
 import { Services } from './services.js';
@@ -55,6 +56,7 @@ export function createDeps(context: Context, { begin, pause, resume }: Lifecycle
   const keyRegister = new KeyRegister(context, { replica });
   const serverAudit = new ServerAudit(context, auditSources(context, keyRegister));
   if (config.nats.credsFile !== undefined) board.onStatus(() => void serverAudit.look());
+  if (config.place?.platform === 'systemd') watchOldAddresses(context, board, keyRegister);
   const api = new ApiServer(context, (from) => keyRegister.refuseRevoked(from));
   const services = new Services(context, { watches, replica, snapshotServer, restoreFiles, api });
   const stagedRollouts = new StagedRollouts(context);

@@ -13,6 +13,7 @@ import { DataDirectoryWatch } from './data-directory.js';
 import { DataLossWatch, idTakenOver } from './data-loss.js';
 import { DiskNews } from './disk.js';
 import { LogExtents } from './log-extent.js';
+import { LostWritesWatch } from './lost-writes.js';
 import { keepDifferingModel } from './model-keeper.js';
 import { PayloadWatch } from './payload.js';
 import { idOfSuccessor, RivalClusters } from './rival-clusters.js';
@@ -30,6 +31,7 @@ export class Watches {
   readonly disk: DiskNews;
   readonly directory: DataDirectoryWatch;
   readonly logExtents: LogExtents;
+  readonly lostWrites: LostWritesWatch;
   readonly payload: PayloadWatch;
   readonly rivals: RivalClusters;
   readonly senders: SenderWatch;
@@ -50,6 +52,7 @@ export class Watches {
     this.board = new StatusBoard(context, { senders: this.senders });
     this.dataLoss = new DataLossWatch(context, { board: this.board });
     this.logExtents = new LogExtents(context, { board: this.board });
+    this.lostWrites = new LostWritesWatch(context);
     this.uninstalled = new UninstalledMembers(context);
     const versions = new VersionWatch(context);
     for (const watch of [
@@ -68,6 +71,7 @@ export class Watches {
     this.directory.start();
     this.#stopLookingAtExpiry = watchExpiry(this.#context);
     this.payload.look();
+    this.lostWrites.start();
   }
 
   stop(): void {
@@ -78,6 +82,7 @@ export class Watches {
     this.#stopLookingAtExpiry?.();
     this.senders.stop();
     this.payload.stop();
+    this.lostWrites.stop();
   }
 
   /** Handles a status that another process has published under this controller's id. */

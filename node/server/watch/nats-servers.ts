@@ -35,7 +35,9 @@ export class NatsServerList {
     // A connection that was opened while its server was starting may never learn of the routes, so prefer the probe.
     const probed = found.find(({ status }) => status.state === 'up' && status.name === connected?.status.name);
     const current = connected && { ...connected, peers: probed?.peers ?? connected.peers };
-    const all = found.map((each) => this.#remember(judged(each, current), nowMs));
+    const all = found.map((each) =>
+      this.#remember(each.isMisnamed && announced === null ? misnamed(each) : judged(each, current), nowMs),
+    );
     const kept = all.filter((each) => required.has(each.address) || this.#isFurtherServer(each, all, required, nowMs));
     for (const address of this.#answers.keys())
       if (!kept.some((each) => each.address === address)) this.#answers.delete(address);
@@ -61,6 +63,14 @@ export class NatsServerList {
     return server === (aliases.find(({ address, state }) => required.has(address) || state === 'up') ?? aliases[0]);
   }
 }
+
+/** Clients of a deployment check the planned address. The server's name is left out, because another may have taken it. */
+const misnamed = ({ status }: Inspection): NatsServerStatus => ({
+  ...status,
+  name: undefined,
+  state: 'untrusted',
+  misnamed: true,
+});
 
 function judged({ status, peers }: Inspection, connected: Inspection | null): NatsServerStatus {
   if (connected === null) return status;

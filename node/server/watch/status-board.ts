@@ -156,12 +156,16 @@ export class StatusBoard {
     return this.#heard.peek(node);
   }
 
+  /** The statuses that are recent. */
+  running(): readonly NodeStatus[] {
+    const now = this.#context.clock.monotonicMs();
+    return this.all().flatMap(({ status, heardAtMs }) => (now - heardAtMs <= endedAfterMs ? [status] : []));
+  }
+
   /** Ids of the other controllers of this cluster that have recently published a status. */
   othersOf(clusterId: string | null): readonly string[] {
-    const now = this.#context.clock.monotonicMs();
-    return this.all()
-      .filter(({ status, heardAtMs }) => status.clusterId === clusterId && now - heardAtMs <= endedAfterMs)
-      .flatMap(({ status }) => (clusterId === null || status.node === this.#context.nodeId ? [] : [status.node]));
+    const ofCluster = this.running().filter((status) => clusterId !== null && status.clusterId === clusterId);
+    return ofCluster.map(({ node }) => node).filter((node) => node !== this.#context.nodeId);
   }
 
   /** Returns the input for the evaluation of the cluster's health. */

@@ -11,12 +11,16 @@ import { comparable, formatPosition, type Position } from '../../../messaging/wi
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { finishedFilesIn, manifestOf, namesIn } from '../snapshots/catalogue.js';
 import { inspectSnapshot } from '../snapshots/inspect.js';
-import type { DirectoryFacts } from './facts.js';
+import type { ModelFacts, RaftFacts } from './facts.js';
 import { backupsFolderName, modelFileName, snapshotsFolderName } from './names.js';
 import { WriteMark } from './write-mark.js';
 
 /** What the databases hold. `directory` has the other files, even if the databases were read from a copy. */
-type Held = Pick<DirectoryFacts, 'directory' | 'raft' | 'model'>;
+interface Held {
+  readonly directory: string;
+  readonly raft: Pick<RaftFacts, 'identity' | 'lastIndex' | 'writeCount' | 'notes'>;
+  readonly model: Pick<ModelFacts, 'meta'>;
+}
 
 const pathsIn = (folder: string): string[] => tryOr(() => namesIn(folder), []).map((name) => join(folder, name));
 
@@ -50,15 +54,29 @@ function earlierDirectories(directory: string): readonly string[] {
     .filter((path) => existsSync(join(path, modelFileName)));
 }
 
+/** The evidence in the databases themselves, or that which an earlier start has kept. */
+export function lostWritesOf({ directory, raft, model: { meta } }: Held): string | undefined {
+  if (raft.identity === null) return undefined;
+  if (new WriteMark(directory).isAheadOf(raft.writeCount ?? 0))
+    return 'raft.db lacks writes that it once had: it is an older copy, or raft.db-wal is damaged or missing.';
+  const { synced, lostWrites } = raft.notes ?? {};
+  const isBehind =
+    synced !== undefined && meta !== null && comparable(synced, meta.position) && synced.index > meta.position.index;
+  return isBehind
+    ? 'model.db lacks writes that it once had: it is an older copy, or model.db-wal is damaged or missing.'
+    : lostWrites;
+}
+
 /** Empty if nothing points to a better copy. A warning means that the databases have lost writes. */
 export function betterCopyFindings(held: Held): readonly Finding[] {
-  const { directory, raft, model } = held;
+  const { directory, model } = held;
   const findings: Finding[] = [];
-  if (raft.identity !== null && new WriteMark(directory).isAheadOf(raft.writeCount ?? 0))
+  const lost = lostWritesOf(held);
+  if (lost !== undefined)
     findings.push(
       warn(
         'lost-writes',
-        'raft.db lacks writes that it once had: it is an older copy, or raft.db-wal is damaged or missing.',
+        lost,
         'Other voters repair this. If there are none, copy the directory again with its -wal files, or look for the writes in a backup or the model of a router.',
       ),
     );

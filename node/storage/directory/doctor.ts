@@ -23,7 +23,7 @@ import { finishedFilesIn, namesIn } from '../snapshots/catalogue.js';
 import { inspectSnapshot, isVerdictOnFile } from '../snapshots/inspect.js';
 import { incomingName } from '../snapshots/staging.js';
 import { betterCopyFindings, newerSnapshot } from './better-copies.js';
-import { sizeOf, trialWrite } from './files.js';
+import { isOnReadOnlyDisk, sizeOf, trialWrite } from './files.js';
 import { type DirectoryFacts, fitOf, inspectDirectory, modelPathOf } from './inspect.js';
 import { lockDirectory, lockFileName } from './lock.js';
 import {
@@ -34,6 +34,7 @@ import {
   snapshotsFolderName,
   transferFolderName,
 } from './names.js';
+import { withReadable } from './reading.js';
 import { contentsOf, type DirectoryContents, pendingReset } from './reset.js';
 
 export interface Examination {
@@ -77,8 +78,9 @@ function examine(directory: string): Examination {
     ...examineRestore(directory),
     ...examineSnapshots(directory),
     ...betterCopyFindings(facts),
-    examineSpace(facts),
-    ...examineWriting(directory),
+    ...(isOnReadOnlyDisk(directory)
+      ? [readOnlyFinding(directory)]
+      : [examineSpace(facts), ...examineWriting(directory)]),
   ];
   return { contents, factsAtStart, findings };
 }
@@ -182,7 +184,7 @@ function examineModel(facts: DirectoryFacts, contents: DirectoryContents): reado
   if (model.schema === 'newer') return [newerSchema('model.db', model.schemaVersion)];
   const damage = model.damage.map((sentence) => fail('model.db', sentence, replaceRemedy(facts, contents)));
   if (damage.length > 0) return damage;
-  const { sentence, wrong } = readModel(path);
+  const { sentence, wrong } = withReadable(path, readModel);
   return [
     ok('model.db', `model.db is undamaged (${sizeOf(path)} bytes): ${sentence}.`),
     ...wrong.map((each) => fail('model-contents', each, replaceRemedy(facts, contents, false))),
@@ -310,7 +312,15 @@ export function examineSpace({ directory }: Pick<DirectoryFacts, 'directory'>): 
   return free < wanted ? warn('free-space', sentence, 'Free or add space.') : ok('free-space', sentence);
 }
 
-/** Tries a write, because only a write reveals a read-only disk, an exhausted quota or a lack of inodes. */
+function readOnlyFinding(directory: string): Finding {
+  return warn(
+    'read-only',
+    'The disk is read-only, so no controller can start on it.',
+    `It may hold the last copy, so leave it as it is until you have saved its model on another disk: \`quorate snapshot save FILE --data-dir ${shellWord(directory)}\`.`,
+  );
+}
+
+/** Tries a write, because only a write reveals an exhausted quota or a lack of inodes. */
 function examineWriting(directory: string): readonly Finding[] {
   const error = trialWrite(directory);
   if (error === undefined) return [];
@@ -331,6 +341,7 @@ function mebibytes(bytes: number): string {
  * rebuilds the index of that log in `-shm`. That file holds no data, but the doctor promises to leave every byte unchanged.
  */
 function leavingAsItWas<Result>(directory: string, work: () => Result): Result {
+  if (isOnReadOnlyDisk(directory)) return work();
   const databases = [raftFileName, modelFileName].map((name) => join(directory, name));
   const staging = join(directory, stagingFolderName);
   const all = [...databases, ...finishedFilesIn(staging)];

@@ -26,6 +26,7 @@ export interface RaftFacts {
   readonly isCopy?: boolean;
   /** The stored count of the write mark. See `write-mark.ts`. */
   readonly writeCount?: number | undefined;
+  readonly notes?: StateValue<'notes'> | undefined;
   /**
    * Damaged entries that are not known to be committed. A start drops them, and the leader sends them again. Found only in a
    * thorough inspection.

@@ -2,8 +2,10 @@
 
 import { createHash } from 'node:crypto';
 import {
+  accessSync,
   closeSync,
   existsSync,
+  constants as fileConstants,
   lchownSync,
   lstatSync,
   openSync,
@@ -23,6 +25,15 @@ export function isNoRoom(error: unknown): boolean {
   const { code, errno } = error as NodeJS.ErrnoException;
   // Node has no error code for an exhausted quota, so compare the errno.
   return code === 'ENOSPC' || errno === -constants.errno.EDQUOT;
+}
+
+export function isOnReadOnlyDisk(path: string): boolean {
+  try {
+    accessSync(path, fileConstants.W_OK);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EROFS';
+  }
 }
 
 const trialBytes = 64 << 10;
@@ -58,7 +69,7 @@ export function sizeOf(path: string): number {
  * on the directory of a controller that runs as another user, and the controller could not open root's files.
  */
 export function giveToOwner(directory: string, { uid, gid }: Pick<Stats, 'uid' | 'gid'> = statSync(directory)): void {
-  if (process.geteuid?.() !== 0 || uid === 0) return;
+  if (process.geteuid?.() !== 0 || uid === 0 || isOnReadOnlyDisk(directory)) return;
   const inside = readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((name) => join(directory, name));
   for (const path of [directory, ...inside]) if (lstatSync(path).uid === 0) lchownSync(path, uid, gid);
 }

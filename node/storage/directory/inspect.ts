@@ -2,8 +2,10 @@
  * Inspects a data directory without changing it. `decideStart` decides from these facts, and `quorate doctor` reports them.
  * Nothing here creates, migrates, repairs or checkpoints, apart from the side files that SQLite needs to read (see `reading`).
  */
-import { existsSync, rmSync } from 'node:fs';
+
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { type ErrorCode, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { relateTimelines } from '../../../messaging/wire/position.js';
 import type { Held } from '../../../messaging/wire/schemas/status.js';
@@ -12,8 +14,6 @@ import {
   applicationIdOf,
   type Connection,
   missingTables,
-  openReadOnly,
-  rollBackJournal,
   type Schema,
   schemaVersionOf,
   tableNames,
@@ -30,6 +30,7 @@ import { sizeOf } from './files.js';
 import { isDirectoryLocked } from './lock.js';
 import { modelFileName, raftFileName } from './names.js';
 import { isCopied } from './origin.js';
+import { reading } from './reading.js';
 import { pendingReset } from './reset.js';
 
 export type { DirectoryFacts };
@@ -67,7 +68,9 @@ export function inspectDirectory(directory: string, options: InspectOptions = {}
   // After a committed reset, the directory counts as blank. The remaining files are removed when it is next opened.
   if (pendingReset(directory) !== undefined) return blank;
   const thorough = options.thorough ?? false;
-  const raft = inspectDatabase(join(directory, raftFileName), raftSchema, thorough, blankRaft, readRaftFacts);
+  const raft = inspectDatabase(join(directory, raftFileName), raftSchema, thorough, blankRaft, (database, base) =>
+    readRaftFacts(directory, database, base),
+  );
   const model = inspectModel(directory, raft, thorough);
   // If another process has locked the directory in the meantime, the facts may be inconsistent, so discard them.
   if (options.lockedByUs !== true && isDirectoryLocked(directory)) return { ...blank, locked: true };
@@ -106,7 +109,7 @@ function withDamagedEntries(directory: string, raft: RaftFacts, { meta }: ModelF
   return { ...raft, damage: [...raft.damage, sentence] };
 }
 
-function readRaftFacts(database: Connection, base: DatabaseFacts): RaftFacts {
+function readRaftFacts(directory: string, database: Connection, base: DatabaseFacts): RaftFacts {
   const damage = [...base.damage];
   const present = tableNames(database);
   const rows = present.has('state') ? new StateRows(database) : undefined;
@@ -162,8 +165,9 @@ function readRaftFacts(database: Connection, base: DatabaseFacts): RaftFacts {
     standalone,
     pendingInstall,
     requiredLogEnd: row('debt') ?? null,
-    isCopy: isCopied(database.name, row('origin'), writeMark),
+    isCopy: isCopied(join(directory, raftFileName), row('origin'), writeMark),
     writeCount: writeMark?.count,
+    notes: tryOr(() => rows?.get('notes'), undefined),
     droppable: [],
     damage,
   };
@@ -208,20 +212,6 @@ export function modelFiguresOf(directory: string): Pick<Held, 'entities' | 'last
         .pluck()
         .get() ?? null,
   }));
-}
-
-/** Reads a database, and removes the side files that SQLite created only for that. */
-function reading<Result>(path: string, work: (database: Connection) => Result): Result {
-  rollBackJournal(path);
-  const missing = ['-shm', '-wal'].filter((suffix) => !existsSync(path + suffix));
-  const database = openReadOnly(path);
-  try {
-    return work(database);
-  } finally {
-    database.close();
-    for (const suffix of missing)
-      if (suffix === '-shm' || sizeOf(path + suffix) === 0) rmSync(path + suffix, { force: true });
-  }
 }
 
 /** Errors that are caused by the host, not by the contents of a file. They must not be reported as damage. */

@@ -4,10 +4,13 @@
  * member's last votes and acknowledgements. A single voter gets no required log end, because only other voters could
  * supply the missing entries.
  */
+
 import type { QuorateError } from '../../../messaging/wire/errors.js';
 import { unknownLogEnd } from '../../raft/index.js';
+import { lostWritesOf, newerSnapshot } from '../directory/better-copies.js';
 import type { Storage } from '../types.js';
 import { mayDrop } from './log-rules.js';
+import type { SqliteRaftStore } from './raft-store.js';
 
 type Stores = Pick<Storage, 'raft' | 'model'>;
 
@@ -27,10 +30,31 @@ export function dropDamagedTail({ raft, model }: Stores, met?: QuorateError): bo
   return true;
 }
 
+function isAlone({ raft, model }: Stores): boolean {
+  const voters = model.meta()?.configuration.voters ?? [];
+  return raft.standalone() || voters.every((id) => id === raft.identity()?.nodeId);
+}
+
+/** Keeps the evidence of a loss that no other voter can repair. Call it before the start stores a new write mark. */
+export function noteLostWrites(directory: string, raft: SqliteRaftStore, model: Stores['model']): void {
+  const meta = model.meta();
+  if (meta === undefined || !isAlone({ raft, model })) return;
+  const facts = {
+    identity: raft.identity(),
+    lastIndex: raft.lastIndex(),
+    writeCount: raft.writeCount(),
+    notes: raft.notes(),
+  };
+  const held = { directory, raft: facts, model: { meta } };
+  const newer = raft.isCopy() ? newerSnapshot(held) : undefined;
+  const lostWrites =
+    newer === undefined ? lostWritesOf(held) : `The snapshot ${newer.path} has writes that the databases lack.`;
+  if (lostWrites !== facts.notes.lostWrites) raft.note({ lostWrites, synced: undefined });
+}
+
 /** Marks the member on a copied directory as recovering, and returns whether it did. */
 export function markCopyAsRecovering({ raft, model }: Stores): boolean {
-  const voters = model.meta()?.configuration.voters ?? [];
-  if (raft.standalone() || !voters.some((id) => id !== raft.identity()?.nodeId)) return false;
+  if (isAlone({ raft, model })) return false;
   raft.persist({ requiredLogEnd: unknownLogEnd });
   return true;
 }

@@ -240,6 +240,10 @@ export class SqliteRaftStore implements RaftStore {
     return isCopied(this.#path, this.#state.get('origin'), this.#state.get('writeMark'));
   }
 
+  writeCount(): number | undefined {
+    return this.#state.get('writeMark')?.count;
+  }
+
   /** Stores the identity of this file and a new write mark, so that `isCopy` can detect a copy at the next start. */
   noteOrigin(): void {
     const origin = originOf(this.#path);
@@ -261,7 +265,8 @@ export class SqliteRaftStore implements RaftStore {
   note(changes: Notes): void {
     this.#notes = { ...this.#notes, ...changes };
     try {
-      this.#write(() => this.#state.put('notes', this.#notes));
+      this.#writeMarked(() => this.#state.put('notes', this.#notes));
+      this.#mark?.file.follow(this.#mark.stored);
     } catch (error) {
       // Ignore a full disk. It raises its own alarm, and the notes remain in memory while this process runs.
       if (!(error instanceof QuorateError && error.code === 'storage-full')) throw error;

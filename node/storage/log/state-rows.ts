@@ -2,7 +2,7 @@
 import { crc32 } from 'node:zlib';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { timelineSchema } from '../../../messaging/wire/position.js';
+import { positionSchema, timelineSchema } from '../../../messaging/wire/position.js';
 import type { Connection } from '../database.js';
 
 const indexSchema = z.int().min(0);
@@ -19,6 +19,10 @@ const notesSchema = z.object({
   copiedIn: z.string().optional(),
   /** Set if the member voted or acknowledged entries before it learned that it had lost data. */
   promisedAfterLoss: z.literal(true).optional(),
+  /** The evidence that a controller without other voters has started on a directory that had lost writes. */
+  lostWrites: z.string().optional(),
+  /** A recent position that the model of a standalone controller has reached on disk. */
+  synced: positionSchema.optional(),
   /** The alarm of the last comparison, if the members' models differed. */
   modelsDiffer: z.object({ message: z.string(), remedy: z.string() }).optional(),
   /** The members whose hosts were uninstalled, and that have been silent since. */

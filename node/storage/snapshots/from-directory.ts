@@ -2,8 +2,8 @@
  * Writes a snapshot from the data directory of a stopped controller. The directory may be the last copy of the model,
  * or lie on a read-only mount, so SQLite opens only copies of its databases.
  */
-import { chmodSync, copyFileSync, existsSync, mkdirSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+
+import { join, relative } from 'node:path';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
@@ -11,6 +11,7 @@ import { betterCopyFindings } from '../directory/better-copies.js';
 import { type DirectoryFacts, fitOf, inspectDirectory, modelPathOf } from '../directory/inspect.js';
 import { isDirectoryLocked } from '../directory/lock.js';
 import { modelFileName, raftFileName, restoreFolderName } from '../directory/names.js';
+import { copyDatabase } from '../directory/reading.js';
 import { pendingReset } from '../directory/reset.js';
 import { SqliteRaftStore } from '../log/raft-store.js';
 import { checkModel } from '../model/check-model.js';
@@ -68,19 +69,12 @@ export function snapshotOfDirectory(source: DirectorySource): DirectorySnapshot 
 
 /** Copies the log and the valid model, and returns the facts about the copy. */
 function copyDatabases(directory: string, workFolder: string): DirectoryFacts {
-  const copyDatabase = (name: string): void => {
-    for (const file of [name, `${name}-wal`, `${name}-journal`].filter((each) => existsSync(join(directory, each)))) {
-      const target = join(workFolder, file);
-      mkdirSync(dirname(target), { recursive: true });
-      copyFileSync(join(directory, file), target);
-      chmodSync(target, 0o600);
-    }
-  };
+  const copy = (name: string): void => copyDatabase(join(directory, name), join(workFolder, name));
   refuseRunning(directory);
   // After a committed reset, the databases may be half moved.
   if (pendingReset(directory) !== undefined) throw withoutModel(directory);
-  copyDatabase(raftFileName);
-  copyDatabase(relative(directory, modelPathOf(directory, inspectDirectory(workFolder).raft)));
+  copy(raftFileName);
+  copy(relative(directory, modelPathOf(directory, inspectDirectory(workFolder).raft)));
   // A controller that has started in the meantime may have changed the files while they were copied.
   refuseRunning(directory);
   return inspectDirectory(workFolder);

@@ -29,8 +29,8 @@ const used = execFileSync('df', ['--output=iused', disk], { encoding: 'utf8' }).
 const codes = [`nr_inodes=${used}`, 'ro,nr_inodes=1000'].map((options) => {
   remount(disk, options);
   return [
-    codeOf(() => inspectDirectory(directory)),
-    codeOf(() => examineDirectory(directory)),
+    codeOf(() => inspectDirectory(directory).raft.damage),
+    codeOf(() => examineDirectory(directory).findings.flatMap(({ check, outcome }) => (outcome === 'ok' ? [] : check))),
     codeOf(() => lockDirectory(join(disk, 'new', 'data'))),
   ];
 });

@@ -31,7 +31,7 @@ withMounts('an intact directory on a disk without inodes, or on a read-only one,
   const child = await startInOwnMounts(fileURLToPath(new URL('./read-only-child.js', import.meta.url)));
   await child?.waitForExit();
   const thrice = (code: string): readonly string[] => [code, code, code];
-  t.is(child?.logs().trim(), JSON.stringify([thrice('storage-full'), thrice('read-only-disk')]));
+  t.is(child?.logs().trim(), JSON.stringify([thrice('storage-full'), ['[]', '["read-only"]', 'read-only-disk']]));
 });
 
 test('databases enable fullfsync, so that syncs reach the disk on macOS', (t) => {

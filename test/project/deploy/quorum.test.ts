@@ -38,7 +38,7 @@ for (const [code, running, outcome] of [
   ['timeout', 'controller', 'fail'],
   ['invalid-config', 'nats controller', 'fail'],
   ['nats-unreachable', 'nats controller', 'fail'],
-  ['nats-unreachable', 'controller', 'ok'],
+  ['nats-unreachable', 'controller', 'warn'],
   ['nats-refused', 'nats controller', 'ok'],
   ['timeout', 'nats', 'ok'],
 ] as const)

@@ -35,7 +35,10 @@ drill('only-routers', {
     copyFileSync(saved, operator.pathOf('model.json'));
     await scene.obey(/^quorate bootstrap$/, { confirm });
     await scene.obey(/^quorate import model\.json$/, { confirm: '--yes' });
+    const updating = await router.start('quorate deploy router --nats tls://10.0.0.1:4222');
+    await updating.waitForLog(/until it is adopted.*routers adopt/s, 50_000);
     await scene.obey(/routers adopt/, { confirm });
+    t.like(await updating.waitForExit(90_000), { code: 0 });
     await scene.obey(/auth push/);
     await hasAll(
       t,

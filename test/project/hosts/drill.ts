@@ -21,6 +21,8 @@ const drillNames = [
   'new-addresses',
   'standalone',
   'moved',
+  'swapped',
+  'cloned',
   'only-routers',
   'returned-host',
 ] as const;
@@ -100,7 +102,7 @@ export class Scene {
       Promise.all(hosts.map((host) => host.succeed(`systemctl ${verb} quorate-controller quorate-nats`)));
     await all('stop');
     await this.#writer?.kill();
-    for (const [from, to] of Object.entries(addresses)) await this.machines.move(from, to);
+    await this.machines.move(addresses);
     await all('start');
     this.#writes.beforeFailure = this.#written().length;
   }

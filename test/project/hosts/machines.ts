@@ -150,12 +150,17 @@ export class Machines {
     this.#all.delete(address);
   }
 
-  /** Gives a machine another address. It keeps its disk, and its processes keep running. */
-  async move(from: string, to: string): Promise<void> {
-    const machine = await this.at(from);
-    await machine.succeed(`ip address del ${from}/24 dev eth0 && ip address add ${to}/24 dev eth0`);
-    this.#all.delete(from);
-    this.#all.set(to, machine);
+  /** Gives machines other addresses. They keep their disks, and their processes keep running. */
+  async move(addresses: Readonly<Record<string, string>>): Promise<void> {
+    const moves = await Promise.all(
+      Object.entries(addresses).map(async ([from, to]) => ({ from, to, machine: await this.at(from) })),
+    );
+    for (const { from } of moves) this.#all.delete(from);
+    for (const { from, to, machine } of moves) {
+      await machine.succeed(`ip address del ${from}/24 dev eth0 && ip address add ${to}/24 dev eth0`);
+      this.#all.set(to, machine);
+    }
+    for (const machine of this.#all.values()) await machine.succeed('ip neighbour flush all');
   }
 
   async end(): Promise<void> {

@@ -58,7 +58,7 @@ export const verifyCommand = defineSessionCommand({
   settings: {
     acknowledge: switchSetting({
       flag: 'acknowledge',
-      describe: 'If all members hold the same model, clear the alarm voted-after-loss',
+      describe: 'If all members hold the same model, clear the alarms voted-after-loss and lost-writes',
     }),
     yes: yesSetting,
     ...clientSettings,

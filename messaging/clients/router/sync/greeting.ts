@@ -86,7 +86,11 @@ function isOfStranger(turn: Turn, reply: Welcome): boolean {
   return isStranger;
 }
 
-const rulesOfStrangers: ReadonlySet<EndpointRule> = new Set(['other-cluster', 'timeline-conflict', 'lower-epoch']);
+export const rulesOfStrangers: ReadonlySet<EndpointRule> = new Set([
+  'other-cluster',
+  'timeline-conflict',
+  'lower-epoch',
+]);
 
 function onAccepted(turn: Turn, reply: Welcome): void {
   const before = turn.state.session;

@@ -1,0 +1,79 @@
+/** Every transfer, with the largest entities, at the smallest `max_payload` that Quorate accepts. */
+import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { maxPayloadNeededBytes } from '../../../messaging/nats/needs.js';
+import { documentBytesMax } from '../../../messaging/wire/kinds/document.js';
+import { callWorkflow } from '../../support/cli.js';
+import { startCluster } from '../../support/cluster.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+
+function largeConfigs(count: number): string {
+  const tags = Object.fromEntries(Array.from({ length: 32 }, (_, at) => [`tag-${at}`, '長'.repeat(1_024)]));
+  const config = (at: number) => {
+    const data = {
+      text: randomBytes(documentBytesMax)
+        .toString('base64')
+        .slice(0, documentBytesMax - 11),
+    };
+    return {
+      kind: 'config',
+      id: `c${at}`,
+      name: `c${at}`,
+      tags: at < 2 ? tags : {},
+      spec: { type: 'large', data },
+    };
+  };
+  return [
+    { kind: 'configType', name: 'large', spec: { schema: { type: 'object' } } },
+    ...Array.from({ length: count }, (_, at) => config(at)),
+  ]
+    .map((each) => JSON.stringify(each))
+    .join('\n---\n');
+}
+
+test('writes, lists, history, undo, joins, snapshots, restores and routers work at the smallest limit', async (t) => {
+  t.timeout(400_000);
+  const cluster = await startCluster({ controllers: 2, natsConfig: `max_payload: ${maxPayloadNeededBytes}` });
+  t.teardown(() => cluster.end());
+  const cwd = temporaryDirectory('payload');
+  const quorate = async (line: string): Promise<string> => {
+    const { code, stdout, stderr } = await callWorkflow(
+      [...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name],
+      { cwd },
+    );
+    t.is(code, 0, `${line}: ${stderr}`);
+    return stdout;
+  };
+  const apply = (count: number, flags = '') => {
+    writeFileSync(join(cwd, 'configs.yaml'), largeConfigs(count));
+    return quorate(`apply -f configs.yaml --yes${flags}`);
+  };
+  await apply(24);
+  await quorate('model create router --id r1 --name r1 --set configs=["c0"]');
+  await cluster.startRouter('r1');
+  await apply(24);
+  for (const line of [
+    'model history',
+    'model list config',
+    'export --file all.json',
+    'snapshot save saved',
+    'model undo --yes',
+  ])
+    await quorate(line);
+  await apply(4, ' --stages 100% --bake 1s');
+  await cluster.startBlank('n3');
+  await cluster.join('n3');
+  await quorate(`restore ./saved --yes --i-understand ${cluster.name}`);
+  await quorate('diff -f all.json');
+  await cluster.startRouter('r2');
+  await eventually(async () => (await quorate('routers')).match(/online\s+in sync/g)?.length === 2, {
+    what: 'both routers',
+    timeoutMs: 60_000,
+  });
+  await cluster.agrees();
+  for (const id of ['n1', 'n2', 'n3'])
+    t.notRegex(cluster.node(id).process?.logs() ?? '', /max_payload|not-sent|too-large/);
+});
