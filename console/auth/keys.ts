@@ -1,7 +1,9 @@
 /** Chooses the `KeyManager` of a deployment. */
+
 import type { KeyMode } from '../../messaging/nats/permissions.js';
 import { type Access, connectWith, keyFileOf, registrar } from './access.js';
 import type { KeyManager, Purpose, Revoked, Target } from './key-manager.js';
+import { withOutsideServers } from './kubernetes-access.js';
 import { modeOf } from './mode.js';
 import { staticKeys } from './static-keys.js';
 
@@ -19,13 +21,14 @@ export interface OpenKeys {
 
 export async function openKeys(access: Access, purpose: Purpose, now: number): Promise<OpenKeys> {
   const keys = await keysFor(modeOf(access).name);
-  return { keys, access: await keys.open(access, purpose, now) };
+  return { keys, access: await keys.open(await withOutsideServers(access), purpose, now) };
 }
 
 const answerMaxMs = 2_000;
 
 /** Tries all servers at once, and only briefly. */
-export async function answeringServers(folder: Access): Promise<readonly string[]> {
+export async function answeringServers(given: Access): Promise<readonly string[]> {
+  const folder = await withOutsideServers(given);
   const options = { ...keyFileOf(folder, registrar), connectTimeoutMs: answerMaxMs };
   const attempts = await Promise.allSettled(
     folder.servers.map(async (server) => (await connectWith(folder, { ...options, servers: [server] })).close()),

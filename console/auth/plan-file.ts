@@ -9,6 +9,7 @@ import * as z from 'zod';
 import { ownPath } from '../../messaging/files/own-path.js';
 import { readTextFile, reasonOf } from '../../messaging/files/text-file.js';
 import { lastMoveOf, mergeHosts, movedEntry } from '../../messaging/rules/registers/host-register.js';
+import { shellWord } from '../../messaging/util/shell-word.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError, validate } from '../../messaging/wire/errors.js';
 import { nodeIdSchema } from '../../messaging/wire/identifiers.js';
@@ -61,6 +62,14 @@ export const votersMax = 9;
 
 const fileOf = (store: AuthStore): string => join(store.directory, 'plan.json');
 
+export const manifestsFileOf = (store: AuthStore): string => join(store.directory, 'kubernetes.yaml');
+
+/** Where the operator reaches NATS from outside Kubernetes: at a Service of their own, or through a port-forward. */
+export const outsideHostsOf = ({ externalHosts }: KubernetesPlan): string[] =>
+  externalHosts.length > 0 ? externalHosts : ['127.0.0.1'];
+
+export const applyCommand = (store: AuthStore): string => `kubectl apply -f ${shellWord(manifestsFileOf(store))}`;
+
 /** Reads the plan, or returns null if the folder has none. @throws QuorateError `invalid-config` */
 export function readPlan(store: AuthStore): Plan | null {
   const file = fileOf(store);
@@ -106,8 +115,9 @@ export function readHostsPlan(store: AuthStore): HostsPlan {
     throw new QuorateError('invalid-config', `${store.directory} holds no plan of a deployment`, {
       remedy: 'Name the folder that `quorate deploy plan` made with --dir.',
     });
+  const again = (option = ''): string => `\`quorate deploy plan${option}${folderFlags(store).dir}\``;
   throw new QuorateError('invalid-config', `${store.directory} holds a plan for Kubernetes, which has no hosts`, {
-    remedy: `Change the number of controllers with \`quorate deploy plan --replicas N${folderFlags(store).dir}\`.`,
+    remedy: `To upgrade or go back, run ${again(' --image IMAGE')}. To add or remove controllers, run ${again(' --replicas N')}. To renew the certificate, run ${again()}. Then: \`${applyCommand(store)}\`.`,
   });
 }
 

@@ -145,7 +145,8 @@ async function runCommand(line: ParsedLine, out: Output, args: readonly string[]
   } catch (error) {
     const code = interrupted();
     if (code !== undefined) return code;
-    throw error;
+    if (env['POD_NAME'] === undefined) throw error;
+    throw (await import('../deploy/pod-errors.js')).withPodRemedy(error, env, command.path[0] === 'node');
   } finally {
     for (const { signal, listener } of listeners) process.off(signal, listener);
   }

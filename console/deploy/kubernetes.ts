@@ -4,12 +4,14 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { parseAllDocuments, stringify } from 'yaml';
 import { readTextFile } from '../../messaging/files/text-file.js';
+import { maintenancePod } from '../../messaging/rules/health/pods.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { serversOf } from '../auth/deployment.js';
 import { folderFlags } from '../auth/folder-flags.js';
 import { controllerFiles, type FileText, natsHostFiles } from '../auth/operator/index.js';
 import type { KubernetesPlan } from '../auth/plan-file.js';
+import { manifestsFileOf } from '../auth/plan-file.js';
 import type { AuthStore } from '../auth/store.js';
 import { packageRoot } from '../package-paths.js';
 import * as at from './layout.js';
@@ -18,8 +20,6 @@ import { ensureKey } from './write-bundles.js';
 const natsReplicas = 3;
 const natsName = 'quorate-nats';
 const controllersName = 'quorate';
-
-export const manifestsFileOf = (store: AuthStore): string => join(store.directory, 'kubernetes.yaml');
 
 export function natsHostsOf({ namespace }: KubernetesPlan): readonly string[] {
   return Array.from({ length: natsReplicas }, (_, index) => `${natsName}-${index}.${natsName}.${namespace}.svc`);
@@ -38,7 +38,7 @@ export async function writeManifests(store: AuthStore, plan: KubernetesPlan, now
   for (const id of controllerIdsOf(plan))
     if (!(await ensureKey(store, id, now)))
       throw new QuorateError('not-found', `the key of controller ${id} was revoked`, {
-        remedy: `Give it a new one with \`quorate auth add controller ${shellOperands(id, folderFlags(store).dir)}\`, or lower --replicas.`,
+        remedy: `Give it a new one with \`quorate auth add controller ${shellOperands(id, folderFlags(store).dir)}\`, and repeat this command. Or lower --replicas.`,
       });
   const nats = natsFilesOf(store, plan, now);
   const controllers = controllerFilesOf(store, plan);
@@ -48,6 +48,7 @@ export async function writeManifests(store: AuthStore, plan: KubernetesPlan, now
     ...filledIn('nats.yaml', plan, { image: plan.natsImage, replicas: natsReplicas, files: nats }),
     ...holdersOf(controllersName, plan, controllers),
     ...filledIn('controllers.yaml', plan, { image: plan.image, replicas: plan.replicas, files: controllers }),
+    maintenanceOf(plan),
   ];
   const head =
     '# Made by `quorate deploy plan`, which overwrites it. It holds private keys: keep it out of version control.\n';
@@ -116,6 +117,12 @@ function holdersOf(name: string, { namespace }: KubernetesPlan, files: readonly 
   ].map((each) => stringify(each, { lineWidth: 0, version: '1.1' }));
 }
 
+function maintenanceOf(plan: KubernetesPlan): string {
+  const [pod] = filledIn('maintenance.yaml', plan, { image: plan.image, replicas: 1, files: [] });
+  const metadata = { name: maintenancePod, namespace: plan.namespace };
+  return stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { pod } }, { lineWidth: 0, version: '1.1' });
+}
+
 interface Filling {
   readonly image: string;
   readonly replicas: number;
@@ -131,6 +138,7 @@ function filledIn(name: string, { namespace }: KubernetesPlan, { image, replicas
   // Kubernetes reads YAML 1.1, in which a namespace such as `no` needs quotes.
   return parseAllDocuments(shipped, { version: '1.1' }).map((document) => {
     document.setIn(['metadata', 'namespace'], namespace);
+    if (document.get('kind') === 'Pod') document.setIn(['spec', 'containers', 0, 'image'], image);
     if (document.get('kind') === 'StatefulSet') {
       document.setIn(['spec', 'replicas'], replicas);
       document.setIn(['spec', 'template', 'metadata', 'annotations'], { 'checksum/configuration': checksum });

@@ -83,7 +83,7 @@ export async function recoverOnline(context: CommandContext, given: RecoverOptio
     ),
   );
   await out.during(`Waiting until ${chosen.node} leads`, untilItLeads(client, chosen.node, requestId));
-  const isDeployed = statuses.some(({ host }) => host?.platform === 'systemd');
+  const isDeployed = statuses.some(({ host }) => host?.platform !== undefined);
   out.result(
     recoveryJson(chosen.node, view, losses, result),
     () =>
@@ -163,7 +163,7 @@ export function afterwards(
 ): string {
   const byHand = `${listed(removed)} cannot come back with the old data: reset each directory (quorate reset --data-dir DIR), start it, and join it (${followUp({ out, target }, 'members join', 'ID')})`;
   const onHosts = [
-    `${listed(removed)} cannot come back; the hosts to remove and to add are in \`${followUp({ out, target }, 'status')}\``,
+    `${listed(removed)} cannot come back with the old data; the next steps are in \`${followUp({ out, target }, 'status')}\``,
   ];
   const lines = [
     uncommittedKept === 0

@@ -102,6 +102,10 @@ export async function withSession<T>(
 function withLostHostsAdvice(error: unknown, authorityFile: string | undefined): unknown {
   if (!(error instanceof NoServerAnswers) || authorityFile === undefined) return error;
   const directory = dirname(dirname(authorityFile));
+  if (existsSync(join(directory, 'kubernetes.yaml')))
+    return Object.assign(error, {
+      remedy: `${error.remedy} A port-forward ends when its pod restarts, so start it again.`,
+    });
   if (!existsSync(join(directory, 'bundles'))) return error;
   const { dir } = folderFlags({ directory });
   const move = `quorate deploy plan --move --hosts HOST,...${dir}`;

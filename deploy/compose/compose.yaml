@@ -1,7 +1,7 @@
 # Three controllers and a NATS server on one machine, to try containers out; for three hosts, see docs/guides/deployment.md.
 # First build the image `quorate` from deploy/container/Containerfile. Then:
 #   quorate auth init --cluster production --nats-host nats --nats-folder /etc/quorate/nats
-#   chown -R 10001 quorate-auth
+#   mkdir snapshots && chown -R 10001 quorate-auth snapshots
 #   docker compose -f deploy/compose/compose.yaml --project-directory . up --detach
 #   docker compose -f deploy/compose/compose.yaml --project-directory . run --rm console
 # All controllers have the same command: those that are there first begin the cluster, in any order.
@@ -62,7 +62,10 @@ services:
       QUORATE_NKEY_SEED_FILE: /etc/quorate/operator.seed
       LANG: C.UTF-8
       TERM: xterm-256color
+    # Files that are saved or restored by a relative path are in ./snapshots on the host.
+    working_dir: /snapshots
     volumes:
+      - ./snapshots:/snapshots
       - ./quorate-auth/nats/ca.pem:/etc/quorate/nats/ca.pem:ro
       - ./quorate-auth/seeds/operator-admin.seed:/etc/quorate/operator.seed:ro
 

@@ -36,6 +36,7 @@ export const suites = {
       ...otherServers,
     ],
   },
+  pods: { folders: ['project/pods'], tools: ['kubectl'] },
   package: {
     folders: ['project/docs', 'project/package', 'project/setup', 'support'],
     tools: ['nginx', 'jq', ...otherNodes, ...otherServers],

@@ -8,6 +8,7 @@ import { keyPathOf, withControllers } from '../access.js';
 import { known, type ManagedRole, nameSchemaOf, serversOf } from '../deployment.js';
 import { appliedJson } from '../effect.js';
 import type { Who } from '../key-manager.js';
+import { isPortForward } from '../kubernetes-access.js';
 import { modeOf } from '../mode.js';
 import { markEnrolled, notEnabled } from '../model-mark.js';
 import { isCopiedByHand, reloadCommandRemedy } from '../reload.js';
@@ -70,7 +71,12 @@ export async function issueToken({ out }: CommandContext, given: TokenOptions): 
   const { router, told, scope, ...key } = await out.during('Recording the token', issuing);
   const leaves = (deployment.leaves ?? []).filter(({ routers }) => routers.includes(router));
   const ofLeaves = leaves.flatMap(({ host, port }) => serversOf({ hosts: [host], port }));
-  const servers = [...(given.routerServers ?? (ofLeaves.length > 0 ? ofLeaves : access.servers))];
+  // Only a router on this machine can use a port-forward.
+  const ofPods =
+    given.servers === undefined && access.servers.some((each) => isPortForward(access, each))
+      ? serversOf(deployment)
+      : [];
+  const servers = [...(given.routerServers ?? (ofLeaves.length > 0 ? ofLeaves : [...access.servers, ...ofPods]))];
   const token = encodeToken({
     cluster: deployment.cluster,
     router,

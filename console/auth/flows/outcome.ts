@@ -10,9 +10,10 @@ import { type Applied, isConfirmed, leafLabel, serversIn, testedSentence } from 
 import { type Folder, FolderError } from '../folder-flags.js';
 import type { Purpose } from '../key-manager.js';
 import { type OpenKeys, openKeys } from '../keys.js';
+import { kubernetesPlanOf } from '../kubernetes-access.js';
 import { modeOf } from '../mode.js';
 import { signingKeyFile } from '../operator/signing-keys.js';
-import { readPlan, stayingHosts } from '../plan-file.js';
+import { outsideHostsOf, readPlan, stayingHosts } from '../plan-file.js';
 import { AuthStore } from '../store.js';
 
 export type FolderOptions = Folder & { readonly acceptsUntested?: boolean };
@@ -135,9 +136,13 @@ export function refuseWithoutEffect(access: Access, applied: Applied, what: stri
 export function connectionFlags(access: Omit<Access, 'servers'>, who: Pick<Identity, 'role' | 'name'>): string {
   const { store, deployment } = access;
   const { keyFlag, signsKeys } = modeOf(access);
+  const plan = kubernetesPlanOf(access);
+  const isOutside =
+    plan !== null && (who.role === 'operator' || (who.role === 'router' && plan.externalHosts.length > 0));
+  const hosts = isOutside ? outsideHostsOf(plan) : deployment.hosts;
   return [
     ...(who.role === 'operator' ? [shellOption('as', who.name)] : []),
-    shellOption('nats', serversOf(deployment).join(',')),
+    shellOption('nats', serversOf({ ...deployment, hosts }).join(',')),
     shellOption('cluster', deployment.cluster),
     shellOption(keyFlag, keyPathOf(access, who)),
     shellOption('tls-ca', store.authorityFile),

@@ -18,7 +18,9 @@ import { identityOf, known } from '../deployment.js';
 import { type Applied, appliedJson } from '../effect.js';
 import type { Who } from '../key-manager.js';
 import { type OpenKeys, operatorMode } from '../keys.js';
+import { kubernetesPlanOf } from '../kubernetes-access.js';
 import { modeOf } from '../mode.js';
+import { applyCommand } from '../plan-file.js';
 import {
   type KeyPlan,
   operationLines,
@@ -95,15 +97,23 @@ function report(out: Output, access: Access, given: RotateSettings, applied: Rec
       }
     : { done: hasNew, pending: `${hasNew}, but not every server is known to have the change` };
 
+  const delivery = keepOld && role === 'controller' ? deliveryToPod(access) : null;
   const { publicKey } = known(access.store.read(), role, name);
   out.result({ role, name, publicKey, seedFile, oldKeyIsGood: keepOld, ...appliedJson(applied) }, () => [
     ...(isPushed ? appliedLines(out, access, applied, outcome) : [done(out, hasNew)]),
     ...operationLines(applied),
+    ...(delivery === null ? [] : [`  ${delivery}.`]),
     ...(keepOld
       ? [`  then: quorate auth rotate ${role} ${shellOperands(name, ` --drop-old${flagsOf(access).dirAndNats}`)}`]
       : []),
   ]);
   return code;
+}
+
+/** Null unless the controllers run in Kubernetes. */
+function deliveryToPod(access: Access): string | null {
+  if (kubernetesPlanOf(access) === null) return null;
+  return `Run \`quorate deploy plan${flagsOf(access).dir}\` and \`${applyCommand(access.store)}\`. Give the pod two minutes to receive its Secret`;
 }
 
 const keyInFile = ({ key }: ControllerFacts): string | null => (typeof key === 'string' ? null : key.publicKey);
@@ -127,10 +137,11 @@ function lossFindings(access: Access, id: string, facts: ControllerFacts): reado
   const { deployment } = access;
   const rotate = (flag: string): string =>
     `\`quorate auth rotate controller ${shellOperands(id, ` ${flag}${flagsOf(access).dirAndNats}`)}\``;
+  const deliver = deliveryToPod(access) ?? 'Copy the new file to its host';
   const remedy =
     known(deployment, 'controller', id).previousKey === null
-      ? `Use ${rotate('--keep-old')}, copy the new file to its host, and then use --drop-old.`
-      : `Copy the new file to its host, and then run ${rotate('--drop-old')}.`;
+      ? `Use ${rotate('--keep-old')}. ${deliver}, and then use --drop-old.`
+      : `${deliver}, and then run ${rotate('--drop-old')}.`;
   const isCutOffForGood = modeOf(access).reloadsServers && facts.statuses.some(({ node }) => node === id);
   const findings = [
     ...keyLossFindings({ ...facts, id, remedy }),

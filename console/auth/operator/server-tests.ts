@@ -11,6 +11,7 @@ import { type Access, commonOptions, withControllers } from '../access.js';
 import { serversOf } from '../deployment.js';
 import { awayAttemptsMin, leafLabel, type ServerEffect } from '../effect.js';
 import { plainHost } from '../host.js';
+import { isPortForward, kubernetesPlanOf } from '../kubernetes-access.js';
 import { leafOf } from './leaf.js';
 import type { Resolvers } from './resolvers.js';
 
@@ -35,7 +36,12 @@ const controllerTrialApartMs = 250;
 
 export async function testServers(pushed: Pushed): Promise<readonly ServerEffect[]> {
   const ofLeaves = Promise.all(pushed.leaves.map((leaf) => testLeaf(pushed, leaf)));
-  const tested = await Promise.all(pushed.access.servers.map((server) => testServer(pushed, server)));
+  const { access } = pushed;
+  // A refused login resets its connection, which ends a port-forward. A controller tests that server instead.
+  const direct = access.servers.filter((server) => !isPortForward(access, server));
+  const all = await Promise.all(direct.map((server) => testServer(pushed, server)));
+  // In Kubernetes, every address leads to one of the pods, so a silent one is no further server.
+  const tested = kubernetesPlanOf(access) === null ? all : all.filter(({ effect }) => effect.state !== 'away');
   // Several addresses may lead to the same server. Count it only once, so that it does not hide an untested server.
   const names = tested.map(({ name }) => name);
   const distinct = tested.filter(({ name }, at) => names.indexOf(name) === at).map(({ effect }) => effect);

@@ -2,10 +2,12 @@
  * Aims a command from the console's palette at the console's cluster. It adds the console's flags, resolves the
  * settings as the command will, and refuses if they lead anywhere else.
  */
-import { devNull, homedir } from 'node:os';
+
+import { devNull } from 'node:os';
 import { dirname } from 'node:path';
 import { AuthStore } from '../../auth/store.js';
 import { splitWords } from '../../local/split-words.js';
+import { homeFolder } from '../../local/user-folders.js';
 import { usageError } from '../../terminal/context.js';
 import type { Invocation } from '../../tui/state/clusters.js';
 import { folderSetting, folderSettings } from '../flags/deployment.js';
@@ -27,7 +29,7 @@ type Flags = Sources['flags'];
 
 /** @throws QuorateError `usage` if the command is invalid, or would act on anything but the console's cluster. */
 export async function invocationOf(line: string, own: Own): Promise<Invocation> {
-  const words = splitWords(line, homedir());
+  const words = splitWords(line, homeFolder());
   const { command, flags: typed, wantsHelp } = parseLine(words, paletteRoot, paletteCommands);
   if (wantsHelp || command.execute === undefined) return { args: words, env: own.env };
   const usesFolder = command.settings['directory'] === folderSetting;
@@ -53,7 +55,7 @@ export async function invocationOf(line: string, own: Own): Promise<Invocation> 
 /** The context or the cluster is always named, so that the command neither uses nor offers the context in use. */
 function inheritedFlags(command: Command, { flags, context, cluster }: Own): Flags {
   // `import` has the same flags for the connection as the console.
-  const given = parseLine(['import', ...splitWords(flags, homedir())], paletteRoot, paletteCommands).flags;
+  const given = parseLine(['import', ...splitWords(flags, homeFolder())], paletteRoot, paletteCommands).flags;
   const all = { ...given, ...(context === null ? { cluster } : { context }) };
   const taken = allSettings(command).map(({ flag }) => flag);
   return Object.fromEntries(Object.entries(all).filter(([flag]) => taken.includes(flag)));

@@ -2,10 +2,6 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
-import {
-  natsServerVersionShipped,
-  serverVersionFindings,
-} from '../../../messaging/rules/operations/server-versions.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../../auth/deployment.js';
@@ -16,6 +12,8 @@ import {
   bundleFileOf,
   type HostsPlan,
   type KubernetesPlan,
+  manifestsFileOf,
+  outsideHostsOf,
   type Plan,
   readPlan,
   stayingHosts,
@@ -37,7 +35,8 @@ import {
   shortPath,
   warnOfAuthority,
 } from './folder.js';
-import type { Installer } from './install-planned.js';
+import { heardStatuses, Installer } from './install-planned.js';
+import { imageWarnings, restartWarnings, retirementLines } from './plan-pods.js';
 import type { Procedure } from './relocate.js';
 
 export interface PlanOptions extends FolderOptions, ConfirmFlags {
@@ -50,8 +49,6 @@ export interface PlanOptions extends FolderOptions, ConfirmFlags {
   readonly planOf: (stored: Plan | null) => Plan;
 }
 
-export const defaultNatsImage = `docker.io/library/nats:${natsServerVersionShipped}`;
-
 export async function planDeployment(context: CommandContext, given: PlanOptions): Promise<void> {
   const { out } = context;
   const store = new AuthStore(given.directory);
@@ -60,7 +57,10 @@ export async function planDeployment(context: CommandContext, given: PlanOptions
   const { stored, isReachable } = await latestPlan(context, store, given);
   const wanted = given.planOf(stored);
   if (!store.exists()) refuseForeignContext(context, store, cluster);
-  const installer = await installerOf(context, store, cluster, given);
+  // Ask at the address of the stored plan, because a new one is not in the certificate yet.
+  const ofRestarts =
+    stored?.platform === 'kubernetes' && store.exists() ? restartWarnings(await heardStatuses(accessOf(given))) : [];
+  const installer = installerOf(context, store, cluster, given);
   const relocated = await relocate(context, stored, { ...given, isReachable, installer });
   const plan = relocated?.plan ?? wanted;
   const due = (relocated?.due ?? (plan.platform === 'systemd' ? stayingHosts(plan) : [])).filter(
@@ -84,15 +84,15 @@ export async function planDeployment(context: CommandContext, given: PlanOptions
   const steps = [installer === null ? (relocated?.byHand ?? made.lines) : [], relocated?.next(flag) ?? []];
   const lines = steps.flatMap((step) => (step.length === 0 ? [] : [...step, '']));
   report(context, { ...made, lines, cluster, store, flag }, given.dryRun);
-  for (const warning of [...warningsOf(stored, plan), ...(await imageWarnings(store, plan))]) out.warn(warning);
+  for (const warning of [...ofRestarts, ...warningsOf(stored, plan), ...(await imageWarnings(store, plan))])
+    out.warn(warning);
   const mayBeLost = stored !== null && given.hosts !== undefined && relocated === null && !isReachable;
   if (mayBeLost) out.warn(`these bundles have the old keys. If the hosts are lost, add ${namedInScript(cluster)}.`);
   if (store.exists()) warnOfAuthority(out, store);
 }
 
-async function installerOf(context: CommandContext, store: AuthStore, cluster: string, given: PlanOptions) {
+function installerOf(context: CommandContext, store: AuthStore, cluster: string, given: PlanOptions) {
   if (given.sshUser === undefined) return null;
-  const { Installer } = await import('./install-planned.js');
   const account = store.exists() ? inOperatorMode(store.read(), 'a plan').trust.account : '';
   return new Installer(context, { user: given.sshUser, timeoutMs: given.hostTimeoutMs, cluster, account });
 }
@@ -135,18 +135,6 @@ function warningsOf(stored: Plan | null, plan: Plan): readonly string[] {
       (id) => `before you apply it, run \`quorate members remove ${shellOperands(id)}\`: a deleted pod keeps its vote`,
     ),
   ];
-}
-
-/** Judges the image of nats-server, if its tag names a version. A tag such as `2.11` stands for its latest patch. */
-async function imageWarnings(store: AuthStore, plan: Plan): Promise<readonly string[]> {
-  if (plan.platform !== 'kubernetes') return [];
-  const [, series, patch] = /:v?(\d+\.\d+)(\.\d+)?[^:/]*(?:@.*)?$/.exec(plan.natsImage) ?? [];
-  if (series === undefined) return [];
-  const isOpen = store.exists() && (await operatorMode()).opensLeafPort(inOperatorMode(store.read(), 'a plan'));
-  const change = `quorate deploy plan --nats-image ${defaultNatsImage}${folderFlags(store).dir}`;
-  return serverVersionFindings(`the image ${plan.natsImage}`, series + (patch ?? '.999'), isOpen)
-    .filter(({ outcome }) => outcome !== 'ok')
-    .map(({ sentence }) => `${sentence.replace('.999', '')}. Run \`${change}\`.`);
 }
 
 function clusterOf(store: AuthStore, given: PlanOptions): string {
@@ -241,7 +229,7 @@ async function forHosts(store: AuthStore, cluster: string, plan: HostsPlan, dryR
 }
 
 async function forKubernetes(store: AuthStore, cluster: string, plan: KubernetesPlan, dryRun: boolean): Promise<Made> {
-  const { manifestsFileOf, natsHostsOf, writeManifests } = await import('../kubernetes.js');
+  const { natsHostsOf, writeManifests } = await import('../kubernetes.js');
   if (!dryRun) await createKeys(store, cluster, plan, natsHostsOf(plan));
   const manifests = dryRun ? manifestsFileOf(store) : await writeManifests(store, plan, Date.now());
   const isExposed = plan.externalHosts.length > 0;
@@ -249,11 +237,12 @@ async function forKubernetes(store: AuthStore, cluster: string, plan: Kubernetes
   return {
     hosts: [],
     manifests,
-    servers: serversOf({ hosts: isExposed ? plan.externalHosts : ['127.0.0.1'], port: defaultPort }),
+    servers: serversOf({ hosts: outsideHostsOf(plan), port: defaultPort }),
     lines: [
       'Apply the manifests:',
       `  kubectl apply -f ${shellWord(shortPath(manifests))}`,
       ...(isExposed ? [] : [forward]),
+      ...retirementLines(store, plan),
     ],
   };
 }

@@ -1,6 +1,9 @@
 /** How to add a controller: the commands for its host, and how to join it once it runs. */
 
 import { leaderOf, mayJoin, membersOf } from '../../../messaging/rules/health/members.js';
+import { deploymentOf } from '../../../messaging/rules/health/places.js';
+import { emptyVolume, ifNodeIsOff, isPod, type Pod } from '../../../messaging/rules/health/pods.js';
+import { isLeftBehind, reuseRemedy } from '../../../messaging/rules/health/removed.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { startCommand } from '../../presentation/start-command.js';
 import { glyphs } from '../../presentation/tones.js';
@@ -22,7 +25,9 @@ export function NewController({ facts, replaces }: NewControllerProps) {
   const viewport = useViewport();
   const { width } = viewport;
   const title = headingSpans({ title: replaces === null ? 'Add a controller' : `Replace ${replaces}`, width });
-  return <TextScreen lines={[title, ...stepLines(facts, replaces, viewport)]} />;
+  const place = deploymentOf(facts);
+  const steps = isPod(place) ? podLines(facts, place, replaces, viewport) : hostLines(facts, replaces, viewport);
+  return <TextScreen lines={[title, ...steps]} />;
 }
 
 /** The start command for a cluster that was set up by hand. It uses the leader's connection settings. */
@@ -37,15 +42,44 @@ function startByHand(facts: Facts): string {
   });
 }
 
-/** The commands for a deployed host, and for one that is set up by hand. */
-function stepLines(facts: Facts, replaces: string | null, { width, keyOf }: Viewport): readonly Spans[] {
+const textLines = (line: string, width: number): readonly Spans[] => adviceLines(line, width, 'plain');
+const commandLines = (line: string, width: number): readonly Spans[] =>
+  adviceLines(line, width - 1, 'strong').map((spans) => [{ text: ' ' }, ...spans]);
+
+/** A pod keeps its name, so it is replaced by giving it an empty volume. */
+function podLines(facts: Facts, pod: Pod, replaces: string | null, { width, keyOf }: Viewport): readonly Spans[] {
+  const text = (line: string) => textLines(line, width);
+  const command = (line: string) => commandLines(line, width);
+  if (leaderOf(facts) === null) return text('There is no leader, so keep all volumes. The overview says what to do.');
+  if (replaces !== null)
+    return [
+      ...text(
+        'A pod keeps its name. While the other voters are healthy, delete its volume claim, and the leader sends the data again:',
+      ),
+      ...command(emptyVolume({ ...pod, name: replaces })),
+      [],
+      ...text(`A pod on a dead node stays Terminating. ${ifNodeIsOff({ ...pod, name: replaces })}`),
+    ];
   const rows = membersOf(facts);
-  const blank = rows.filter(mayJoin);
+  const removed = rows.flatMap(({ record }) => (record?.status.state === 'removed' ? record.status : []));
+  const replicas = rows.length + 1 + (rows.length % 2);
+  return [
+    ...removed.flatMap((each) => [...text(reuseRemedy(each.node, isLeftBehind(each), 'DIR', each.host)), []]),
+    ...text('For more pods, each on a node of its own, on the machine with the key folder:'),
+    ...command(commandHint(keyOf('palette'), `deploy plan --replicas ${replicas}`)),
+    ...command('kubectl apply -f quorate-auth/kubernetes.yaml'),
+    ...text('A new pod joins by itself. One with the name of a removed member waits for:'),
+    ...command(commandHint(keyOf('palette'), `join ${rows.find(mayJoin)?.id ?? 'POD'}`)),
+  ];
+}
+
+/** The commands for a deployed host, and for one that is set up by hand. */
+function hostLines(facts: Facts, replaces: string | null, { width, keyOf }: Viewport): readonly Spans[] {
+  const blank = membersOf(facts).filter(mayJoin);
   const add = `deploy add ADDRESS${replaces === null ? '' : ` ${shellOption('replaces', replaces)}`}`;
   const id = blank[0]?.id ?? 'ID';
-  const text = (line: string): readonly Spans[] => adviceLines(line, width, 'plain');
-  const command = (line: string): readonly Spans[] =>
-    adviceLines(line, width - 1, 'strong').map((spans) => [{ text: ' ' }, ...spans]);
+  const text = (line: string) => textLines(line, width);
+  const command = (line: string) => commandLines(line, width);
   const reuse = ['remove', 'reset', 'join'].map((verb) => commandHint(keyOf('palette'), `${verb} ${replaces ?? 'ID'}`));
   return [
     ...(facts.processes.length === 0

@@ -4,12 +4,12 @@
  * frame (frames.ts), while keys are handled at once.
  */
 
-import { homedir } from 'node:os';
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connection.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
+import { homeFolder } from '../../local/user-folders.js';
 import { readLocal, upload } from '../../operations/snapshot-upload.js';
 import { checkWrite, prepareEdit } from '../../rollout/check-write.js';
 import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../../rollout/drive.js';
@@ -293,7 +293,7 @@ async function sendSnapshot(
   client: ApiClient,
   stepper: Stepper,
 ): Promise<void> {
-  const path = typed.startsWith('~/') ? `${homedir()}${typed.slice(1)}` : typed;
+  const path = typed.startsWith('~/') ? `${homeFolder()}${typed.slice(1)}` : typed;
   const closed = new AbortController();
   const signal = AbortSignal.any([stepper.signal, closed.signal]);
   const report = (phase: 'read' | 'sent', doneBytes: number, sizeBytes: number): void => {

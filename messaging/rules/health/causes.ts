@@ -1,9 +1,12 @@
 /** The one remedy for each cause of trouble with a member. The health and the checks of workflows both print it. Pure. */
+
 import { inOrder } from '../../util/words.js';
+import type { Place } from '../../wire/schemas/hosts.js';
 import type { Cause, OperationParameters } from '../../wire/schemas/operations.js';
 import type { RemedyCommands } from './commands.js';
 import { type ClusterFacts, leaderOf, mayJoin, membersOf } from './members.js';
 import { placeOf, statusesOf } from './places.js';
+import { emptyVolume, forPod, ifNodeIsOff, isPod } from './pods.js';
 import { howTo, replaceCommand } from './remedies.js';
 import { behindLostRoute, mayRunAdvice, routeRemedy } from './route-reasons.js';
 
@@ -21,8 +24,15 @@ export function howToStart(facts: ClusterFacts, ids: readonly string[], commands
   return own.length > 0 ? ` (${own.join(', ')})` : howTo(places, 'start');
 }
 
-export const keepDamaged =
-  'Keep its data directory while there is no leader: it may have the newest data. Examine it with `quorate doctor --data-dir DIR`.';
+/** A pod frees its directory when it restarts, because it then refuses to run on it. */
+export function keepDamaged(place: Place | null | undefined): string {
+  const examine = isPod(place) ? `Restart it${howTo([place], 'restart')}, and examine` : 'Examine';
+  return forPod(
+    `Keep its data directory while there is no leader: it may have the newest data. ${examine} it with \`quorate doctor --data-dir DIR\`.`,
+    place,
+    false,
+  );
+}
 
 /** Empty for a cause that only a newer version knows. */
 export function remedyFor({ type, nodes }: Cause, context: RemedyContext): string {
@@ -36,7 +46,7 @@ export function remedyFor({ type, nodes }: Cause, context: RemedyContext): strin
     case 'unreachable':
       return unreachableRemedy(nodes, names, context);
     case 'damaged':
-      return isLed(context) ? retirementOf(nodes, context).ifDamaged : keepDamaged;
+      return isLed(context) ? retirementOf(nodes, context).ifDamaged : keepDamaged(placeOf(facts, nodes[0] ?? ''));
     case 'out-of-contact':
       return `Check the network to the leader, and ${its('permissions')} on raft subjects.`;
     case 'disk-full':
@@ -62,6 +72,9 @@ function unreachableRemedy(nodes: readonly string[], names: string, context: Rem
   const orElse = isLed(context)
     ? retirementOf(nodes, context).ifLost
     : 'It cannot be removed while there is no leader.';
+  const pod = placeOf(facts, nodes[0] ?? '');
+  if (isPod(pod))
+    return `Find out why ${pod.name} does not run${howTo([pod], 'start')}, and read its log${howTo([pod], 'log')}. ${ifNodeIsOff(pod)} ${isLed(context) ? orElse : 'Keep its volume while there is no leader.'}`;
   return nodes.every((id) => placeOf(facts, id)?.isUninstalled)
     ? `Install ${names} again${start}. ${orElse}`
     : `Start ${names}${start}, or fix ${nodes.length === 1 ? 'its' : 'their'} network. ${orElse}`;
@@ -78,9 +91,9 @@ function retirementOf(
   // Removing only the member would leave the key of a deployed host valid, and the host in the plan.
   const deploy = replaceCommand(place, id);
   if (deploy !== null) return { ifLost: `${lost}, replace it: \`${deploy}\``, ifDamaged: `Replace it: \`${deploy}\`` };
-  if (place?.platform === 'kubernetes') {
-    const renew = `delete its volume claim, and then its pod${howTo([place], 'restart')}.`;
-    return { ifLost: `If its volume is lost, ${renew}`, ifDamaged: `To replace its data, ${renew}` };
+  if (isPod(place)) {
+    const renew = `delete its volume claim, and the leader sends the data again: \`${emptyVolume(place)}\``;
+    return { ifLost: `If its volume is lost or damaged, ${renew}`, ifDamaged: `To replace its data, ${renew}` };
   }
   // A replacement keeps the number of voters, so it is preferred if a blank controller is waiting.
   const blanks = membersOf(facts)

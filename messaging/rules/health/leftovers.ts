@@ -43,12 +43,12 @@ export function leftoverReasons(facts: ClusterFacts): readonly Reason[] {
       note(
         'model-empty',
         'The model has never been written.',
-        `If these hosts replace a lost cluster, restore its backup: \`quorate restore FILE\`. Without one, use a router's model: ${importFromRouter}`,
+        `If these ${leader.host?.platform === 'kubernetes' ? 'pods' : 'hosts'} replace a lost cluster, restore its backup: \`quorate restore FILE\`. Without one, use a router's model: ${importFromRouter}`,
       ),
   ].filter((reason) => reason !== false);
 }
 
 /** Freshly installed hosts found an empty cluster unless a router tells them of the earlier one. */
 function mayBeRebuilt({ host, held }: NodeStatus): boolean {
-  return host?.platform === 'systemd' && held?.entities === 0 && held.lastChangeAt === null;
+  return host?.platform !== undefined && held?.entities === 0 && held.lastChangeAt === null;
 }

@@ -6,6 +6,7 @@ import { byText } from '../../util/words.js';
 import type { NatsServerStatus, Place } from '../../wire/schemas/hosts.js';
 import { type ClusterFacts, configurationOf, withoutSilent } from './members.js';
 import { placeOfServer, statusesOf } from './places.js';
+import { ifNodeIsOff, isPod } from './pods.js';
 import type { Reason } from './reason.js';
 import { howTo, moveTemplate, renewalRemedy } from './remedies.js';
 import { spareVoters } from './voters.js';
@@ -104,6 +105,6 @@ export function serverProblemOf(
       : ' If it was removed on purpose, take it out of --nats on each controller.';
   return {
     problem: `${server} does not answer`,
-    remedy: `Start it${howTo([place], 'start', 'nats')}, or fix its network.${place.platform === undefined ? ifRemoved : ''}`,
+    remedy: `Start it${howTo([place], 'start', 'nats')}, or fix its network.${place.platform === undefined ? ifRemoved : ''}${isPod(place) ? ` ${ifNodeIsOff(place)}` : ''}`,
   };
 }

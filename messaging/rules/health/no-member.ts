@@ -10,6 +10,8 @@ import { howToStart } from './causes.js';
 import type { RemedyCommands } from './commands.js';
 import { survivingCopiesAdvice } from './copies.js';
 import { type ClusterFacts, knowsEarlierCluster, withoutSilent } from './members.js';
+import { deploymentOf } from './places.js';
+import { forPod } from './pods.js';
 import type { Reason } from './reasons.js';
 
 /** For an observer that does not know the ids of the members. */
@@ -32,7 +34,12 @@ export function noMemberReason(facts: ClusterFacts, commands: RemedyCommands): R
   const host = blank.find((status) => status.host?.platform === 'systemd')?.host?.name;
   const orOnHost = host === undefined ? '' : ` with an admin's key, or on ${host}, ${restoreOnHost}`;
   const restore = blank.length > 0 ? commands.restore + orOnHost : restoreOffline;
-  const restoreIfLost = survivingCopiesAdvice(restore, blank.length > 0);
+  const deployed = deploymentOf(facts);
+  const restoreIfLost = forPod(
+    survivingCopiesAdvice(restore, blank.length > 0),
+    deployed && { ...deployed, name: 'POD' },
+    false,
+  );
   const sign = running.find(({ earlierCluster }) => earlierCluster !== undefined)?.earlierCluster;
   if (known.length > 0 || sign !== undefined || running.some(knowsEarlierCluster)) {
     const start = callBackAdvice(holders, running, (ids) => howToStart(facts, ids, commands));

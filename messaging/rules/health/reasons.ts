@@ -15,6 +15,7 @@ import type { Level } from './level.js';
 import { contactMsMax, lagEntriesMax, silentAfterMs, staleAfterMs } from './limits.js';
 import { ageOf, type ClusterFacts, claimants, isFresh, type Leader, lagOf, type MemberRow } from './members.js';
 import { placeOf } from './places.js';
+import { forPod, isPod, planAgain, rejoinAdvice } from './pods.js';
 import { type Reason, statementOf } from './reason.js';
 import { howTo } from './remedies.js';
 import { isLeftBehind, leftBehindRemedy } from './removed.js';
@@ -113,7 +114,11 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
           'damaged',
           'bad',
           'has a damaged data directory.',
-          isLed ? `Reset its data directory${reset} and join it again as blank.` : keepDamaged,
+          !isLed
+            ? keepDamaged(status.host)
+            : isPod(status.host)
+              ? rejoinAdvice(status.host)
+              : `Reset its data directory${reset} and join it again as blank.`,
         ),
       ];
     case 'member':
@@ -160,6 +165,10 @@ function removedReason(row: MemberRow, status: NodeStatus, leader: Leader | null
       shellOnly: true,
     };
   }
+  if (isPod(status.host))
+    return removed(
+      `${rejoinAdvice(status.host)} To drop the pods with the highest numbers, run ${planAgain('--replicas N')}.`,
+    );
   return removed(
     status.host?.platform === 'systemd'
       ? `Stop it${howTo([status.host], 'stop')}. If it is still in the plan: \`quorate deploy remove ${shellOperands(row.id)}\``
@@ -338,7 +347,8 @@ export function alarmReasons(facts: ClusterFacts): readonly Reason[] {
             code: alarm.code,
             level: alarm.severity === 'error' ? 'bad' : 'warn',
             sentence: `${record.status.node}: ${alarm.message}`,
-            remedy: alarm.remedy,
+            // The alarm may be about another controller, whose volume only the operator can choose.
+            remedy: forPod(alarm.remedy, record.status.host && { ...record.status.host, name: 'POD' }, true),
             node: record.status.node,
             since: alarm.since,
           }),
@@ -352,8 +362,12 @@ export function configurationReasons(configuration: ConfigurationView, rows: rea
   const isDeployed = rows.some(({ record }) => record?.status.host?.platform === 'systemd');
   const hasLost = rows.some(({ record }) => record?.status.leftovers?.absentHosts.length);
   const add = hasLost ? 'Remove the lost hosts first, and then add' : 'Add';
+  const hasPods = rows.some(({ record }) => isPod(record?.status.host));
+  const addPods = `Join the pods that are no members. If there are none, run ${planAgain(`--replicas ${voters.length + 1 + (voters.length % 2)}`)}.`;
   const addHosts = (hosts: string) =>
-    isDeployed && { remedy: `${add} ${hosts}: \`quorate deploy add ADDRESS --ssh USER\``, shellOnly: true };
+    hasPods
+      ? { remedy: addPods }
+      : isDeployed && { remedy: `${add} ${hosts}: \`quorate deploy add ADDRESS --ssh USER\``, shellOnly: true };
   if (votersOutgoing.length > 0) {
     reasons.push({
       code: 'joint',

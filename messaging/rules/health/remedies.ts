@@ -3,6 +3,7 @@
 import { shellOption, shellWord } from '../../util/shell-word.js';
 import { inOrder } from '../../util/words.js';
 import type { Place } from '../../wire/schemas/hosts.js';
+import { kubectl } from './pods.js';
 
 export type ServiceAction = 'start' | 'stop' | 'restart' | 'log';
 type Service = 'controller' | 'nats';
@@ -19,7 +20,7 @@ export function serviceCommand(
   if (place?.platform !== 'kubernetes' || action === 'stop') return null;
   // Kubernetes starts pods itself, so the operator can only find out why it does not.
   const verb = { start: 'describe pod', restart: 'delete pod', log: 'logs' }[action];
-  return `kubectl ${shellOption('namespace', place.namespace ?? 'quorate')} ${verb} ${shellWord(place.name)}`;
+  return kubectl(place, `${verb} ${shellWord(place.name)}`);
 }
 
 /** The command and its machine in parentheses, to follow advice such as "Start it". Empty if there is no command. */

@@ -1,8 +1,10 @@
 /** Advice for a removed controller. Its directory may be reset only once its cluster is known to have the same changes. */
 
 import { shellOption, shellWord } from '../../util/shell-word.js';
+import type { Place } from '../../wire/schemas/hosts.js';
 import type { NodeStatus } from '../../wire/schemas/status.js';
 import { saveFromDisk } from './copies.js';
+import { isPod, rejoinAdvice } from './pods.js';
 import { contentsInWords, contentsOf } from './two-clusters.js';
 
 /** Whether a recovery continued without this controller, and so without the entries that only it has. */
@@ -17,11 +19,15 @@ export function beforeReset(node: string, wasLeftBehind: boolean): string {
     : `${node} may have the newest data, so keep its directory unless \`quorate status\` shows a leader.`;
 }
 
-export function reuseRemedy(node: string, wasLeftBehind: boolean, directory: string): string {
+export function reuseRemedy(node: string, wasLeftBehind: boolean, directory: string, place?: Place): string {
+  if (isPod(place)) {
+    const save = `${node} may hold changes that a recovery has lost, so save its model first: \`quorate snapshot save FILE ${shellOption('node', node)}\`. \`quorate import FILE\` adds what the cluster lacks.`;
+    return `${wasLeftBehind ? save : beforeReset(node, false)} ${rejoinAdvice(place)}`;
+  }
   return `${beforeReset(node, wasLeftBehind)} To use the machine again, stop ${node}, make it blank (\`quorate reset --data-dir ${shellWord(directory)}\`), start it, and join it.`;
 }
 
 export function leftBehindRemedy(status: NodeStatus, leader: NodeStatus): string {
   const [old, recovered] = [status, leader].map((each) => contentsInWords(contentsOf([each])));
-  return `The old ${old}; the recovered ${recovered}. ${reuseRemedy(status.node, true, 'DIR')}`;
+  return `The old ${old}; the recovered ${recovered}. ${reuseRemedy(status.node, true, 'DIR', status.host)}`;
 }

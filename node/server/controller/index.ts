@@ -360,7 +360,7 @@ export class Controller {
     const { config, log } = this.#context;
     log.warn('removed', 'removed from the cluster', {
       by,
-      remedy: reuseRemedy(config.nodeId, this.#context.state.isLeftBehind, config.dataDirectory),
+      remedy: reuseRemedy(config.nodeId, this.#context.state.isLeftBehind, config.dataDirectory, config.place),
     });
     this.#leave();
   }

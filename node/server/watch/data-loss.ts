@@ -6,7 +6,9 @@
  */
 
 import { callBackAdvice } from '../../../messaging/rules/health/call-back.js';
+import { keepDamaged } from '../../../messaging/rules/health/causes.js';
 import { silentAfterMs } from '../../../messaging/rules/health/limits.js';
+import { emptyVolume, isPod } from '../../../messaging/rules/health/pods.js';
 import { replaceCommand } from '../../../messaging/rules/health/remedies.js';
 import { reuseRemedy } from '../../../messaging/rules/health/removed.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
@@ -173,7 +175,7 @@ export class DataLossWatch {
         log.warn('left-behind', 'the model lacks the last entries of the log', { error: String(error) });
       }
     });
-    const remedy = reuseRemedy(this.#context.nodeId, true, dataDirectory);
+    const remedy = reuseRemedy(this.#context.nodeId, true, dataDirectory, this.#context.config.place);
     log.warn('left-behind', 'left behind by a recovery', { by, epoch: leftBehindBy.epoch, remedy });
   }
 
@@ -204,6 +206,10 @@ export class DataLossWatch {
   /** Returns the remedy for damage. Replacing this member is possible only if there is another voter. */
   #remedy(): string {
     const { nodeId, dataDirectory, config } = this.#context;
+    if (isPod(config.place))
+      return this.#isAlone()
+        ? keepDamaged(config.place)
+        : `Once \`quorate status\` shows a leader, replace its data: \`${emptyVolume(config.place)}\`.`;
     const replace = replaceCommand(config.place ?? null, nodeId);
     if (replace !== null && !this.#isAlone()) return `Replace it: \`${replace}\`.`;
     const blank = `make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\``;

@@ -5,6 +5,8 @@
 
 import { advertisedOf, advertiseRemedy, skippedInWords } from '../../../messaging/nats/advertised.js';
 import { maxPayloadNeededBytes, natsRoundTripFailMs, natsRoundTripWarnMs } from '../../../messaging/nats/needs.js';
+import { isPod, planAgain } from '../../../messaging/rules/health/pods.js';
+import { isLeftBehind, reuseRemedy } from '../../../messaging/rules/health/removed.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { gateRemedy } from '../../../messaging/wire/errors.js';
@@ -12,7 +14,7 @@ import { agreeVersion } from '../../../messaging/wire/protocol.js';
 import { controllersMax } from '../../../messaging/wire/schemas/router.js';
 import { gatesBeyond } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
-import { type Facts, isMemberNow, type Probe, rivalRemedy } from '../facts.js';
+import { type Facts, heardOf, isMemberNow, type Probe, placeIn, rivalRemedy } from '../facts.js';
 import { type Answer, bytes, type Check, fail, milliseconds, ok, type Subject, warn } from './check.js';
 
 export const clockOffsetWarnMs = 250;
@@ -68,7 +70,12 @@ export const candidateReachable: Check = {
     if (probe.type === 'answered') return ok(`${target} answers`);
     return (
       notAsked(facts, subject) ??
-      fail(`${target} does not answer${probe.type === 'unreachable' ? `: ${probe.reason}` : ''}`)
+      fail(
+        `${target} does not answer${probe.type === 'unreachable' ? `: ${probe.reason}` : ''}`,
+        isPod(placeIn(facts, target))
+          ? `\`quorate status\` lists the pods that run. For a new pod, run ${planAgain('--replicas N')}.`
+          : undefined,
+      )
     );
   },
 };
@@ -113,6 +120,7 @@ export const candidateBlank = ofCandidate({
   remedy: 'Stop the controller, make it blank with `quorate reset --data-dir DIR`, and start it without --bootstrap.',
   judge: (candidate, facts, subject) => {
     const { target } = subject;
+    const own = heardOf(facts, target)?.status;
     const ofRival =
       rivalRemedy(facts, candidate.clusterId) ??
       'If that cluster holds no data that you need, stop the controller, make it blank with `quorate reset --data-dir DIR`, and start it without --bootstrap. Otherwise join another controller.';
@@ -132,7 +140,9 @@ export const candidateBlank = ofCandidate({
       case 'removed':
         return fail(
           `${target} was removed from a cluster`,
-          'Stop it, make it blank with `quorate reset --data-dir DIR`, and start it again.',
+          own && isPod(own.host)
+            ? reuseRemedy(target, isLeftBehind(own), 'DIR', own.host)
+            : 'Stop it, make it blank with `quorate reset --data-dir DIR`, and start it again.',
         );
       case 'standalone':
         return fail(`${target} is standalone, with its own model`, ofRival);

@@ -1,5 +1,6 @@
 /** Plans an operation before anything changes: its target, the findings of its checks, and its effect. Pure. */
 
+import { forPod } from '../../../messaging/rules/health/pods.js';
 import { plural } from '../../../messaging/util/words.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type {
@@ -12,7 +13,7 @@ import { workflowOf } from '../all.js';
 import { causeAndRemedy } from '../checks/causes.js';
 import { defaultRemedy } from '../checks/check.js';
 import type { Check } from '../checks/index.js';
-import { type Facts, heardNow, isMemberNow } from '../facts.js';
+import { type Facts, heardNow, isMemberNow, placeIn } from '../facts.js';
 import { impactNow, lossesOf } from '../impact.js';
 import { stepsOf } from './record.js';
 
@@ -30,12 +31,20 @@ export function evaluate(check: Check, facts: Facts, parameters: WorkflowParamet
     ({ status: { state, node } }) => state === 'blank' && node !== target && !isMemberNow(facts, node),
   );
   const subject = { parameters, target, after: workflow.impact(parameters, facts), blank: blank?.status.node };
+  const place = placeIn(facts, facts.leader.id);
   const { outcome, sentence, remedy } = check.answer(facts, subject);
   return {
     check: check.name,
     outcome,
     sentence,
-    remedy: outcome === 'ok' ? '' : (remedy ?? defaultRemedy(check, subject)),
+    remedy:
+      outcome === 'ok'
+        ? ''
+        : forPod(
+            remedy ?? defaultRemedy(check, subject),
+            place && { ...place, name: check.ofCandidate ? target : 'POD' },
+            true,
+          ),
     ...(outcome !== 'ok' && causeAndRemedy(facts, check, subject)),
   };
 }

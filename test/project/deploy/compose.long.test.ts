@@ -4,7 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
 import * as z from 'zod';
-import { defaultNatsImage } from '../../../console/deploy/flows/plan.js';
+import { defaultNatsImage } from '../../../console/deploy/flows/plan-pods.js';
 import { checkoutRoot, toolPath } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
 import { reservePort } from '../../support/ports.js';
@@ -62,6 +62,7 @@ test('the commands in the header of the compose file start a cluster and open it
   const init = (/^# +quorate (.*)$/m.exec(text)?.[1] ?? '').replace('--nats-host nats ', '--nats-host 127.0.0.1 ');
   t.is((await callQuorate([...init.split(' '), '--dir', path.join(project, 'quorate-auth')])).code, 0);
 
+  mkdirSync(path.join(project, /^# +mkdir (\S+)/m.exec(text)?.[1] ?? ''));
   const mounted = mount(nats, project);
   const config = mounted('/etc/quorate/nats/nats-server.conf');
   writeFileSync(config, mounted(readFileSync(config, 'utf8')));

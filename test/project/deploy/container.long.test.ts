@@ -22,7 +22,7 @@ test('the Containerfile uses a supported Node image, and runs quorate as a dedic
   t.deepEqual(words('ENTRYPOINT'), ['quorate']);
   t.true(commands.some((command) => command.path.join(' ') === words('CMD').join(' ')));
   const [user = ''] = valuesOf('USER');
-  t.regex(valuesOf('RUN').join(), new RegExp(`useradd .*\\b${user}\\b`));
+  t.regex(valuesOf('RUN').join(), new RegExp(`useradd --uid ${user} `));
   t.regex(valuesOf('RUN').join(), /npm install --global --ignore-scripts/);
   t.deepEqual(valuesOf('STOPSIGNAL'), ['SIGTERM']);
 });

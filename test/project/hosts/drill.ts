@@ -5,9 +5,11 @@
  *
  * A run takes one drill, by its seed. `QUORATE_TEST_DRILLS` names others, separated by commas, or `all`.
  */
+
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { checkoutRoot } from '../../support/checkout.js';
+import { commandsIn } from '../../support/printed-commands.js';
 import { isRefusedByCheck, type RunningProcess, startProcess } from '../../support/process.js';
 import { sampleOf } from '../../support/sample.js';
 import { eventually } from '../../support/wait.js';
@@ -50,12 +52,6 @@ interface Typing {
   readonly confirm?: string;
   /** Default: the operator's machine. */
   readonly on?: Machine;
-}
-
-/** The commands in backticks, and those that end a line after an indentation or a colon. */
-function commandsIn(output: string): readonly string[] {
-  const printed = /`((?:quorate|ssh|scp|systemctl) [^`]+)`|(?:^ +|: )((?:quorate|ssh|scp|systemctl) [^`\n]+)$/gm;
-  return [...output.matchAll(printed)].map(([, quoted, bare = '']) => quoted ?? bare);
 }
 
 const attemptsMax = 5;

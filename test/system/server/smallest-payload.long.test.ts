@@ -55,14 +55,9 @@ test('writes, lists, history, undo, joins, snapshots, restores and routers work 
   await quorate('model create router --id r1 --name r1 --set configs=["c0"]');
   await cluster.startRouter('r1');
   await apply(24);
-  for (const line of [
-    'model history',
-    'model list config',
-    'export --file all.json',
-    'snapshot save saved',
-    'model undo --yes',
-  ])
+  for (const line of ['model history', 'model list config', 'export --file all.json', 'snapshot save saved'])
     await quorate(line);
+  await quorate(`model undo ${/r\d+@\d+/.exec(await quorate('model history'))} --yes`);
   await apply(4, ' --stages 100% --bake 1s');
   await cluster.startBlank('n3');
   await cluster.join('n3');

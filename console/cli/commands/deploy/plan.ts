@@ -2,12 +2,14 @@
  * `quorate deploy plan`: generates the keys of a cluster, the files for its hosts or for Kubernetes, and the operator's
  * context.
  */
+
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { type KubernetesPlan, type Plan, votersMax } from '../../../auth/plan-file.js';
 import { refuseUnreachable } from '../../../deploy/flows/folder.js';
-import { checkedHosts, defaultNatsImage, planDeployment, replacesHosts } from '../../../deploy/flows/plan.js';
+import { checkedHosts, planDeployment, replacesHosts } from '../../../deploy/flows/plan.js';
+import { defaultNatsImage } from '../../../deploy/flows/plan-pods.js';
 import { firstPlan } from '../../../deploy/plan.js';
 import { usageError } from '../../../terminal/context.js';
 import { dryRunSetting, setting, switchSetting, understoodSetting, yesSetting } from '../../config/common.js';
