@@ -3,6 +3,7 @@ name: CI
 on:
   push:
     branches: [main]
+    tags: ['*']
   pull_request:
   schedule:
     - cron: '17 2 * * *'
@@ -36,7 +37,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [cluster, routers, nats, console, faults, hosts, package, releases]
+        suite: [cluster, routers, nats, console, faults, hosts, pods, package, releases]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -48,6 +49,25 @@ jobs:
           node-version: 20
       - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: sudo env PATH="$PATH" npm run suite ${{ matrix.suite }}
+
+  archives:
+    if: github.ref_type == 'tag'
+    needs: gate
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: npm run archive archives
+      - uses: actions/upload-artifact@v4
+        with:
+          name: archives
+          path: archives
+          if-no-files-found: error
 
   # The gate runs the quick tier with one Node and one seed, so the others are tried at night.
   quick:

@@ -5,11 +5,11 @@ import { parseOrUndefined } from '../../messaging/util/try-or.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { fileNames } from '../auth/nats-config.js';
 import type { PlannedHost } from '../auth/plan-file.js';
+import { type PackageKind, type Platform, platformFinding, platformIn, platformScript } from './archive.js';
 import { type Installed, occupiedRemedy, recordSchema } from './host-checks.js';
 import * as at from './layout.js';
 import { lackFinding, systemPrograms } from './programs.js';
-import { changedHostKey, type Login, runSsh, type SshOptions, sshLine } from './ssh.js';
-import { systemFolders } from './system.js';
+import { changedHostKey, findQuorate, type Login, runSsh, type SshOptions, sshLine } from './ssh.js';
 
 export interface HostState {
   readonly installed: Omit<Installed, 'madeAt'> | null | 'unknown';
@@ -20,15 +20,18 @@ export interface HostState {
   readonly installedFor?: string | undefined;
   /** The programs that an installation needs, and the host does not have. */
   readonly lacks?: readonly string[];
+  readonly platform?: Platform;
 }
 
 const natsConfig = `${at.natsFolder}/${fileNames.server}`;
-const script = `PATH=$PATH:${systemFolders.join(':')}
+const script = `${findQuorate}
 echo; cat ${at.recordFile} 2>/dev/null; echo
 [ ! -e ${at.recordFile} ] || echo quorate-installed
 sed -n 's/^server_name:/quorate-address/p' ${natsConfig} 2>/dev/null
 getent passwd ${at.users.quorate} >/dev/null || first=useradd
-for each in quorate "\${NATS_SERVER:-nats-server}" ${systemPrograms.join(' ')} $first; do
+${platformScript}
+quorate --version >/dev/null 2>&1 || echo quorate-lacks quorate
+for each in "\${NATS_SERVER:-nats-server}" ${systemPrograms.join(' ')} $first; do
   command -v "$each" >/dev/null || echo "quorate-lacks $each"
 done
 systemctl --quiet is-active ${at.units.controller} || exit 0
@@ -52,6 +55,7 @@ export async function readHostState(login: Login, options: SshOptions): Promise<
       (/^quorate-installed$/m.test(stdout) ? 'unknown' : null),
     installedFor: /^quorate-address "(.*)"$/m.exec(stdout)?.[1],
     lacks: stdout.match(/(?<=^quorate-lacks ).+/gm) ?? [],
+    platform: platformIn(stdout),
     isRunning: /^quorate-running$/m.test(stdout),
     runsAt: /^server_name: "(.*)"$/m.exec(stdout)?.[1] ?? null,
   };
@@ -61,6 +65,22 @@ export type Wanted = PlannedHost & Pick<Installed, 'cluster' | 'account'>;
 
 export const holds = ({ installed }: HostState, { id, account }: Wanted): boolean =>
   installed !== 'unknown' && installed?.id === id && installed.account === account;
+
+export const lacksQuorate = ({ lacks }: HostState): boolean => lacks?.includes('quorate') === true;
+
+/** Like `stateFinding`, but an archive that fits the host stands in for the program. This function is pure. */
+export function stateFindings(
+  state: HostState,
+  wanted: Wanted,
+  isMove: boolean,
+  archive: PackageKind | undefined,
+): readonly Finding[] {
+  const { platform, lacks } = state;
+  if (archive === undefined || platform === undefined || !lacksQuorate(state) || !needsBundle(state, wanted))
+    return [stateFinding(state, wanted, isMove)];
+  const ofHost = stateFinding({ ...state, lacks: lacks?.filter((name) => name !== 'quorate') }, wanted, isMove);
+  return [ofHost, platformFinding(wanted.address, platform, archive) ?? []].flat();
+}
 
 /** This function is pure. */
 export function stateFinding(state: HostState, wanted: Wanted, isMove: boolean): Finding {

@@ -25,6 +25,8 @@ export const dataAsideFolder = `${dataFolder}/set-aside`;
 export const configAsideFolder = `${configFolder}/set-aside`;
 export const natsStateFolder = '/var/lib/quorate-nats';
 export const routerFolder = '/var/lib/quorate-router';
+/** Where --archive puts Quorate on a host that lacks it. */
+export const archiveFolder = '/opt/quorate';
 export const unitFolder = '/etc/systemd/system';
 
 export const units = {

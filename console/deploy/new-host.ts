@@ -8,7 +8,9 @@ import { versionRangeSchema } from '../../messaging/wire/protocol.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { createOperatorDeployment, type NewOperatorDeployment } from '../auth/operator/index.js';
 import { AuthStore } from '../auth/store.js';
+import type { ArchiveFile } from './archive.js';
 import { occupiedRemedy, recordSchema } from './host-checks.js';
+import { lacksQuorate, readHostState, stateFindings } from './host-state.js';
 import { recordFile } from './layout.js';
 import { firstPlan } from './plan.js';
 import { gatesFinding } from './rolling/checks.js';
@@ -26,6 +28,22 @@ interface Cluster {
   readonly staying: readonly string[];
 }
 
+/** Checks a host that is to get the archive. Null if it has Quorate, which can then run its own checks. */
+export async function bareHostFindings(
+  host: NewHost,
+  { account, raised }: Cluster,
+  file: ArchiveFile,
+  options: SshOptions,
+): Promise<readonly Finding[] | null> {
+  const state = await readHostState(host, options);
+  if ('outcome' in state) return [state];
+  if (!lacksQuorate(state)) return null;
+  return [
+    ...stateFindings(state, { ...host, account, founder: false }, false, file),
+    gatesFinding(file.version, file.archive.protocol, raised),
+  ];
+}
+
 /** Checks a new host for the faults that would stop its installation or its join. */
 export async function newHostFinding(
   host: NewHost,
@@ -34,7 +52,7 @@ export async function newHostFinding(
 ): Promise<Finding> {
   const check = 'host-ready';
   const { failure, stdout, stderr } = await runSsh(host, [...quorateWords, 'version', '--json'], '', options);
-  const remedy = `Make \`${sshLine(host, ['true'])}\` work without a password, and install Node and Quorate there below /usr or /usr/local.`;
+  const remedy = `Make \`${sshLine(host, ['true'])}\` work without a password, and install Node and Quorate there below /usr or /usr/local, or give --archive.`;
   if (failure !== null)
     return fail(check, `quorate cannot be run on ${host.address}: ${failure}`, `${stderr}\n${remedy}`.trim());
   const record = recordSchema.safeParse(objectIn(await runSsh(host, ['cat', recordFile], '', options))).data;

@@ -1,4 +1,5 @@
-/** The file that `npm pack` writes, as the source of an upgrade. */
+/** The files from which hosts get Quorate: the package of `npm pack`, or an archive, which also holds Node. */
+
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
@@ -6,11 +7,16 @@ import * as z from 'zod';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { parseOrUndefined } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import { versionRangeSchema } from '../../messaging/wire/protocol.js';
+
+const archiveSchema = z.object({ architecture: z.string().regex(/^\w+$/), protocol: versionRangeSchema });
 
 export interface PackageFile {
   readonly version: string;
   readonly bytes: Uint8Array;
   readonly sha256: string;
+  /** Absent for the npm package. */
+  readonly archive?: z.infer<typeof archiveSchema> | undefined;
 }
 
 const packageBytesMax = 256 * 1024 * 1024;
@@ -20,7 +26,8 @@ const manifestSchema = z.object({ name: z.literal('quorate'), version: z.string(
 export function readPackageFile(path: string): PackageFile {
   const invalid = (problem: string): QuorateError =>
     new QuorateError('invalid-config', `${path} ${problem}`, {
-      remedy: 'Give the file quorate-VERSION.tgz, which `npm pack` writes in a checkout.',
+      remedy:
+        'Give the file quorate-VERSION.tgz, which `npm pack` writes in a checkout, or an archive of `npm run archive`.',
     });
   let bytes: Buffer | null;
   try {
@@ -30,9 +37,24 @@ export function readPackageFile(path: string): PackageFile {
     throw invalid(`cannot be read: ${reasonOf(error)}`);
   }
   if (bytes === null) throw invalid('is not a package');
-  const tar = spawnSync('tar', ['-xzOf', '-', 'package/package.json'], { input: bytes, encoding: 'utf8' });
-  if (tar.pid === 0) throw invalid('cannot be read, because tar is not installed');
-  const manifest = manifestSchema.safeParse(parseOrUndefined(tar.stdout));
-  if (tar.status !== 0 || !manifest.success) throw invalid('is damaged, or is not a package of Quorate');
-  return { version: manifest.data.version, bytes, sha256: createHash('sha256').update(bytes).digest('hex') };
+  const input = bytes;
+  const damaged = (): QuorateError => invalid('is damaged, or is not a package of Quorate');
+  const tar = (...args: readonly string[]): string => {
+    const { pid, status, stdout } = spawnSync('tar', args, { input, encoding: 'utf8', maxBuffer: packageBytesMax });
+    if (pid === 0) throw invalid('cannot be read, because tar is not installed');
+    if (status !== 0) throw damaged();
+    return stdout;
+  };
+  const read = <T>(name: string, schema: z.ZodType<T>): T => {
+    const { data } = schema.safeParse(parseOrUndefined(tar('-xzOf', '-', '--', name)));
+    if (data === undefined) throw damaged();
+    return data;
+  };
+  const folder = /^([^/\n]+)\/archive\.json$/m.exec(tar('-tzf', '-'))?.[1];
+  return {
+    version: read(`${folder ?? 'package'}/package.json`, manifestSchema).version,
+    archive: folder === undefined ? undefined : read(`${folder}/archive.json`, archiveSchema),
+    bytes,
+    sha256: createHash('sha256').update(bytes).digest('hex'),
+  };
 }

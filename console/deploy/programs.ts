@@ -6,6 +6,7 @@ import { fail } from '../../messaging/rules/operations/finding.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { inOrder } from '../../messaging/util/words.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
+import { packageRoot } from '../package-paths.js';
 import { systemFolders } from './system.js';
 
 function isProgram(file: string): boolean {
@@ -27,7 +28,7 @@ export const lackFinding = (host: string, names: readonly string[]): Finding =>
   fail(
     'programs',
     `${host} lacks the ${names.length === 1 ? 'program' : 'programs'} ${inOrder(names)}`,
-    'Install what is missing (see "Requirements" in docs/guides/deployment.md), and run the same command again.',
+    `Install what is missing (see "Requirements" in docs/guides/deployment.md), and run the same command again.${names.includes('quorate') ? ' --archive installs Quorate.' : ''}`,
   );
 
 export function programFindings(names: readonly string[]): readonly Finding[] {
@@ -46,7 +47,11 @@ function lastingPath(file: string, name: string, env: NodeJS.ProcessEnv): string
   return candidates.find((each) => realpathSync(each) === real && reachFindings(each).length === 0) ?? real;
 }
 
-export const nodeProgram = (): string => lastingPath(process.execPath, 'node', process.env);
+/** The Node of an archive is replaced with its folder, and `deploy/ssh/host.sh` recognises an archive by this path. */
+export const nodeProgram = (): string =>
+  process.execPath === join(packageRoot, 'runtime', 'node')
+    ? process.execPath
+    : lastingPath(process.execPath, 'node', process.env);
 
 export function findNatsProgram(env: NodeJS.ProcessEnv): string | null {
   const named = env['NATS_SERVER'];

@@ -32,6 +32,8 @@ const factsSchema = z.object({
   folder: z.string(),
   version: z.string().nullable(),
   hasNpm: z.boolean(),
+  /** Present if that folder is from an archive. `strays` are the files that somebody has added to it. */
+  archive: z.object({ architecture: z.string(), strays: z.array(z.string()) }).optional(),
   isNatsActive: z.boolean(),
   /** True if an earlier command has changed the host, and has not seen it return. */
   isUnfinished: z.boolean(),

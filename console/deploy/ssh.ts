@@ -6,6 +6,7 @@ import type { Writable } from 'node:stream';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import { archiveFolder, unitFolder, units } from './layout.js';
 import { systemFolders } from './system.js';
 
 export interface Login {
@@ -147,14 +148,15 @@ export const withTimeToDiagnose = (options: SshOptions): SshOptions => ({
 
 /**
  * The `secure_path` of sudo may lack /usr/local/bin, or list it last. As in a login shell, it comes first, unless Quorate
- * does not run with the Node there.
+ * does not run with the Node there. If the controller runs from an archive, that folder comes before both.
  */
-const withPath = [
-  `PATH=$PATH:${systemFolders.join(':')}`,
+export const findQuorate = [
+  `PATH=$PATH:${systemFolders.join(':')}:${archiveFolder}/bin`,
   'if PATH=/usr/local/bin:$PATH quorate --version >/dev/null 2>&1; then PATH=/usr/local/bin:$PATH; fi',
-  'exec "$@"',
+  `own=$(sed -n "s,^ExecStart=[^/]*,,; s,/runtime/node.*,/bin,p" ${unitFolder}/${units.controller}.d/10-program.conf 2>/dev/null)`,
+  'if [ -x "$own/quorate" ]; then PATH=$own:$PATH; fi',
 ].join('; ');
-export const quorateWords = ['sh', '-c', withPath, 'sh', 'quorate'];
+export const quorateWords = ['sh', '-c', `${findQuorate}; exec "$@"`, 'sh', 'quorate'];
 
 /**
  * Installs the bundle at a path of this machine, and leaves no copy of it on the host. Returns the host's output.

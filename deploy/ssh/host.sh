@@ -17,6 +17,8 @@ units='etc/systemd/system/quorate-controller.service etc/systemd/system/quorate-
 drop_in=/etc/systemd/system/quorate-controller.service.d/10-program.conf
 main=dist/packed/quorate.js
 checksums=.sha256sums
+# Where the folder of an archive has its own Node.
+runtime=runtime/node
 # Marks a package that an open upgrade has installed. npm removes the mark when it replaces the package.
 switched=.switched
 
@@ -44,13 +46,25 @@ locate() {
   [ -f $drop_in ] && [ -f /etc/quorate/installed.json ] || refuse 'no bundle is installed on this host'
   eval "set -- $(sed -n 's/^ExecStart=\(.\)/\1/p' $drop_in)"
   node=$1 package=${2%/$main}
-  PATH=$(dirname "$node"):$PATH
   # Other versions are kept next to the package, so that switching takes only renames.
   previous=$(dirname "$package")/.quorate-previous
   staging=$(dirname "$package")/.quorate-staged
+  is_archive=false
+  if [ "$node" = "$package/$runtime" ]; then
+    is_archive=true
+    # An interrupted or failed switch may have left only the previous Node.
+    "$node" -e '' 2>/dev/null || node=$previous/$runtime
+  else
+    PATH=$(dirname "$node"):$PATH
+  fi
   # Keep the nats-server that the host uses, which may not be on the PATH.
   NATS_SERVER=$(systemctl show quorate-nats --property ExecStart --value | sed -n 's/^{ path=\([^;]*\) ;.*/\1/p')
   if [ -x "$NATS_SERVER" ]; then export NATS_SERVER; else unset NATS_SERVER; fi
+}
+
+# Prints the Node that runs the package in the folder $1.
+node_of() {
+  if $is_archive; then echo "$1/$runtime"; else echo "$node"; fi
 }
 
 flush() {
@@ -90,11 +104,14 @@ hold() {
   (await_other_steps)
   "$node" -e '
     const fs = require("node:fs");
-    const [folder, saved, npm, nats, pending] = process.argv.slice(1);
+    const [folder, saved, npm, nats, pending, isArchive] = process.argv.slice(1);
     const read = (file) => (fs.existsSync(file) ? fs.readFileSync(file, "utf8") : null);
-    let version = null;
+    let version = null, strays = [];
     try {
       version = JSON.parse(read(folder + "/package.json")).version ?? null;
+      const { entries } = JSON.parse(read(folder + "/archive.json"));
+      const found = [...fs.readdirSync(folder), ...fs.readdirSync(folder + "/bin").map((name) => "bin/" + name)];
+      strays = found.filter((name) => ![...entries, ".sha256sums", ".switched"].includes(name));
     } catch {}
     console.log("\nquorate-host", JSON.stringify({
       installed: JSON.parse(read("/etc/quorate/installed.json")),
@@ -102,16 +119,17 @@ hold() {
       folder,
       version,
       hasNpm: npm !== "",
+      archive: isArchive === "true" ? { architecture: process.arch, strays } : undefined,
       isNatsActive: nats === "active",
       isUnfinished: fs.existsSync(saved + "/go-back"),
       isPending: fs.existsSync(pending),
-    }));' "$package" $saved "$(command -v npm)" "$(systemctl is-active quorate-nats)" $pending
+    }));' "$package" $saved "$(command -v npm)" "$(systemctl is-active quorate-nats)" $pending $is_archive
   while [ -n "$(timeout 60 head -c 1)" ]; do :; done
 }
 
 # Starts a controller of the package in the current folder, with an empty directory and a NATS server of its own.
 try_controller() {
-  trial=$(mktemp -d) program=$PWD/$main processes=
+  trial=$(mktemp -d) program=$PWD/$main node=$(node_of "$PWD") processes=
   trap 'kill $processes 2>/dev/null || :; wait; rm -rf "$trial"' EXIT
   cd "$trial"
   password=$(cat /proc/sys/kernel/random/uuid)
@@ -139,31 +157,57 @@ await_line() {
 # Prints the versions of the package in the current folder, and fails unless the package and its SQLite load.
 versions_here() {
   # npm reports no error if it could not install an optional dependency.
-  "$node" -e 'new (require("better-sqlite3"))(":memory:")' 2>/dev/null &&
-    timeout -v "$(left)" "$node" $main version --json | tr -d '\n' | grep protocol
+  "$(node_of "$PWD")" -e 'new (require("better-sqlite3"))(":memory:")' 2>/dev/null &&
+    timeout -v "$(left)" "$(node_of "$PWD")" $main version --json | tr -d '\n' | grep protocol
+}
+
+# Unpacks quorate.tgz of the current folder into lib/node_modules/quorate.
+unpack_package() {
+  if $is_archive; then
+    need tar gzip
+    mkdir -p lib/node_modules/quorate
+    tar -xzf quorate.tgz --no-same-owner --strip-components=1 -C lib/node_modules/quorate
+    rm quorate.tgz
+    said=$(lib/node_modules/quorate/bin/quorate --version 2>&1) || refuse "${said#error: }"
+    return
+  fi
+  # --prefix would also move the host's global configuration of npm, which may name a mirror.
+  npm_config_globalconfig=$(cd / && npm config get globalconfig)
+  export npm_config_globalconfig
+  timeout -v -k 5 "$(left)" npm install --global --prefix "$PWD" --ignore-scripts --no-audit --no-fund \
+    --no-update-notifier --loglevel error ./quorate.tgz >&2
 }
 
 # Installs the package from standard input next to the one in use, and prints its versions. $1 is its SHA-256.
 stage() {
   need sha256sum mktemp sync
   await_other_steps
-  # --prefix would also move the host's global configuration of npm, which may name a mirror.
-  npm_config_globalconfig=$(npm config get globalconfig)
-  export npm_config_globalconfig
   rm -rf "$staging"
   mkdir -p "$staging/$1"
   trap 'rm -rf "$staging"' EXIT
   cd "$staging/$1"
   timeout "$seconds" cat >quorate.tgz
   echo "$1  quorate.tgz" | sha256sum -c --status || refuse 'the package did not arrive completely'
-  timeout -v -k 5 "$(left)" npm install --global --prefix "$PWD" --ignore-scripts --no-audit --no-fund \
-    --no-update-notifier --loglevel error ./quorate.tgz >&2
+  unpack_package
   cd lib/node_modules/quorate
   versions=$(versions_here) || refuse 'the package does not run, or better-sqlite3 is missing or does not load'
   (try_controller)
-  flush
+  sync -f .
   printf '\nquorate-host %s\n' "$versions"
   trap - EXIT
+}
+
+# Puts the archive from standard input into the folder $2 of a host that lacks Quorate. $1 is its SHA-256.
+put_archive() {
+  is_archive=true staging=$(dirname "$2")/.quorate-staged
+  stage "$1"
+  # The link comes first, because a host with the folder does not get this step again.
+  mkdir -p /usr/local/bin
+  ln -sfn --backup=numbered "$2/bin/quorate" /usr/local/bin/quorate
+  sync -f /usr/local/bin
+  mv -T "$PWD" "$2"
+  rm -rf "$staging"
+  sync -f "$2"
 }
 
 discard_staged() {
@@ -191,6 +235,7 @@ verify_way_back() {
   kept=$previous
   [ -d "$kept" ] || kept=$package
   reinstall='To go back, install the earlier version there: `npm install --global ./quorate-VERSION.tgz`.'
+  ! $is_archive || reinstall="To go back, empty $package, and run \`tar -xzf EARLIER-ARCHIVE --strip-components=1 -C $package\`."
   if [ -f $pending ] && [ ! -d "$previous" ] && [ -f "$package/$switched" ]; then
     refuse "the package in $previous is missing" "The host still has the new version. $reinstall"
   fi
@@ -264,9 +309,9 @@ save() {
 
 # Uses only options that every release has. The command has already verified that this is the host of the bundle.
 install_with() {
-  program=$1/$main
+  program=$1/$main its_node=$(node_of "$1")
   shift
-  printf '%s\n' "$bundle" | timeout -v -k 5 $(($(left) + 20)) "$node" "$program" deploy install - --behind-nat --quiet \
+  printf '%s\n' "$bundle" | timeout -v -k 5 $(($(left) + 20)) "$its_node" "$program" deploy install - --behind-nat --quiet \
     --timeout "$(left)s" "$@" 2>&1
 }
 
@@ -307,7 +352,7 @@ with_unit_settings() {
 # before it opens a path, so with impossible paths it starts nothing.
 settings_problem() {
   nowhere=/dev/null/nowhere
-  said=$(with_unit_settings "$node" timeout "$(left)" "$node" "$1/$main" node --config "$2" --data-dir $nowhere --router-signing-key-file $nowhere 2>&1) ||
+  said=$(with_unit_settings "$node" timeout "$(left)" "$(node_of "$1")" "$1/$main" node --config "$2" --data-dir $nowhere --router-signing-key-file $nowhere 2>&1) ||
     [ $? != 2 ] || case $said in *$nowhere*) ;; *) printf '%s\n' "$said" | sed -n "s,$2,$settings,; s/^error: //p" ;; esac
 }
 
@@ -322,7 +367,7 @@ check() {
   receive "$1"
   need tar gzip sync
   [ -z "$1" ] || need find
-  option=$("$node" "$next/$main" deploy install --help | grep -o -m 1 -e --accept-downtime || :)
+  option=$("$(node_of "$next")" "$next/$main" deploy install --help | grep -o -m 1 -e --accept-downtime || :)
   output=$(install_with "$next" --dry-run $option) || refuse "$output"
   # Releases before 0.5.0 do not check the settings themselves.
   output=$(settings_problem "$next" $settings)
@@ -396,7 +441,7 @@ discard_previous() {
 observe() {
   before=$(systemctl show --property InvocationID quorate-controller)
   for each in "$package" "$previous"; do
-    said=$(timeout -k 1 15 "$node" "$each/$main" status --json --config /etc/quorate/client.yaml --timeout 5s 2>/dev/null) || :
+    said=$(timeout -k 1 15 "$(node_of "$each")" "$each/$main" status --json --config /etc/quorate/client.yaml --timeout 5s 2>/dev/null) || :
     [ -z "$said" ] || break
   done
   state=$(systemctl show --property ActiveState --value quorate-controller)
@@ -413,7 +458,7 @@ observe() {
 # Prints the greeting of the NATS server at each address, or why there is none. $1 is the port, and $2 is set if the TLS
 # handshake comes first. It sends no data.
 probe() {
-  node=node
+  node=$(command -v node) || node=$(dirname "$(readlink -f "$(command -v quorate)")")/../$runtime
   if [ -f $drop_in ]; then locate; fi
   "$node" -e '
     const [port, tlsFirst, ...hosts] = process.argv.slice(1);
@@ -439,6 +484,7 @@ probe() {
 inspect() {
   verify_way_back true
   cd "$kept"
+  node=$(node_of "$kept")
   data=$(with_unit_settings "$node" printenv QUORATE_DATA_DIR | grep .) ||
     data=$(sed -n "s/^ *dataDir: *[\"']\{0,1\}\([^\"'#]*[^\"'# ]\).*/\1/p" $settings)
   restored=$settings
@@ -462,5 +508,5 @@ roll_back() {
 }
 
 # These steps also run before the first installation.
-case $step in with_unit_settings | probe) ;; *) locate ;; esac
+case $step in with_unit_settings | probe | put_archive) ;; *) locate ;; esac
 "$step" "$@"

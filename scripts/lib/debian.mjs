@@ -104,6 +104,9 @@ export function extractDebianPackage(wanted, target, copy) {
 function pick(folder, copy) {
   const picked = path.join(folder, 'picked');
   for (const item of copy.folders)
-    cpSync(path.join(folder, 'tree', copy.from, item), path.join(picked, item), { recursive: true });
+    cpSync(path.join(folder, 'tree', copy.from, item), path.join(picked, item), {
+      recursive: true,
+      verbatimSymlinks: true,
+    });
   return picked;
 }

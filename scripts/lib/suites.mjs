@@ -39,7 +39,7 @@ export const suites = {
   pods: { folders: ['project/pods'], tools: ['kubectl'] },
   package: {
     folders: ['project/docs', 'project/package', 'project/setup', 'support'],
-    tools: ['nginx', 'jq', ...otherNodes, ...otherServers],
+    tools: ['nginx', 'jq', 'qemu-aarch64', 'arm64-libraries', ...otherNodes, ...otherServers],
   },
   releases: {
     folders: ['project/released'],

@@ -21,6 +21,7 @@ export type ToolName =
   | 'age-keygen'
   | 'spin'
   | 'sshd'
+  | 'qemu-aarch64'
   | 'tcsh'
   | 'fish'
   | 'jq';

@@ -77,6 +77,14 @@ export const hostsValue = {
 
 export const sshUserSchema = text(z.string().regex(/^\w[\w.-]*$/, 'is not the name of a user, such as root'));
 
+export const archiveSetting = setting({
+  flag: 'archive',
+  placeholder: 'FILE',
+  completes: 'file',
+  describe: 'With --ssh: put this quorate-VERSION-linux-ARCH.tar.gz, which includes Node, on hosts that lack Quorate',
+  schema: path.optional(),
+});
+
 export const hostTimeoutSetting = setting({
   flag: 'host-timeout',
   describe: 'With --ssh: how long each step on a host may take',

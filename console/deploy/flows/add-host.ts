@@ -17,7 +17,9 @@ import { type CommandContext, type ExitCode, usageError } from '../../terminal/c
 import { done } from '../../terminal/output.js';
 import { bareReason, requireChecks } from '../../terminal/refusal.js';
 import { aliasFindings, ipAddressesOf } from '../addresses.js';
-import { newHostFinding } from '../new-host.js';
+import { type ArchiveFile, putArchive } from '../archive.js';
+import { lacksQuorate, readHostState } from '../host-state.js';
+import { bareHostFindings, newHostFinding } from '../new-host.js';
 import { withHost } from '../plan.js';
 import { staleFolderRemedy } from '../rolling/checks.js';
 import { installThroughSsh } from '../ssh.js';
@@ -39,6 +41,7 @@ export interface AddOptions extends HostOptions {
   readonly id?: string;
   readonly replaces?: string;
   readonly sshUser?: string;
+  readonly archive: ArchiveFile | undefined;
   readonly hostTimeoutMs: number;
   readonly noWait: boolean;
 }
@@ -112,7 +115,13 @@ async function join(
     if (given.sshUser !== undefined) {
       const bundle = bundleFileOf(store, host.id);
       const options = { ...context, timeoutMs: given.hostTimeoutMs };
-      const installing = installThroughSsh({ user: given.sshUser, address: host.address, bundle }, options);
+      const login = { user: given.sshUser, address: host.address };
+      if (given.archive !== undefined) {
+        const state = await readHostState(login, options);
+        if ('outcome' in state) throw new QuorateError('operation-failed', state.sentence, state.remedy);
+        if (lacksQuorate(state)) await putArchive(options, login, given.archive);
+      }
+      const installing = installThroughSsh({ ...login, bundle }, options);
       context.out.note(await context.out.during(`Installing ${host.id} on ${host.address}`, installing));
     }
     await withSession(context, given, (session) =>
@@ -206,10 +215,9 @@ async function clusterFindings(
       const ports = { port, clusterPort: trust?.clusterPort, leafPort: trust?.leafPort };
       const staying = members.map(({ id }) => id).filter((id) => id !== host.replaces);
       const present = { account: trust?.account ?? '', raised: gates, staying };
-      return [
-        ...ofCluster,
-        await newHostFinding({ ...host, ...ports, cluster, user: given.sshUser }, present, options),
-      ];
+      const added = { ...host, ...ports, cluster, user: given.sshUser };
+      const ofBare = given.archive && (await bareHostFindings(added, present, given.archive, options));
+      return [...ofCluster, ...(ofBare ?? [await newHostFinding(added, present, options)])];
     });
   } catch (error) {
     const { code, message } = toQuorateError(error);

@@ -13,7 +13,8 @@ import { readCluster } from '../../session/cluster-view.js';
 import type { CommandContext } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { requireChecks } from '../../terminal/refusal.js';
-import { type HostState, holds, needsBundle, readHostState, stateFinding } from '../host-state.js';
+import { type ArchiveFile, putArchive } from '../archive.js';
+import { type HostState, holds, lacksQuorate, needsBundle, readHostState, stateFindings } from '../host-state.js';
 import { greetingsFrom, observeFrom } from '../host-steps.js';
 import { isCutOff } from '../move.js';
 import type { Answers, Greetings, NatsPort } from '../sightings.js';
@@ -26,6 +27,7 @@ export interface InstallerOptions {
   readonly cluster: string;
   /** Empty before the first plan has created the keys. */
   readonly account: string;
+  readonly archive: ArchiveFile | undefined;
 }
 
 const formationMaxMs = 60_000;
@@ -47,7 +49,9 @@ export class Installer {
   /** Call it before the plan is stored. @throws QuorateError `check-failed` */
   async check(hosts: readonly PlannedHost[], isMove = false): Promise<void> {
     const found = await this.#read(hosts);
-    const findings = found.map(({ host, state }) => stateFinding(state, { ...this.#given, ...host }, isMove));
+    const findings = found.flatMap(({ host, state }) =>
+      stateFindings(state, { ...this.#given, ...host }, isMove, this.#given.archive),
+    );
     requireChecks(this.#context.out, findings, false);
   }
 
@@ -72,8 +76,12 @@ export class Installer {
 
   async install(folder: Access, plan: HostsPlan, hosts: readonly PlannedHost[]): Promise<void> {
     const { out } = this.#context;
-    const { user, timeoutMs } = this.#given;
-    for (const { host, state } of await this.#read(hosts)) {
+    const { user, timeoutMs, archive } = this.#given;
+    const found = await this.#read(hosts);
+    for (const { host, state } of found)
+      if (archive !== undefined && lacksQuorate(state) && needsBundle(state, host))
+        await putArchive({ ...this.#context, timeoutMs }, { ...host, user }, archive);
+    for (const { host, state } of found) {
       const { id, address } = host;
       if (!needsBundle(state, host)) {
         out.note(`  ${id} runs on ${address} already, and keeps its present bundle`);

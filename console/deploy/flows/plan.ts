@@ -25,6 +25,7 @@ import { plural } from '../../presentation/format.js';
 import { type ConfirmFlags, namedInScript } from '../../terminal/confirm.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
+import { readArchive } from '../archive.js';
 import { isReplacing } from '../plan.js';
 import {
   admin,
@@ -44,6 +45,7 @@ export interface PlanOptions extends FolderOptions, ConfirmFlags {
   readonly hosts?: readonly string[];
   readonly move: boolean;
   readonly sshUser?: string;
+  readonly archivePath?: string;
   readonly hostTimeoutMs: number;
   /** Returns a new plan, or the stored plan with the changes that the operator has asked for. */
   readonly planOf: (stored: Plan | null) => Plan;
@@ -92,9 +94,10 @@ export async function planDeployment(context: CommandContext, given: PlanOptions
 }
 
 function installerOf(context: CommandContext, store: AuthStore, cluster: string, given: PlanOptions) {
+  const archive = readArchive(given);
   if (given.sshUser === undefined) return null;
   const account = store.exists() ? inOperatorMode(store.read(), 'a plan').trust.account : '';
-  return new Installer(context, { user: given.sshUser, timeoutMs: given.hostTimeoutMs, cluster, account });
+  return new Installer(context, { user: given.sshUser, timeoutMs: given.hostTimeoutMs, cluster, account, archive });
 }
 
 /** Null if the hosts of the stored plan stay. */

@@ -10,6 +10,7 @@ import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { HostsPlan } from '../../auth/plan-file.js';
 import { isNewer } from '../../presentation/versions.js';
+import { type PackageKind, upgradeRefusal } from '../archive.js';
 import type { RemoteHost } from '../remote-host.js';
 import type { Members } from './restart.js';
 
@@ -34,7 +35,8 @@ export function planFinding({ hosts }: HostsPlan, members: readonly string[]): F
 export interface Expected {
   readonly account: string;
   readonly authority: string;
-  readonly needsNpm: boolean;
+  /** Null in a renewal. */
+  readonly target: PackageKind | null;
   /** True if the operator has named the host, which may then be down. */
   readonly isNamed: boolean;
 }
@@ -51,13 +53,8 @@ export function hostFinding(
     return fail(check, `${address} has ${facts.installed.id}, not ${id}`, staleFolderRemedy);
   if (lastExpiryOf(facts.authority ?? '') > lastExpiryOf(expected.authority))
     return fail(check, `${address} has a later certificate authority than this folder`, staleFolderRemedy);
-  if (expected.needsNpm && !facts.hasNpm) return fail(check, `${address} has no npm`, 'Install npm there.');
-  if (expected.needsNpm && !facts.folder.endsWith('/lib/node_modules/quorate'))
-    return fail(
-      check,
-      `${address} runs Quorate from ${facts.folder}, which \`npm install --global\` did not create`,
-      'Upgrade that host by hand, guided by `quorate upgrade`.',
-    );
+  const refusal = expected.target && upgradeRefusal(address, facts, expected.target);
+  if (refusal !== null) return refusal;
   const isHealthy = healthy.includes(id);
   if ((isHealthy && facts.isNatsActive && !withoutNats.includes(id)) || facts.isUnfinished || expected.isNamed)
     return ok(check, `${address} is reachable through ssh, and is the host of ${id}`);

@@ -90,7 +90,7 @@ export async function findingsOf(
   const expected = {
     account: inOperatorMode(store.read(), 'a bundle').trust.account,
     authority: latestAuthority(run),
-    needsNpm: target !== null,
+    target,
     isNamed,
   };
   const findings = hosts.map((host) => hostFinding(host, members, expected));

@@ -37,25 +37,34 @@ else if (words[0] === 'deploy' && !words.includes('--dry-run') && !words.include
   write('${unit}', 'ExecStart=' + version);
 }`;
 
-const setUp = `set -e
+/** Gives the small package a Node of its own, which stands in for that of an archive. */
+const asArchive = `mkdir $version/package/bin $version/package/runtime
+  printf '#!/bin/sh\\n# %s\\nexec /usr/local/lib/hidden-node "$@"' $version >$version/package/runtime/node
+  echo '#!/bin/sh' >$version/package/bin/quorate
+  chmod +x $version/package/runtime/node $version/package/bin/quorate`;
+const withoutNode = 'mv node ../lib/hidden-node; rm -f npm /usr/bin/node /usr/bin/npm';
+
+const setUp = (isArchive: boolean): string => `set -e
 for version in 1 2; do
   mkdir -p $version/package/dist/packed $version/package/node_modules/better-sqlite3
   cp program.js $version/package/dist/packed/quorate.js
   echo '{"name":"quorate","version":"'$version'.0.0","bundleDependencies":["better-sqlite3"],"dependencies":{"better-sqlite3":"1"}}' >$version/package/package.json
   echo '{"name":"better-sqlite3","version":"1.0.0"}' >$version/package/node_modules/better-sqlite3/package.json
   echo 'module.exports = class {}' >$version/package/node_modules/better-sqlite3/index.js
+  ${isArchive ? asArchive : ''}
   tar -czf $version.tgz -C $version package
 done
 echo cache=/tmp/cache-of-the-host >>/usr/local/etc/npmrc
 mkdir -p ${modules} /etc/quorate/nats ${unit}.d /tmp/lib
 mount --bind /tmp/lib /var/lib
 cp -r 1/package ${modules}/quorate
-echo 'ExecStart=/usr/local/bin/node ${modules}/quorate/dist/packed/quorate.js' >${unit}.d/10-program.conf
+echo 'ExecStart=${isArchive ? `${modules}/quorate/runtime` : '/usr/local/bin'}/node ${modules}/quorate/dist/packed/quorate.js' >${unit}.d/10-program.conf
 for file in ${unit} /etc/systemd/system/quorate-nats.service; do printf ExecStart=1.0.0 >$file; done
 echo '{"cluster":"c","account":"A","id":"a","madeAt":0}' >/etc/quorate/installed.json
 for file in /etc/quorate/ca.pem ${bundleFile}; do echo earlier >$file; done
 printf 'settings of 1.0.0' >/etc/quorate/quorate.yaml
 cd /usr/local/bin
+${isArchive ? withoutNode : ''}
 printf '#!/bin/sh\\necho "$@" >>/tmp/systemctl; case "$*" in *InvocationID*) echo InvocationID=1 ;; *User*) echo nobody ;; esac' >systemctl
 printf '#!/bin/sh\\n[ "$1" = 3 ] || exec /usr/bin/sleep "$@"' >sleep
 printf '#!/bin/sh\\n/usr/bin/mv "$@" && { [ -z "$CUTS" ] || disks cut "rename-$$"; }' >mv
@@ -69,10 +78,10 @@ async function machineAt(address: string, init: 'systemd' | 'none'): Promise<Mac
   return machine;
 }
 
-async function smallHost(address: string) {
+async function smallHost(address: string, isArchive = false) {
   const host = await machineAt(address, 'none');
   writeFileSync(host.pathOf('program.js'), program);
-  await host.succeed(setUp);
+  await host.succeed(setUp(isArchive));
   const sha256 = await host.succeed('sha256sum 2.tgz | cut -c -64');
   const step = (name: string, ...args: string[]): string =>
     stepWords(name, { timeoutMs: 120_000 }, args).map(remoteWord).join(' ');
@@ -106,15 +115,16 @@ async function cutEverywhere(
   }
 }
 
-for (const [address, journal] of [
-  ['10.0.0.1', 'idle'],
-  ['10.0.0.2', 'busy'],
+for (const [address, journal, isArchive] of [
+  ['10.0.0.1', 'idle', false],
+  ['10.0.0.2', 'busy', false],
+  ['10.0.0.5', 'busy', true],
 ] as const)
-  drill(journal)(
-    `with an ${journal === 'idle' ? 'idle' : 'often committed'} journal, a host goes back from any cut`,
+  (isArchive ? withDisks : drill(journal))(
+    `with an ${journal === 'idle' ? 'idle' : 'often committed'} journal, a host${isArchive ? ' with an archive' : ''} goes back from any cut`,
     async (t) => {
       t.timeout(600_000);
-      const { host, step, upgrade } = await smallHost(address);
+      const { host, step, upgrade } = await smallHost(address, isArchive);
       const before = await host.succeed(`touch /tmp/disks/${journal}; disks list`);
       const leftovers = /^.*(quorate-deploy|\.quorate-previous\.|\.new|\.partial|\.sha256sums|quorate\.yaml).*\n?/gm;
       const lasting = (list: string): string => list.replace(leftovers, '').trim();
@@ -128,7 +138,7 @@ for (const [address, journal] of [
         if (facts.includes('"isPending":true')) await host.succeed(step('roll_back'));
         await isAsBefore(cut);
       });
-      t.true(existsSync(host.pathOf('/tmp/cache-of-the-host')), "npm has read the host's configuration");
+      t.is(existsSync(host.pathOf('/tmp/cache-of-the-host')), !isArchive, "npm has read the host's configuration");
       await cutEverywhere(t, host, { renew: `echo later | ${step('switch', '1', '')}` }, async (cut) => {
         await host.succeed(`if [ -f ${saved}/go-back ]; then sh ${saved}/go-back; fi`);
         await isAsBefore(cut);

@@ -137,7 +137,7 @@ test('a host must match the folder, and may be down only if it was named or left
       {
         account: 'A',
         authority,
-        needsNpm: true,
+        target: { version: '1' },
         isNamed,
       },
     ).outcome;
@@ -157,7 +157,7 @@ test('a host must match the folder, and may be down only if it was named or left
     hostFinding(
       { planned, facts: usual },
       { healthy: ['ctrl1'], withoutNats, untrusted },
-      { account: 'A', authority, needsNpm: false, isNamed: false },
+      { account: 'A', authority, target: null, isNamed: false },
     );
   t.is(withServers(['ctrl1'], ['ctrl1']).outcome, 'ok', 'the new bundle replaces an expired certificate');
   t.is(withServers(['ctrl1'], []).outcome, 'fail');

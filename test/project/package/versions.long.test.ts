@@ -15,6 +15,7 @@ test('the table has the first Node of each promised range, and the Node of the c
   const short = (version: string) => version.replace(/(\.0)+$/, '');
   t.is(engines.node, `^${short(node.oldest)} || >=${short(node['24.0'])}`);
   t.is(devDependencies.node, node.default);
+  t.is(JSON.parse(readFileSync(path.join(checkoutRoot, 'scripts/archive/node.json'), 'utf8')).version, node.default);
 });
 
 for (const [end, serverTool] of [

@@ -2,9 +2,16 @@
 
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { hostSchema } from '../../../auth/host.js';
+import { readArchive } from '../../../deploy/archive.js';
 import { clientSettings, dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
 import { text } from '../../config/setting.js';
-import { acceptUntestedSetting, folderSetting, hostTimeoutSetting, sshUserSchema } from '../../flags/deployment.js';
+import {
+  acceptUntestedSetting,
+  archiveSetting,
+  folderSetting,
+  hostTimeoutSetting,
+  sshUserSchema,
+} from '../../flags/deployment.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';
 import { always, argument, defineFolderCommand, requiredArgument } from '../../framework/command.js';
 
@@ -49,6 +56,7 @@ export const deployAddCommand = defineFolderCommand({
       defaultText: 'you install it',
       schema: sshUserSchema.optional(),
     }),
+    archivePath: archiveSetting,
     hostTimeoutMs: hostTimeoutSetting,
     noWait: switchSetting({
       flag: 'no-wait',
@@ -60,7 +68,8 @@ export const deployAddCommand = defineFolderCommand({
     'A fourth host': 'quorate deploy add 10.0.0.4 --ssh root',
     'In place of a host that is lost': 'quorate deploy add 10.0.0.4 --replaces ctrl3',
   },
-  run: async (context, given) => (await import('../../../deploy/flows/add-host.js')).addHost(context, given),
+  run: async (context, given) =>
+    (await import('../../../deploy/flows/add-host.js')).addHost(context, { ...given, archive: readArchive(given) }),
 });
 
 export const deployRemoveCommand = defineFolderCommand({

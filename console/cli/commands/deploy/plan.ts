@@ -14,7 +14,13 @@ import { firstPlan } from '../../../deploy/plan.js';
 import { usageError } from '../../../terminal/context.js';
 import { dryRunSetting, setting, switchSetting, understoodSetting, yesSetting } from '../../config/common.js';
 import { integer, type SettingValues, text } from '../../config/setting.js';
-import { folderSettings, hostsValue, hostTimeoutSetting, sshUserSchema } from '../../flags/deployment.js';
+import {
+  archiveSetting,
+  folderSettings,
+  hostsValue,
+  hostTimeoutSetting,
+  sshUserSchema,
+} from '../../flags/deployment.js';
 import { defineFolderCommand, defineGroup } from '../../framework/command.js';
 
 export const deployGroup = defineGroup({
@@ -61,6 +67,7 @@ const settings = {
     defaultText: 'you install them',
     schema: sshUserSchema.optional(),
   }),
+  archivePath: archiveSetting,
   hostTimeoutMs: hostTimeoutSetting,
   standalone: switchSetting({
     flag: 'standalone',

@@ -42,10 +42,10 @@ const procedure =
 const upgradeCommand = defineFolderCommand({
   path: ['deploy', 'upgrade'],
   summary: 'Upgrade all hosts to a package, one at a time, through ssh',
-  description: `Installs the package with npm on each host, together with a new bundle. ${procedure}\nIt ends with \`quorate deploy finalize\`. Until then, \`quorate deploy rollback\` takes all hosts back. For controllers that \`quorate deploy\` has not installed, use \`quorate upgrade\`.`,
+  description: `Installs the package on each host, together with a new bundle. A host that was installed from an archive needs an archive, and neither npm nor a network. ${procedure}\nIt ends with \`quorate deploy finalize\`. Until then, \`quorate deploy rollback\` takes all hosts back. For controllers that \`quorate deploy\` has not installed, use \`quorate upgrade\`.`,
   changes: always,
   args: {
-    file: requiredArgument('PACKAGE', 'The file quorate-VERSION.tgz, on this machine', path, 'file'),
+    file: requiredArgument('PACKAGE', 'The file quorate-VERSION.tgz or an archive, on this machine', path, 'file'),
   },
   settings: {
     ...settings,

@@ -1,0 +1,73 @@
+/** Machines without Node, npm and a network are installed from an archive, upgraded, and rolled back. */
+import { copyFileSync } from 'node:fs';
+import test from 'ava';
+import { softwareVersion } from '../../../messaging/version.js';
+import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
+import { sshRefused } from '../hosts/sshd.js';
+import { archiveFor, folderNameOf, otherArchitecture } from '../package/archives.js';
+import { pack } from '../package/installed.js';
+
+const refused = machinesRefused('systemd') ?? sshRefused();
+const title = 'hosts and a site are installed from an archive, upgraded, and rolled back with their Node';
+const folder = folderNameOf(process.arch);
+const removeNode =
+  'rm -rf /usr/local/lib/node_modules; for each in node npm quorate; do rm -f /usr/local/bin/$each /usr/bin/$each; done';
+/** The archive of a next version, whose Node has a mark at its end. */
+const writeNext = `mkdir next && tar -xzf first.tar.gz --strip-components=1 -C next && printf next >>next/runtime/node &&
+  sed -i 's/"version": "${softwareVersion}"/"version": "99.0.0"/' next/package.json && tar -I 'gzip -1' -cf next.tar.gz next`;
+
+const runsNextNode = async (host: Machine, unit = 'controller'): Promise<boolean> =>
+  (await host.succeed(`tail -c 4 /proc/$(systemctl show --property MainPID --value quorate-${unit})/exe`)) === 'next';
+
+(refused === null ? test : test.skip)(refused === null ? title : `${title} (${refused})`, async (t) => {
+  t.timeout(1_200_000);
+  const machines = await Machines.create();
+  t.teardown(() => machines.end());
+  const operator = await machines.at('10.0.0.100', 'none');
+  const [first, withNpm, added] = [
+    await machines.at('10.0.0.1'),
+    await machines.at('10.0.0.2'),
+    await machines.at('10.0.0.3'),
+  ];
+  for (const host of [first, added]) await host.succeed(removeNode);
+  const files = {
+    'first.tar.gz': await archiveFor(process.arch),
+    'other.tar.gz': await archiveFor(otherArchitecture),
+    'npm.tgz': await pack(),
+  };
+  for (const [name, file] of Object.entries(files)) copyFileSync(file, operator.pathOf(name));
+  await operator.succeed(`${writeNext} && head -c -9 first.tar.gz >cut.tar.gz`);
+  const refusal = async (line: string) => (await operator.run(`${line} --ssh root`)).stderr;
+
+  const plan = 'quorate deploy plan --cluster lab --hosts 10.0.0.1,10.0.0.2';
+  t.regex(await refusal(plan), /lacks the program quorate.*--archive/s);
+  t.regex(await refusal(`${plan} --archive cut.tar.gz`), /is damaged/);
+  t.regex(await refusal(`${plan} --archive npm.tgz`), /is the npm package/);
+  t.regex(await refusal(`${plan} --archive other.tar.gz`), /the archive is for .*nothing was changed/);
+  await operator.succeed(`${plan} --archive first.tar.gz --ssh root`);
+  await operator.sees('quorate deploy add 10.0.0.3 --archive first.tar.gz --ssh root --yes && echo added', /^added$/m);
+  await added.sees('quorate status', /Healthy: 3 of 3/);
+
+  t.regex(await refusal('quorate deploy upgrade next.tar.gz --yes'), /10\.0\.0\.2 was installed with npm/);
+  await operator.succeed('scp first.tar.gz next.tar.gz quorate-auth/bundles/ctrl2.bundle 10.0.0.2:');
+  await withNpm.succeed(`mkdir /opt/quorate && tar -xzf first.tar.gz --strip-components=1 -C /opt/quorate &&
+    /opt/quorate/bin/quorate deploy install ctrl2.bundle && ${removeNode}`);
+  await operator.sees('quorate status', /Healthy: 3 of 3/);
+
+  const hosts = [first, withNpm, added];
+  const nodes = () => Promise.all(hosts.map((host) => runsNextNode(host)));
+  await operator.succeed('quorate deploy upgrade next.tar.gz --ssh root --yes --no-finalize');
+  t.deepEqual(await nodes(), [true, true, true]);
+  // A power cut between the two renames of a switch leaves the host without its folder, and so without that Node.
+  await first.succeed('systemctl stop quorate-controller && rm -r /opt/quorate');
+  await operator.succeed('quorate deploy rollback --ssh root --yes');
+  t.deepEqual(await nodes(), [false, false, false]);
+
+  const site = withNpm;
+  const token = await operator.succeed('quorate auth enrol router edge-1');
+  await site.succeed(`tar -xzf first.tar.gz -C /opt && /opt/${folder}/bin/quorate deploy router --token ${token}`);
+  await site.succeed('tar -xzf next.tar.gz -C /opt && /opt/next/bin/quorate deploy router');
+  t.true(await runsNextNode(site, 'router'));
+  await site.succeed(`/opt/${folder}/bin/quorate deploy router`);
+  t.false(await runsNextNode(site, 'router'));
+});

@@ -1,0 +1,104 @@
+/** The archives, unpacked into a folder with an awkward name, and run through a link with no Node on the PATH. */
+import { existsSync, globSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { checkoutRoot, findTool } from '../../support/checkout.js';
+import { callQuorate } from '../../support/cli.js';
+import { startNatsServer } from '../../support/nats.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+import { archiveFolder, archiveFor, otherArchitecture } from './archives.js';
+import { commandsOf, succeed } from './installed.js';
+import { runCluster, runMigration } from './life-cycle.js';
+
+const waitMs = 600_000;
+const writeScript = (file: string, text: string) => writeFileSync(file, `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+
+async function unpacked(architecture: string) {
+  const [home, bin] = [temporaryDirectory('home'), temporaryDirectory('bin')];
+  const prefix = path.join(home, 'my $tools ü');
+  mkdirSync(prefix);
+  await succeed('tar', ['-xzf', await archiveFor(architecture), '--strip-components=1', '-C', prefix]);
+  symlinkSync(path.relative(bin, path.join(prefix, 'bin/quorate')), path.join(bin, 'quorate'));
+  for (const program of ['sh', 'env', 'cat']) symlinkSync(`/usr/bin/${program}`, path.join(bin, program));
+  const environment = ['-i', `HOME=${home}`, `PATH=${bin}`, 'TERM=screen', 'LANG=C.UTF-8'];
+  return { prefix, home, bin, node: path.join(prefix, 'runtime/node'), ...commandsOf(environment, ['quorate'], home) };
+}
+
+/** A controller delivers a config to an agent, whose command sees the PATH of its user. */
+async function runAgent(
+  t: ExecutionContext,
+  { home, bin, start }: Awaited<ReturnType<typeof unpacked>>,
+): Promise<void> {
+  const target = ['--nats', (await startNatsServer()).url, '--cluster', 'site'];
+  const [file, fleet] = [path.join(home, 'site.conf'), path.join(home, 'fleet.yaml')];
+  const entities = [
+    { kind: 'configType', name: 'site', spec: { schema: { type: 'object' } } },
+    { kind: 'config', id: 'web', name: 'web', spec: { type: 'site', data: { port: 80 } } },
+    { kind: 'router', id: 'edge', name: 'edge', spec: { configs: ['web'] } },
+  ];
+  writeFileSync(fleet, entities.map((each) => JSON.stringify(each)).join('\n---\n'));
+  writeFileSync(
+    path.join(home, 'agent.yaml'),
+    JSON.stringify({ router: { apply: { site: { file, render: 'echo "$PATH"; cat' } } } }),
+  );
+  const controller = await start([...'node --id ctrl1 --data-dir data --bootstrap --http off'.split(' '), ...target]);
+  const patience = { timeoutMs: waitMs, intervalMs: 1_000, show: controller.logs };
+  await eventually(async () => (await callQuorate(['apply', '-f', fleet, '--yes', ...target])).code === 0, {
+    ...patience,
+    what: 'a write',
+  });
+  const agent = await start([...'router --id edge --data-dir edge --config agent.yaml'.split(' '), ...target]);
+  await eventually(() => existsSync(file), { ...patience, what: 'the file of the agent', show: agent.logs });
+  const [searched, ...data] = readFileSync(file, 'utf8').split('\n');
+  t.deepEqual([searched, JSON.parse(data.join(''))], [bin, { port: 80 }]);
+  for (const each of [agent, controller]) t.like(await each.stop(waitMs), { code: 0 });
+}
+
+test.serial('an archive has its checksum, belongs to root, and names the licence of every part', async (t) => {
+  t.timeout(waitMs);
+  t.regex(await succeed('sha256sum', ['-c', 'SHA256SUMS'], waitMs, await archiveFolder()), /x64.*OK\n.*arm64.*OK/);
+  t.notRegex(await succeed('tar', ['-tvzf', await archiveFor(process.arch)]), /^(?!.rw.r-.r-. 0\/0 )./m);
+  const { prefix } = await unpacked(process.arch);
+  const libraries = globSync('node_modules/{*,@*/*}/package.json', { cwd: prefix }).map((each) => path.dirname(each));
+  for (const folder of ['.', 'runtime', ...libraries])
+    t.not(globSync(`${folder}/LICENSE*`, { cwd: prefix }).length, 0, folder);
+  t.regex(readFileSync(path.join(prefix, 'sbom.cdx.json'), 'utf8'), /pkg:npm\/node-linux-/);
+});
+
+(findTool('tmux') ? test.serial : test.serial.skip)('the archive runs the main workflows and an agent', async (t) => {
+  t.timeout(waitMs);
+  const installed = await unpacked(process.arch);
+  const { url } = await startNatsServer();
+  await Promise.all([runCluster(installed, url), runMigration(installed, url)]);
+  await runAgent(t, installed);
+  t.like(await installed.run(['no such command']), { code: 2 });
+});
+
+test.serial('the wrong architecture and the wrong C library each get one sentence', async (t) => {
+  for (const [architecture, getconf, expected] of [
+    [otherArchitecture, 'echo glibc 2.36', `needs quorate-.*-linux-${process.arch}`],
+    [process.arch, 'echo glibc 2.17', 'has glibc 2.17'],
+    [process.arch, 'exit 1', 'such as musl'],
+  ] as const) {
+    const { node, bin, run } = await unpacked(architecture);
+    writeScript(node, 'exit 127');
+    writeScript(path.join(bin, 'getconf'), getconf);
+    const { code, stderr } = await run(['--version']);
+    t.is(code, 2);
+    t.regex(stderr, new RegExp(`^error: .*${expected}.*\\n$`));
+  }
+});
+
+const [qemu, libraries] = [findTool('qemu-aarch64'), path.join(checkoutRoot, '.tools/arm64-libraries')];
+(qemu && existsSync(libraries) ? test.serial : test.serial.skip)(
+  'the archive for arm64 runs a controller and an agent under qemu',
+  async (t) => {
+    t.timeout(2 * waitMs);
+    const installed = await unpacked('arm64');
+    renameSync(installed.node, `${installed.node}.arm64`);
+    // With a heap option, a controller does not execute Node again, which would leave the emulator.
+    writeScript(installed.node, `exec '${qemu}' -L '${libraries}' "$0.arm64" --max-semi-space-size=8 "$@"`);
+    await runAgent(t, installed);
+  },
+);
