@@ -4,7 +4,7 @@ import type { ApiClient, RequestOptions } from '../../messaging/clients/api/clie
 import { isUncertain, remedyOfCause } from '../../messaging/clients/api/may-be-done.js';
 import { patchBetween } from '../../messaging/rules/model/patch.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
-import { usesConfigs, withoutNext } from '../../messaging/wire/kinds/config.js';
+import { usesConfigs, withoutStagedData } from '../../messaging/wire/kinds/config.js';
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
@@ -69,7 +69,7 @@ export async function applyFiles(context: CommandContext, given: ApplyOptions): 
     const { leader, unfinished } = state;
     const staging = stagingOf(given, state.policy);
     const continues = unfinished !== null && staging !== null && unfinished.rollout.input === prefixOf(input);
-    const stable = { ...held, entities: unfinished?.stalled ? held.entities.map(withoutNext) : held.entities };
+    const stable = { ...held, entities: unfinished?.stalled ? held.entities.map(withoutStagedData) : held.entities };
     const view = await plan(context, stable, manifests, {
       ...given,
       overwrite: given.overwrite || continues || hasAborted,

@@ -165,7 +165,7 @@ export async function followOperation(
       } catch (error) {
         if (!isRetryable(error)) throw error;
         // The request was retried for the whole timeout. Keep waiting only if a progress message arrived meanwhile.
-        if (heardAt === askedAt) throw lostSight(context, toQuorateError(error), first.id);
+        if (heardAt === askedAt) throw outcomeUnknown(context, toQuorateError(error), first.id);
       }
     }
   } finally {
@@ -179,7 +179,7 @@ export async function followOperation(
   return await finish(context, client, latest, goal);
 }
 
-function lostSight(context: CommandContext, { code, message }: QuorateError, id: string): QuorateError {
+function outcomeUnknown(context: CommandContext, { code, message }: QuorateError, id: string): QuorateError {
   return QuorateError.fromWire({
     code,
     message: `the outcome of the operation ${id} is not known: ${message}`,

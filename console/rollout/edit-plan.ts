@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { afterWrites, type PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
-import { configIdsOf, withoutNext } from '../../messaging/wire/kinds/config.js';
+import { configIdsOf, withoutStagedData } from '../../messaging/wire/kinds/config.js';
 import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
@@ -37,7 +37,7 @@ export function inputOfEdits(edits: readonly Edit[]): string {
 /** @throws QuorateError if a controller would refuse an edit */
 export async function stepsOfEdits(client: ApiClient, edits: readonly Edit[], signal: AbortSignal): Promise<Change> {
   const { entities, status } = await readModel({ client, kinds: [], signal });
-  const before = entities.map(withoutNext);
+  const before = entities.map(withoutStagedData);
   const trial = new TrialModel(await entityRules(status, new Set(edits.map(({ kind }) => kind))), before);
   const steps: Step[] = [];
   for (const { kind, id, version, patch } of edits) {

@@ -2,7 +2,7 @@
 import { newDataByRouter } from '../../messaging/rules/rollout/router-effects.js';
 import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { nextOfConfig, withoutNext } from '../../messaging/wire/kinds/config.js';
+import { nextOfConfig, withoutStagedData } from '../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
@@ -95,7 +95,7 @@ function withStagedDataEnded(steps: readonly Step[], config: Entity): readonly S
   const own = steps.findLast(({ entity }) => entityKey(entity) === entityKey(config));
   if (own?.type === 'deleted' || own?.fields.some(({ field }) => field === 'spec.data')) return steps;
   const from = own?.before ?? config;
-  const entity = own?.entity ?? withoutNext(config);
+  const entity = own?.entity ?? withoutStagedData(config);
   const before = { ...from, spec: { ...config.spec, data: nextOfConfig(config)?.data } };
   const step: Step = {
     type: 'updated',

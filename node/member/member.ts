@@ -7,9 +7,9 @@
  * `node/raft/index.ts` specifies this order. Only the disk can block a turn. If the disk is slow, syncs move to the
  * background and turns continue (`BackgroundWrites`).
  */
+
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { supportedVersions, type VersionRange } from '../../messaging/wire/protocol.js';
-import type { Instability } from '../../messaging/wire/schemas/status.js';
 import { refuseGatesBeyond } from '../model/index.js';
 import {
   type ConfChange,
@@ -33,7 +33,10 @@ import type { Clock, Scheduler } from './clock.js';
 import { BackgroundWrites } from './disk/background-writes.js';
 import type { CompactionLimits } from './disk/compaction.js';
 import { FullDisk, isStorageFull, writeWhenRoom } from './disk/full-disk.js';
+import { handOverWhenFull } from './disk/hand-over.js';
+import { LogWriter } from './disk/log-writer.js';
 import { SyncWatch } from './disk/sync-watch.js';
+import { ElectionTimeout, type TimeoutOptions } from './election-timeout.js';
 import { LatencyWindow } from './latency.js';
 import type {
   AppliedEntry,
@@ -43,12 +46,10 @@ import type {
   ReplicaListener,
   ReplicaQueues,
 } from './replica.js';
-import { allowanceMsMaxOf, type OutageFacts, silenceAllowanceMs } from './silence-allowance.js';
 import type { SnapshotFetcher } from './snapshot-transfer.js';
-import { StabilityWatch } from './stability-watch.js';
 import { StalledWrites } from './stalled-writes.js';
 import { Ticker } from './ticker.js';
-import { defaultTiming, electionBackoffMsMax, type MemberTiming, proofEveryMs, syncTicksOf } from './timing.js';
+import { defaultTiming, electionBackoffMsMax, proofEveryMs } from './timing.js';
 import type { Transport } from './transport/index.js';
 
 export type { AppliedEntry, ProposalOutcome } from './replica.js';
@@ -60,22 +61,16 @@ export interface MemberListener extends ReplicaListener {
   compacted(firstIndex: Index): void;
 }
 
-export interface MemberOptions {
-  readonly nodeId: NodeId;
+export interface MemberOptions extends TimeoutOptions {
   /** The identity to store with the first snapshot, on a directory that has none yet. */
   readonly identity: () => Identity;
   readonly storage: Storage;
   readonly transport: Transport;
   readonly snapshots: SnapshotFetcher;
-  readonly clock: Clock;
   readonly scheduler: Scheduler;
   /** A random number in [0, 1). */
   readonly random: () => number;
   readonly listener: MemberListener;
-  readonly timing?: MemberTiming;
-  readonly outage?: () => OutageFacts;
-  /** Called when this member has seen a silence that the others should allow for too. */
-  readonly onLongerSilence?: () => void;
   readonly compaction?: CompactionLimits;
   readonly limits?: Partial<RaftLimits>;
   /**
@@ -109,6 +104,7 @@ const commitModelEveryMs = 500;
 
 export class Member implements Replica {
   readonly core: Raft;
+  readonly timeout: ElectionTimeout;
   readonly commitLatency = new LatencyWindow();
   readonly syncLatency = new LatencyWindow();
   readonly counters = {
@@ -124,13 +120,8 @@ export class Member implements Replica {
   readonly #options: MemberOptions;
   readonly #fullDisk: FullDisk;
   readonly #syncWatch: SyncWatch;
+  readonly #writer: LogWriter;
   readonly #background: BackgroundWrites;
-  /** Duration of a sync on the slowest of the other voters. */
-  #othersSyncMs = 0;
-  #othersSilenceMs = 0;
-  #priorities: ReadonlyMap<NodeId, number> = new Map();
-  readonly #electionTimeoutMs: number;
-  readonly #stability: StabilityWatch;
   readonly #applier: Applier;
   readonly #callers: Callers;
   #turnScheduled = false;
@@ -148,14 +139,7 @@ export class Member implements Replica {
     const protocol = options.protocol ?? supportedVersions;
     refuseGatesBeyond(storage.model, protocol);
     const meta = storage.model.meta();
-    this.#electionTimeoutMs = timing.electionTimeoutTicks * timing.tickMs;
-    this.#stability = new StabilityWatch({
-      nodeId: options.nodeId,
-      clock: options.clock,
-      electionTimeoutMs: this.#electionTimeoutMs,
-      isVoter: (id) => this.core.status().configuration.voters.includes(id),
-      grown: () => options.onLongerSilence?.(),
-    });
+    this.timeout = new ElectionTimeout({ ...options, core: () => this.core, slowSyncMs: () => this.slowSyncMs });
     this.#fullDisk = new FullDisk({
       clock: options.clock,
       store: (ready) => this.#storeHeld(ready),
@@ -165,7 +149,8 @@ export class Member implements Replica {
       commitModel: () => storage.model.commit(),
       writable: (writable) => this.core.setWritable(writable),
       changed: (full) => this.#onFullDisk(full),
-      failedAgain: (number) => this.#guard(() => this.#handOverWhenFull(number)),
+      failedAgain: (number) =>
+        this.#guard(() => handOverWhenFull(this.core, options, this.#fullDisk.isLogFull, number)),
       failed: (error) => this.#fail(error),
     });
     this.#syncWatch = new SyncWatch({
@@ -174,8 +159,15 @@ export class Member implements Replica {
       changed: (isSlow, syncMs) => options.listener.diskSlow?.(isSlow, syncMs),
       failed: (error) => this.#fail(error),
     });
+    this.#writer = new LogWriter({
+      ...options,
+      syncWatch: this.#syncWatch,
+      stability: this.timeout.stability,
+      counters: this.counters,
+      syncLatency: this.syncLatency,
+    });
     this.#background = new BackgroundWrites({
-      write: (ready) => this.#persistInBackground(ready),
+      write: (ready) => this.#writer.persistInBackground(ready),
       durable: (ready) => this.#acknowledge(ready),
       refused: (ready, error) => (isStorageFull(error) ? this.#fullDisk.hold(ready) : this.#fail(error)),
       failed: (error) => this.#fail(error),
@@ -230,13 +222,17 @@ export class Member implements Replica {
   /** Starts receiving messages and ticking. */
   start(): void {
     const { transport, clock, timing = defaultTiming } = this.#options;
-    const tick = (): void => this.#guard(() => this.#tick(timing.tickMs));
+    const tick = (): void =>
+      this.#guard(() => {
+        this.timeout.adjust(timing.tickMs);
+        this.core.tick();
+      });
     const ticker = new Ticker({ clock, timing, tick, quietTicks: () => this.core.quietTicks() });
     this.#ticker = ticker;
     transport.receive((message) => {
       if (message.from === this.core.leader) this.#heardLeader = heardNow(message, clock, this.#heardLeader);
       ticker.catchUp(() => this.#guard(() => this.core.step(message)));
-      this.#stability.heard(message, this.core.leader);
+      this.timeout.stability.heard(message, this.core.leader);
     });
     this.#stopCommitting = clock.every(commitModelEveryMs, () => this.#attempt(() => this.#applier.commitModel()));
     this.#stalledWrites = new StalledWrites({
@@ -245,42 +241,13 @@ export class Member implements Replica {
       electionTimeoutTicks: timing.electionTimeoutTicks,
       status: () => this.status(),
       // Stalled writes have their own allowance for slow disks.
-      graceMs: () => this.#allowanceMs(0),
+      graceMs: () => this.timeout.allowanceMs(0),
       renew: () => transport.renew?.(),
       yieldTo: (id) => this.#guard(() => this.core.yieldTo(id)),
       changed: (stalled) => this.#options.listener.writesStalled?.(stalled),
       refuseWaiting: () => this.#callers.refuseWaiting(),
     });
     this.#wake();
-  }
-
-  #tick(tickMs: number): void {
-    this.#stability.ticked();
-    if (this.#options.outage?.().isControlLost) this.#stability.disconnected();
-    const syncTicks = syncTicksOf(Math.max(this.slowSyncMs, this.#othersSyncMs), tickMs);
-    const { role, leader = '' } = this.core;
-    // A follower listens only for its leader, whose slow disk is marked by a negative priority.
-    const mayAwaitDisk = role === 'leader' || (this.#priorities.get(leader) ?? 0) < 0;
-    this.core.setSyncTicks(syncTicks);
-    this.core.setGraceTicks(Math.ceil(this.#allowanceMs(mayAwaitDisk ? syncTicks * tickMs : 0) / tickMs));
-    this.core.tick();
-  }
-
-  #allowanceMs(slowSyncMs: number): number {
-    return silenceAllowanceMs({
-      isLeader: this.core.role === 'leader',
-      electionTimeoutMs: this.#electionTimeoutMs,
-      slowSyncMs,
-      survivedMs: this.#survivedMs,
-      outage: this.#options.outage?.(),
-    });
-  }
-
-  get #survivedMs(): number {
-    if ((this.#options.timing ?? defaultTiming).adapts !== true) return 0;
-    // A voter with a longer configured timeout reports silences that are beyond this member's bound.
-    const isWithinBound = this.#othersSilenceMs <= allowanceMsMaxOf(this.#electionTimeoutMs);
-    return Math.max(this.#stability.longestSilenceMs, isWithinBound ? this.#othersSilenceMs : 0);
   }
 
   /** Stops immediately. Waiting callers get the error `stopping`. */
@@ -327,23 +294,6 @@ export class Member implements Replica {
     return this.#syncWatch.syncMs;
   }
 
-  /** Sets how long a sync takes on the slowest of the other voters; 0 if all are fast. */
-  setOthersSyncMs(syncMs: number): void {
-    this.#othersSyncMs = syncMs;
-  }
-
-  /** Sets the longest silence that the other voters have recently seen. */
-  setOthersSilenceMs(silenceMs: number): void {
-    this.#othersSilenceMs = silenceMs;
-  }
-
-  /** Undefined if everything has been calm. */
-  instability(): Instability | undefined {
-    const seen = { addedMs: this.#survivedMs, ...this.#stability.observations() };
-    const isCalm = Object.values(seen).every((value) => value === 0);
-    return isCalm ? undefined : { electionTimeoutMs: this.#electionTimeoutMs, ...seen };
-  }
-
   progressOf(id: NodeId): ProgressView | undefined {
     return this.core.status().progress.find((each) => each.id === id);
   }
@@ -375,13 +325,13 @@ export class Member implements Replica {
   }
 
   setPriorities(priorities: ReadonlyMap<NodeId, number>): void {
-    this.#priorities = priorities;
+    this.timeout.setPriorities(priorities);
     this.core.setPriorities(priorities);
   }
 
   /** Called after a reconnect. Messages in flight were lost, so the leader probes each follower until it replies. */
   connectionRestored(): void {
-    this.#stability.disconnected();
+    this.timeout.stability.disconnected();
     this.#guard(() => {
       for (const { id } of this.core.status().progress)
         if (id !== this.#options.nodeId) this.core.reportUnreachable(id);
@@ -444,7 +394,7 @@ export class Member implements Replica {
     const { isBusy } = this.#background;
     if (isBusy && ready.snapshot !== undefined)
       return this.#background.whenIdle(() => this.#attempt(() => this.#handle(ready)));
-    if (isBusy || this.#beginsInBackground(ready))
+    if (isBusy || this.#writer.beginsInBackground(ready))
       return this.#goOnWithoutDisk(ready, () => this.#background.add(ready));
     if (!ready.mustSync && ready.snapshot === undefined) return this.#finishUnsynced(ready);
     // Send before writing to disk, so that the followers write in parallel with this member.
@@ -452,12 +402,6 @@ export class Member implements Replica {
     this.#then(() => {
       this.#store(ready);
     });
-  }
-
-  #beginsInBackground({ mustSync, snapshot }: Ready): boolean {
-    const { storage, alwaysSyncsInBackground = false } = this.#options;
-    if (!mustSync || snapshot !== undefined || storage.raft.background === undefined) return false;
-    return alwaysSyncsInBackground || this.#syncWatch.prefersBackground;
   }
 
   #store(ready: Ready): void {
@@ -469,7 +413,7 @@ export class Member implements Replica {
       return;
     }
     try {
-      this.#persist(ready);
+      this.#writer.persist(ready);
     } catch (error) {
       return whenFull(error);
     }
@@ -478,7 +422,7 @@ export class Member implements Replica {
 
   /** Handles a Ready that needs no sync. Waiting callers are answered first, and then the messages are sent. */
   #finishUnsynced(ready: Ready): void {
-    this.#persist(ready);
+    this.#writer.persist(ready);
     this.core.persisted(ready);
     this.#applier.apply(ready);
     this.#settle(ready);
@@ -535,7 +479,7 @@ export class Member implements Replica {
   }
 
   async #storeHeld(held: Ready): Promise<void> {
-    if (held.snapshot === undefined) this.#persist(held);
+    if (held.snapshot === undefined) this.#writer.persist(held);
     else await this.#applier.install(held, held.snapshot.index);
     this.#acknowledge(held);
   }
@@ -544,26 +488,6 @@ export class Member implements Replica {
     this.#options.listener.storageFull?.(full);
     if (full) return;
     this.#guard(() => this.#callers.answerReads());
-  }
-
-  /**
-   * Transfers leadership away from a leader with a full disk, if the other voters can continue without it. That is the
-   * case if they have committed the entries that the leader could not store. It is also the case if only the leader's
-   * model is unwritable, because the leader can then still vote and store entries. Otherwise it remains leader, because
-   * reads need a leader, and a newly elected one would have to store an entry first. A member with a full disk is never
-   * the target.
-   */
-  #handOverWhenFull(attempt: number): void {
-    const { role, progress, commit, stable } = this.core.status();
-    if (role !== 'leader' || (this.#fullDisk.isLogFull && commit <= stable)) return;
-    const { voters } = this.#options.storage.model.meta()?.configuration ?? emptyConfiguration;
-    const others = progress
-      .filter(
-        ({ id, recentlyActive, full }) => id !== this.#options.nodeId && voters.includes(id) && recentlyActive && !full,
-      )
-      .sort((a, b) => b.match - a.match);
-    const target = others[attempt % Math.max(1, others.length)];
-    if (target !== undefined) this.core.transferLeadership(target.id);
   }
 
   /** Runs the step when the messages sent so far have left the process. */
@@ -578,29 +502,6 @@ export class Member implements Replica {
   #send(messages: readonly Message[]): void {
     if (this.#stopped) return;
     for (const message of messages) this.#options.transport.send(message);
-  }
-
-  #persist(ready: Ready): void {
-    const { entries, hardState, requiredLogEnd, pasts } = ready;
-    if (entries.length === 0 && hardState === undefined && requiredLogEnd === undefined && pasts === undefined) return;
-    const { storage, clock } = this.#options;
-    const began = clock.monotonicMs();
-    storage.raft.persist({ entries, hardState, requiredLogEnd, pasts });
-    if (!ready.mustSync) return;
-    const durationMs = clock.monotonicMs() - began;
-    this.#syncWatch.note(durationMs);
-    this.#stability.blockedBySync(durationMs);
-    this.#countSync(durationMs);
-  }
-
-  #persistInBackground({ entries, hardState, requiredLogEnd, pasts }: Ready): Promise<void> | undefined {
-    const sync = this.#options.storage.raft.background?.persist({ entries, hardState, requiredLogEnd, pasts });
-    return sync && this.#syncWatch.measure(sync).then((durationMs) => this.#countSync(durationMs));
-  }
-
-  #countSync(durationMs: number): void {
-    this.counters.syncs += 1;
-    this.syncLatency.add(durationMs, this.#options.clock.monotonicMs());
   }
 
   #onApplied(entries: readonly AppliedEntry[]): void {
@@ -660,7 +561,7 @@ export class Member implements Replica {
       this.#lastLeader = leadership.leader;
       this.counters.leaderChanges += 1;
     }
-    this.#stability.leadershipChanged(leadership);
+    this.timeout.stability.leadershipChanged(leadership);
     this.#stalledWrites?.setLeading(leadership.role === 'leader');
     this.#callers.leadershipChanged(leadership);
     this.#options.listener.leadership(leadership);

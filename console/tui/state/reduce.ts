@@ -5,7 +5,7 @@
 
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import { rebaseChange, takeChecked, takeEdited, takeWritten } from './actions/change.js';
-import { takeRolloutEnded, takeRolloutOutcome, takeRolloutStarted, takeStagesPlanned } from './actions/stages.js';
+import { showStagePlan, takeRolloutEnded, takeRolloutOutcome, takeRolloutStarted } from './actions/stages.js';
 import { takeUndone, takeUndoPlan } from './actions/undo.js';
 import { pollOperation, takeOperationRecord, takePlan, takeStarted } from './actions/workflow.js';
 import { takeExit } from './commands/command-line.js';
@@ -81,7 +81,7 @@ export function reduce(state: State, message: Message): Step<State> {
     case 'write-checked':
       return takeChecked(state, message);
     case 'stages-planned':
-      return [takeStagesPlanned(state, message), []];
+      return [showStagePlan(state, message), []];
     case 'rollout-started':
       return takeRolloutStarted(state, message);
     case 'rollout-driven':

@@ -68,7 +68,7 @@ export function dataOfConfig(config: { readonly spec: Spec }, router: string): u
   return next?.routers.includes(router) ? next.data : config.spec['data'];
 }
 
-export function withoutNext(entity: Entity): Entity {
+export function withoutStagedData(entity: Entity): Entity {
   const isStaged = entity.kind === 'config' && Object.hasOwn(entity.spec, 'next');
   return isStaged ? { ...entity, spec: withoutField(entity.spec, 'next') } : entity;
 }

@@ -219,7 +219,7 @@ export function createHandlers(
       const { after, limit } = params;
       return () => {
         const routers = service.routers(after, limit + 1, params.missing);
-        const provisional = !service.reports.presence.isSettled || undefined;
+        const provisional = !service.reports.presence.requests.isSettled || undefined;
         return { routers: routers.slice(0, limit), more: routers.length > limit, provisional };
       };
     },

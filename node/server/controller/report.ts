@@ -88,7 +88,7 @@ export class Report {
       ...status,
       ...this.#context.hostWatch?.status(),
       clusterId: state.clusterId(),
-      instability: status.raft === null ? undefined : replica.member?.instability(),
+      instability: status.raft === null ? undefined : replica.member?.timeout.instability(),
       peers:
         status.raft === null
           ? undefined

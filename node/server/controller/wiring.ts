@@ -109,7 +109,9 @@ function informMember(
       ({ status: { node }, heardAtMs }) =>
         node !== nodeId && voters.includes(node) && nowMs - heardAtMs <= silentAfterMs,
     );
-    replica.member?.setOthersSyncMs(Math.max(0, ...others.map(({ status }) => status.latency.slowSyncMs ?? 0)));
-    replica.member?.setOthersSilenceMs(Math.max(0, ...others.map(({ status }) => status.instability?.silenceMs ?? 0)));
+    replica.member?.timeout.setOthersSyncMs(Math.max(0, ...others.map(({ status }) => status.latency.slowSyncMs ?? 0)));
+    replica.member?.timeout.setOthersSilenceMs(
+      Math.max(0, ...others.map(({ status }) => status.instability?.silenceMs ?? 0)),
+    );
   });
 }

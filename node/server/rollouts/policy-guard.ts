@@ -12,7 +12,7 @@ import {
 import { afterWrites } from '../../../messaging/rules/rollout-policy/pending-writes.js';
 import { checkPolicy, policyText, requirePolicyGates } from '../../../messaging/rules/rollout-policy/settings.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { withoutNext } from '../../../messaging/wire/kinds/config.js';
+import { withoutStagedData } from '../../../messaging/wire/kinds/config.js';
 import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { CurrentPolicy, PolicyView, RolloutPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
@@ -156,7 +156,9 @@ export class PolicyGuard {
    */
   changeOf({ writes }: RolloutPlan, originalOf?: (kind: string, id: string) => Entity | undefined): ModelChange {
     const held = [...this.#routers(), ...configsOf(this.#deps.model, writes)];
-    const before = (originalOf ? held.flatMap(({ kind, id }) => originalOf(kind, id) ?? []) : held).map(withoutNext);
+    const before = (originalOf ? held.flatMap(({ kind, id }) => originalOf(kind, id) ?? []) : held).map(
+      withoutStagedData,
+    );
     return { before, after: afterWrites(before, writes) };
   }
 

@@ -34,7 +34,6 @@ import { readBarrier, requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import { isGateRaised, type ModelStore, policyOf, writerOf } from '../../model/index.js';
 import type { EventPublisher } from '../publish/events.js';
-import { Absentees } from './absentees.js';
 import { pauseStartOf, type Watched, watchedAfterPause, watchedAtStart, watchedByReplacement } from './cut-off.js';
 import { hasStalled, type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
 import { earlyWith, newcomersIn, participantsOf, type Stage } from './participants.js';
@@ -69,8 +68,7 @@ export class StagedRollouts {
   readonly #storage: { readonly model: ModelStore };
   readonly #clock: Clock;
   readonly #judge: StageJudge;
-  readonly #rollCall = new RollCall();
-  readonly #absentees = boundedCache<string, Absentees>(1);
+  readonly #rollCalls = boundedCache<string, RollCall>(1);
   readonly #failures = boundedCache<string, FailedChange[]>(1);
   /** When this leader first saw the current rollout. */
   #seen = { key: '', atMs: 0 };
@@ -304,7 +302,7 @@ export class StagedRollouts {
 
   #awaitsRollCall({ reports, replica }: LeaderContext, rollout: StagedRollout, step: RolloutStep): boolean {
     const key = [rollout.id, rollout.revision, replica.leadership().term].join(' ');
-    return !this.#rollCall.isComplete(key, this.#routersAddedBy(step, rollout), reports, this.#absenteesOf(rollout));
+    return !this.#rollCallOf(rollout).isComplete(key, this.#routersAddedBy(step, rollout), reports);
   }
 
   #routersAddedBy(step: RolloutStep, rollout: StagedRollout): readonly string[] {
@@ -445,27 +443,27 @@ export class StagedRollouts {
     });
   }
 
-  #absenteesOf({ id }: StagedRollout): Absentees {
-    return cached(this.#absentees, id, () => new Absentees());
+  #rollCallOf({ id }: StagedRollout): RollCall {
+    return cached(this.#rollCalls, id, () => new RollCall());
   }
 
   /** Chooses the watched routers before the first stage. Afterwards, adds those that have answered late. */
   async #withWatched(leading: LeaderContext, rollout: StagedRollout): Promise<StagedRollout> {
     if (rollout.state !== 'running' || rollout.drivers === undefined) return rollout;
     const { reports } = leading;
-    const absentees = this.#absenteesOf(rollout);
+    const rollCall = this.#rollCallOf(rollout);
     const onlineAtStart =
       rollout.stage === 0 && rollout.onlineAtStart === undefined
-        ? await absentees.call(watchedAtStart([...reports.progress()]), reports, this.#clock)
-        : absentees.withReturned(rollout.onlineAtStart, reports);
+        ? await rollCall.call(watchedAtStart([...reports.progress()]), reports, this.#clock)
+        : rollCall.withReturned(rollout.onlineAtStart, reports);
     return onlineAtStart === rollout.onlineAtStart ? rollout : this.#store.update(leading, rollout, { onlineAtStart });
   }
 
   async #watchedOnResume({ reports }: LeaderContext, rollout: StagedRollout): Promise<Watched> {
     const sinceMs = await this.#pausedSinceMs(rollout);
-    const absentees = this.#absenteesOf(rollout);
-    const watched = absentees.withReturned(rollout.onlineAtStart, reports);
-    return absentees.call(watchedAfterPause(watched, [...reports.progress()], sinceMs), reports, this.#clock, sinceMs);
+    const rollCall = this.#rollCallOf(rollout);
+    const watched = rollCall.withReturned(rollout.onlineAtStart, reports);
+    return rollCall.call(watchedAfterPause(watched, [...reports.progress()], sinceMs), reports, this.#clock, sinceMs);
   }
 
   #conditionsWith(leading: LeaderContext, rollout: StagedRollout, joining: readonly string[]) {

@@ -64,7 +64,7 @@ export class RouterReports {
   }
 
   progress(isWanted?: (router: string) => boolean): Iterable<Progress> {
-    return this.#options.presence.progress(this.#options.standing(), isWanted);
+    return this.#options.presence.views.progress(this.#options.standing(), isWanted);
   }
 
   /** The directed routers that none of these changes concerned. `changes` is called only if there are directed routers. */
@@ -72,19 +72,19 @@ export class RouterReports {
     return (await this.#options.directed?.untouchedBy(changes)) ?? new Set();
   }
 
-  get presence(): Pick<Presence, 'online' | 'mayBeOnline' | 'ask' | 'census' | 'isSettled'> {
+  get presence(): Pick<Presence, 'online' | 'mayBeOnline' | 'requests' | 'census'> {
     return this.#options.presence;
   }
 
   readonly isInService = (router: string): boolean => this.#options.presence.isInService(router, this.#options.now());
 
   states(): Readonly<Record<ApplyState, number>> {
-    return this.#options.presence.applyStates(this.#options.standing());
+    return this.#options.presence.views.applyStates(this.#options.standing());
   }
 
   /** The routers that are stuck or report a problem, for the leader's status. */
   troubles(missing: readonly string[] = []): Omit<NodeStatus['routers'], 'online' | 'known'> {
-    const all = [...this.#options.presence.reporting('troubled')];
+    const all = [...this.#options.presence.views.reporting('troubled')];
     const rejecting = all.filter(({ applied }) => applied.rejectedCount > 0).length;
     const stuck = all.filter((each) => each.stuck).map(({ id }) => id);
     const unhealthy = unhealthyOf(all, namedInStatusMax);
@@ -92,8 +92,8 @@ export class RouterReports {
       types?.length ? { router: id, types } : [],
     );
     const drifted = all.flatMap(({ id, applied: { drift: files } }) => (files?.length ? { router: id, files } : []));
-    const stalled = this.#options.presence.stalled();
-    const duplicated = this.#options.presence.duplicated(this.#options.now());
+    const stalled = this.#options.presence.views.stalled();
+    const duplicated = this.#options.presence.duplicates.duplicated(this.#options.now());
     return {
       ...(missing.length > 0 && { missing: summaryOf(missing) }),
       ...(duplicated.length > 0 && { duplicated: summaryOf(duplicated) }),
@@ -109,7 +109,7 @@ export class RouterReports {
   /** Number of online routers with a health check, by its result. */
   health(): { readonly healthy: number; readonly unhealthy: number } {
     const counts = { healthy: 0, unhealthy: 0 };
-    for (const { applied } of this.#options.presence.reporting('all'))
+    for (const { applied } of this.#options.presence.views.reporting('all'))
       if (applied.health !== undefined) counts[applied.health.healthy ? 'healthy' : 'unhealthy'] += 1;
     return counts;
   }
@@ -136,7 +136,7 @@ export class RouterReports {
       if (nowMs - atMs >= promptEveryMs) this.#promptedAtMs.delete(router);
     for (const router of routers.filter((each) => !this.#promptedAtMs.has(each)).slice(0, promptsAtOnceMax)) {
       this.#promptedAtMs.set(router, nowMs);
-      this.#options.presence.ask(router, 'sent');
+      this.#options.presence.requests.ask(router, 'sent');
       if (position !== null && this.answersPrompts(router))
         this.#options.tell(router, { v: protocolVersion, what: 'current', position, prompt: true });
       else this.#options.nudge(router, 'an operator is waiting for the report of this router');

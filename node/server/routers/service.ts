@@ -119,7 +119,7 @@ export class RouterService {
       facts: (hello) => this.#facts(hello),
     });
     this.#alerts = new RouterAlerts({ ...shared, messages: this.#messages });
-    this.#endpoints = new EndpointBroadcast({ ...options, holdings: () => this.#presence.holdings(this.#now()) });
+    this.#endpoints = new EndpointBroadcast({ ...options, holdings: () => this.#presence.views.holdings(this.#now()) });
     this.#subscribeAll();
     this.roster = new Roster({ ...shared, presence: this.#presence, keepalives: this.#keepalives });
     void this.#watchConnection();
@@ -134,7 +134,7 @@ export class RouterService {
     const isGone = (id: string | null): boolean =>
       id !== null && (controllers?.includes(id) === false || this.#options.isSilent?.(id) === true);
     // A router reports the controller that answered its last hello, which may have been removed or have failed since.
-    const known = this.#presence
+    const known = this.#presence.views
       .view(this.#standing(), this.#now(), after, limit)
       .map((view) => (isGone(view.connectedTo) ? { ...view, connectedTo: null } : view));
     const missing = withMissing ? this.roster.missing().filter((id) => id > after) : [];
@@ -145,12 +145,12 @@ export class RouterService {
 
   /** A cheap subset of `routers`, in no particular order. */
   summaries(): Iterable<RouterSummary> {
-    return this.#presence.summaries(this.#now());
+    return this.#presence.views.summaries(this.#now());
   }
 
   /** Positions of the online routers. */
   positions(): Iterable<ReportedModel> {
-    return this.#presence.positions();
+    return this.#presence.views.positions();
   }
 
   /**
@@ -161,7 +161,7 @@ export class RouterService {
     const held = this.#options.model.position();
     const own = this.#options.endpoints();
     if (held === null) return [];
-    const all = Array.from(this.#presence.holdings(this.#now()), (holding) => objectionOf(holding, own, held));
+    const all = Array.from(this.#presence.views.holdings(this.#now()), (holding) => objectionOf(holding, own, held));
     return all.filter((objection) => objection !== null);
   }
 
@@ -188,7 +188,7 @@ export class RouterService {
   }
 
   states(): RouterStates {
-    return this.#presence.states(this.#standing());
+    return this.#presence.views.states(this.#standing());
   }
 
   /** Number of requests that are waiting for the model, and its limit. */
@@ -299,9 +299,9 @@ export class RouterService {
     const refusal = refusalOf(hello, facts);
     const directed = hello.directed === true && offersDirected(facts);
     const now = this.#now();
-    const isTwin = this.#presence.isTwin(hello);
+    const isTwin = this.#presence.duplicates.isTwin(hello);
     if (refusal !== null && namesOthers(refusal)) return this.#presence.elsewhere(hello, refusal, now);
-    if (isTwin) this.#presence.twinHeard(hello, now);
+    if (isTwin) this.#presence.duplicates.twinHeard(hello, now);
     else this.#presence.hello({ ...hello, directed }, refusal, now, this.#options.model.position());
     if (refusal === null && directed) this.#directed.arrived(hello.router, hello.broadcasts);
     if (refusal === null) this.#refusedAt.delete(hello.router);
@@ -399,7 +399,8 @@ export class RouterService {
     this.#routeLostAtMs = this.#options.isRouteLost?.() ? (this.#routeLostAtMs ?? this.#now()) : undefined;
     if (this.#now() - (this.#routeLostAtMs ?? -Infinity) < limits.moveGraceMs) this.#presence.listenAgain();
     this.#listen();
-    for (const id of this.#presence.takeDueProbes()) this.#tell(id, { v: protocolVersion, what: 'heartbeat-again' });
+    for (const id of this.#presence.requests.takeDueProbes())
+      this.#tell(id, { v: protocolVersion, what: 'heartbeat-again' });
     this.#directed.tick();
     if (this.#options.isLeader()) {
       this.#publishTransitions();
@@ -443,7 +444,8 @@ export class RouterService {
     for (const { router, online, message } of this.#presence.unpublished(this.#now())) {
       this.#publish(online ? 'router-online' : 'router-offline', router, online, message);
       this.#presence.published(router, online);
-      if (!online && this.#presence.hasTwin(router)) this.#nudge(router, 'the other process with this id has gone');
+      if (!online && this.#presence.duplicates.hasTwin(router))
+        this.#nudge(router, 'the other process with this id has gone');
     }
   }
 
@@ -464,7 +466,7 @@ export class RouterService {
 
   #facts(hello: HelloRequest): HelloFacts {
     return {
-      isTwin: this.#presence.isTwin(hello),
+      isTwin: this.#presence.duplicates.isTwin(hello),
       fleetSize: this.#presence.recentlyOnline,
       controller: this.#options.nodeId,
       heartbeatMs: this.#heartbeatMs,

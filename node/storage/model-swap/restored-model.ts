@@ -9,7 +9,7 @@ import { basename, dirname, join } from 'node:path';
 import { syncFile, syncFolder } from '../../../messaging/files/atomic-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
-import { withoutNext } from '../../../messaging/wire/kinds/config.js';
+import { withoutStagedData } from '../../../messaging/wire/kinds/config.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { ModelMeta } from '../../model/store.js';
 import { transitionBetween } from '../../model/transition.js';
@@ -75,7 +75,7 @@ function dropStagedData(path: string): void {
       .pluck();
     const update = database.prepare("UPDATE entities SET body = ? WHERE kind = 'config' AND id = ?");
     for (const config of staged.all().map((body): Entity => JSON.parse(body)))
-      update.run(JSON.stringify(withoutNext(config)), config.id);
+      update.run(JSON.stringify(withoutStagedData(config)), config.id);
   });
 }
 

@@ -5,7 +5,7 @@
  */
 import { hash } from 'node:crypto';
 import { affectedRouters } from '../../../messaging/rules/rollout-policy/allowance.js';
-import { nextOfConfig, withoutNext } from '../../../messaging/wire/kinds/config.js';
+import { nextOfConfig, withoutStagedData } from '../../../messaging/wire/kinds/config.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { type EntityDifference, entityDifferenceSchema } from '../../../messaging/wire/schemas/router.js';
@@ -93,7 +93,7 @@ export function compareRestore(modelPath: string, path: string): RestoreComparis
       }));
       const read = (schema: string) =>
         kinds.includes('config') || kinds.includes('router') ? routersAndConfigs(database, schema) : [];
-      return { differences, routers: affectedRouters(read('main'), read('file').map(withoutNext)) };
+      return { differences, routers: affectedRouters(read('main'), read('file').map(withoutStagedData)) };
     });
   });
 }

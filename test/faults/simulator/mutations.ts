@@ -225,7 +225,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'what found no room is dropped',
     file: 'node/member/member.js',
-    find: 'if (held.snapshot === undefined)\n            this.#persist(held);',
+    find: 'if (held.snapshot === undefined)\n            this.#writer.persist(held);',
     replace: 'if (held.snapshot === undefined) ;',
     why: 'What could not be stored counts as stored when there is room again.',
   },

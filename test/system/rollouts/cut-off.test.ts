@@ -2,7 +2,6 @@
 
 import test from 'ava';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
-import { Absentees } from '../../../node/server/rollouts/absentees.js';
 import {
   pauseStartOf,
   watchedAfterPause,
@@ -106,16 +105,16 @@ for (const [title, answersAtMs, absent, waitedMs] of [
     const prompt = (ids: readonly string[]) => {
       for (const id of ids) asked.add(id);
     };
-    const presence = { ask: () => {} } as never;
+    const presence = { requests: { ask: () => {} } };
     const reports = { progress, prompt, presence, answersPrompts: (id: string) => id !== 'old' };
     const routers = Object.keys(answersAtMs);
     const all = { count: routers.length, routers };
-    const absentees = new Absentees();
-    t.deepEqual(await absentees.call(all, reports, steppingClock(time), 0), all, 'lost before the pause began');
-    const watched = await absentees.call(all, reports, steppingClock(time));
+    const rollCall = new RollCall();
+    t.deepEqual(await rollCall.call(all, reports, steppingClock(time), 0), all, 'lost before the pause began');
+    const watched = await rollCall.call(all, reports, steppingClock(time));
     t.deepEqual([routers.filter((id) => !watched?.routers.includes(id)), time.nowMs], [absent, waitedMs]);
-    t.is(absentees.withReturned(watched, reports), watched);
-    t.is(new RollCall().isComplete('stage 1', routers, reports, absentees), absent.length === 0);
+    t.is(rollCall.withReturned(watched, reports), watched);
+    t.is(rollCall.isComplete('stage 1', routers, reports), absent.length === 0);
     time.nowMs = never;
-    t.deepEqual(absentees.withReturned(watched, reports), all, 'a late answer');
+    t.deepEqual(rollCall.withReturned(watched, reports), all, 'a late answer');
   });

@@ -36,7 +36,7 @@ function controllerOf(ids: readonly string[], stored: readonly KnownRouter[] = [
       state.nowMs += 1_000;
       presence.listened(state.nowMs);
       for (const { router, online } of presence.unpublished(0)) presence.published(router, online);
-      return [...presence.takeDueProbes()];
+      return [...presence.requests.takeDueProbes()];
     });
   const hear = (router: string, more: Partial<Heartbeat> = {}) =>
     presence.heartbeat(
@@ -67,9 +67,9 @@ test('after a start, only silent routers are asked, and they are unknown until t
   hear('usual');
   t.deepEqual(run(8).flat(), ['metered', 'absent']);
   hear('metered', metered);
-  t.deepEqual([presence.mayBeOnline('absent'), presence.isSettled], [true, false]);
+  t.deepEqual([presence.mayBeOnline('absent'), presence.requests.isSettled], [true, false]);
   t.deepEqual(run(100).flat(), ['absent', 'absent']);
-  t.deepEqual([presence.mayBeOnline('absent'), presence.isSettled, presence.known], [false, true, 2]);
+  t.deepEqual([presence.mayBeOnline('absent'), presence.requests.isSettled, presence.known], [false, true, 2]);
 });
 
 test('after a restart, the list is provisional until each stored router is heard or overdue', (t) => {
@@ -83,10 +83,10 @@ test('after a restart, the list is provisional until each stored router is heard
       ids.map((id) => ({ id, version: '', heardAt: Date.now() })),
     );
     run(3);
-    t.false(presence.isSettled);
+    t.false(presence.requests.isSettled);
     for (const id of heard) hear(id);
     run(settledAfterSeconds);
-    t.true(presence.isSettled);
+    t.true(presence.requests.isSettled);
   }
 });
 
@@ -118,7 +118,7 @@ test('a deleted router is forgotten once it has stopped, also by a member that m
   const restarted = controllerOf([], state.stored);
   for (const id of ['stopped', 'running']) remove(id);
   const known = (of: Presence) =>
-    [...of.summaries(0)].map(({ id }) => id).sort((one, other) => one.localeCompare(other));
+    [...of.views.summaries(0)].map(({ id }) => id).sort((one, other) => one.localeCompare(other));
   t.deepEqual(known(presence), ['never-registered', 'running']);
   run(20);
   restarted.run(20);

@@ -142,7 +142,7 @@ test('a refused router is shown with the reason, and is not online', (t) => {
   const refusal = new QuorateError('unsupported-version', 'too new').toWire();
   leader.presence.hello(hello('r1'), refusal, 0);
   t.deepEqual(leader.publish(0), []);
-  t.like(leader.presence.view(standing, 5)[0], {
+  t.like(leader.presence.views.view(standing, 5)[0], {
     id: 'r1',
     online: false,
     refused: { code: 'unsupported-version' },
@@ -200,7 +200,7 @@ test("a router is shown as in sync if it has reached the model's position, and n
   presence.heartbeat(beat('r2', { position: at(9) }), standing, 0);
   presence.heartbeat(beat('r3', { position: null }), standing, 0);
   t.deepEqual(
-    presence.view(standing, 0).map((view) => view.inSync),
+    presence.views.view(standing, 0).map((view) => view.inSync),
     [true, false, false],
   );
 });
@@ -216,15 +216,16 @@ test('a frozen router is not in sync once its heartbeat is overdue, nor when it 
     presence.listened(0);
     presence.heartbeat(beat('r1', { position: at(50) }), { ...standing, model: at(50) }, 0);
     for (let nowMs = 500; nowMs <= frozenMs; nowMs += 500) presence.listened(nowMs);
-    t.is(presence.view(later, frozenMs)[0]?.inSync, frozenMs === 1_000);
+    t.is(presence.views.view(later, frozenMs)[0]?.inSync, frozenMs === 1_000);
     presence.heartbeat(beat('r1', { position: at(wakesAt) }), later, frozenMs);
-    t.false(presence.view(later, frozenMs)[0]?.inSync);
+    t.false(presence.views.view(later, frozenMs)[0]?.inSync);
   }
 });
 
 test('under constant writes, a router that keeps advancing is in sync, and a stalled router is not', (t) => {
   const { presence } = new Member();
-  const inSync = (): readonly boolean[] => presence.view({ ...standing, model: at(99) }, 0).map((view) => view.inSync);
+  const inSync = (): readonly boolean[] =>
+    presence.views.view({ ...standing, model: at(99) }, 0).map((view) => view.inSync);
   presence.heartbeat(beat('r1', { position: at(10) }), { ...standing, model: at(10) }, 0);
   t.deepEqual(inSync(), [true], 'it had all that there was when it was heard');
   presence.heartbeat(beat('r1', { position: at(19) }), { ...standing, model: at(20) }, 0);
@@ -241,7 +242,7 @@ test('the number of tracked routers is limited, and a router that was published 
   presence.published('r2', false);
   presence.hello(hello('r4'), null, 2);
   t.deepEqual(
-    presence.view(standing, 2).map((view) => view.id),
+    presence.views.view(standing, 2).map((view) => view.id),
     ['r1', 'r3', 'r4'],
   );
 });
@@ -252,7 +253,7 @@ test('routers are listed in pages, in the order of their ids, each once', (t) =>
   for (const id of ids) presence.heartbeat(beat(id), standing, 0);
   const listed: string[] = [];
   for (;;) {
-    const page = presence.view(standing, 0, listed.at(-1), 4).map((each) => each.id);
+    const page = presence.views.view(standing, 0, listed.at(-1), 4).map((each) => each.id);
     listed.push(...page);
     if (page.length < 4) break;
   }
@@ -261,7 +262,7 @@ test('routers are listed in pages, in the order of their ids, each once', (t) =>
     ids.toSorted((one, other) => (one < other ? -1 : 1)),
   );
   presence.heartbeat(beat('r00'), standing, 0);
-  t.is(presence.view(standing, 0, 'r0', 1)[0]?.id, 'r00', 'one that came meanwhile is in its place');
+  t.is(presence.views.view(standing, 0, 'r0', 1)[0]?.id, 'r00', 'one that came meanwhile is in its place');
 });
 
 test('if two processes use one router id, the second is refused for as long as the first is online', (t) => {
@@ -270,18 +271,18 @@ test('if two processes use one router id, the second is refused for as long as t
   presence.hello(hello('r1', first), null, 0);
   presence.heartbeat(beat('r1', first), standing, 100);
   presence.hello(hello('r1', copy), null, 200);
-  t.false(presence.isTwin({ router: 'r1', ...copy }), 'it may be the same one, started again');
+  t.false(presence.duplicates.isTwin({ router: 'r1', ...copy }), 'it may be the same one, started again');
   presence.heartbeat(beat('r1', copy), standing, 300);
   t.is(presence.heartbeat(beat('r1', first), standing, 1100), null, 'this may have been on its way');
   t.regex(presence.heartbeat(beat('r1', first), standing, 2100) ?? '', /another process/);
-  t.true(presence.isTwin({ router: 'r1', ...copy }));
-  t.false(presence.isTwin({ router: 'r1', ...first }));
+  t.true(presence.duplicates.isTwin({ router: 'r1', ...copy }));
+  t.false(presence.duplicates.isTwin({ router: 'r1', ...first }));
   t.is(presence.online, 1);
   for (let nowMs = 2100; nowMs <= 6000; nowMs += 500) presence.listened(nowMs);
-  t.false(presence.isTwin({ router: 'r1', ...copy }), 'the first is gone');
+  t.false(presence.duplicates.isTwin({ router: 'r1', ...copy }), 'the first is gone');
   presence.hello(hello('r1', copy), null, 6100);
-  t.false(presence.isTwin({ router: 'r1', ...copy }), 'the second has taken over');
-  t.deepEqual(presence.duplicated(6100), []);
+  t.false(presence.duplicates.isTwin({ router: 'r1', ...copy }), 'the second has taken over');
+  t.deepEqual(presence.duplicates.duplicated(6100), []);
 });
 
 test('every further process with the id of a router is refused, and reported while it keeps asking', (t) => {
@@ -292,12 +293,12 @@ test('every further process with the id of a router is refused, and reported whi
     for (const nowMs of [200, 300]) presence.heartbeat(beat('r1'), standing, nowMs);
   }
   t.deepEqual(
-    [1, 2, 3].map((incarnation) => presence.isTwin({ router: 'r1', incarnation })),
+    [1, 2, 3].map((incarnation) => presence.duplicates.isTwin({ router: 'r1', incarnation })),
     [false, true, true],
   );
-  t.deepEqual([presence.duplicated(1_000), presence.duplicated(100_000)], [['r1'], []]);
-  presence.twinHeard({ router: 'r1', incarnation: 3 }, 90_000);
-  t.deepEqual(presence.duplicated(100_000), ['r1']);
+  t.deepEqual([presence.duplicates.duplicated(1_000), presence.duplicates.duplicated(100_000)], [['r1'], []]);
+  presence.duplicates.twinHeard({ router: 'r1', incarnation: 3 }, 90_000);
+  t.deepEqual(presence.duplicates.duplicated(100_000), ['r1']);
 });
 
 test('a router that restarts or reconnects is not mistaken for a second process with the same id', (t) => {
@@ -309,7 +310,7 @@ test('a router that restarts or reconnects is not mistaken for a second process 
     // The last heartbeat of the previous incarnation arrives late.
     presence.heartbeat(beat('r1', { incarnation: life - 1 }), standing, nowMs + 200);
     presence.heartbeat(beat('r1', { incarnation: life }), standing, nowMs + 300);
-    t.false(presence.isTwin({ router: 'r1', incarnation: life }));
+    t.false(presence.duplicates.isTwin({ router: 'r1', incarnation: life }));
   }
   t.is(presence.online, 1);
 });
@@ -323,7 +324,7 @@ test('a router on another timeline is not in sync, however high its index is', (
   ] as const)
     presence.heartbeat(beat(id, { position }), standing, 0);
   t.deepEqual(
-    presence.view(standing, 0).map(({ inSync }) => inSync),
+    presence.views.view(standing, 0).map(({ inSync }) => inSync),
     [true, false, false],
   );
 });
@@ -335,7 +336,7 @@ test('after a controller restarts, previously known routers are listed as offlin
   const known = before.lastHeard(4000, 1_000_000, 1);
   t.deepEqual(known, [{ id: 'r2', version: '1', heardAt: 999_000 }]);
   after.recall(known, 50, 1_060_000);
-  const [view] = after.view(standing, 50);
+  const [view] = after.views.view(standing, 50);
   t.like(view, { id: 'r2', online: false, version: '1', lastContactMs: 61_000 });
   // Another member publishes that r2 is online. This member has not listened long enough to contradict it.
   after.published('r2', true);
@@ -352,8 +353,8 @@ test('a router that connects with an existing model is not in sync until its con
   for (const id of ['r1', 'r2', 'r3']) presence.heartbeat(beat(id), standing, 0);
   const compared: Standing = { ...standing, contentsOf: ({ isInherited }) => (isInherited ? 'checking' : undefined) };
   const open = { inSync: false, contents: 'checking' };
-  t.like(presence.view(compared, 0), [{ inSync: true }, open, open]);
-  t.like(presence.states(compared), { 'in-sync': 1, behind: 2 });
+  t.like(presence.views.view(compared, 0), [{ inSync: true }, open, open]);
+  t.like(presence.views.states(compared), { 'in-sync': 1, behind: 2 });
 });
 
 test('a router with a longer interval is offline after three of them, and a restarted member waits only for an answer', (t) => {
@@ -397,11 +398,11 @@ for (const [what, beatAt, cause] of stalls)
     for (let nowMs = 0; nowMs <= 70_000; nowMs += 500) {
       presence.listened(nowMs);
       presence.heartbeat(beat('r1', beatAt(Math.floor(nowMs / 1000))), standing, nowMs);
-      if (nowMs === 60_000) t.deepEqual(presence.stalled(), []);
+      if (nowMs === 60_000) t.deepEqual(presence.views.stalled(), []);
     }
-    t.regex(presence.stalled()[0]?.reason ?? '', cause);
+    t.regex(presence.views.stalled()[0]?.reason ?? '', cause);
     presence.heartbeat(beat('r1', { incarnation: 99 }), standing, 70_000);
-    t.deepEqual(presence.stalled(), []);
+    t.deepEqual(presence.views.stalled(), []);
   });
 
 test('a router whose link is full has a further minute before it is offline', (t) => {
@@ -422,7 +423,7 @@ function metered() {
     let asked = 0;
     for (; nowMs <= untilMs; nowMs += 500) {
       presence.listened(nowMs, model);
-      asked += [...presence.takeDueProbes()].length;
+      asked += [...presence.requests.takeDueProbes()].length;
     }
     return asked;
   };
@@ -433,19 +434,19 @@ test('a router with a long interval that ignores a change is behind, then offlin
   const { presence, listen } = metered();
   t.is(listen(10_000), 0);
   t.is(listen(12_000, at(11)), 1);
-  t.like(presence.view({ ...standing, model: at(11) }, 0), [{ online: true, inSync: false }]);
+  t.like(presence.views.view({ ...standing, model: at(11) }, 0), [{ online: true, inSync: false }]);
   const { storedChanges } = presence;
   listen(74_000, at(11));
   t.deepEqual([presence.online, presence.storedChanges], [0, storedChanges + 1]);
   const restarted = new Presence(options);
   restarted.recall(presence.lastHeard(0, 0, 1), 0, 0);
-  t.like([...restarted.progress(standing)], [{ presence: 'offline' }]);
+  t.like([...restarted.views.progress(standing)], [{ presence: 'offline' }]);
 });
 
 test('a router with a long interval that is asked stays online only if it answers', (t) => {
   for (const answers of [true, false]) {
     const { presence, listen } = metered();
-    presence.ask('r1', 'due');
+    presence.requests.ask('r1', 'due');
     t.is(listen(1_000), 2);
     if (answers) presence.heartbeat(beat('r1', { keepaliveMs: 300_000 }), standing, 1_000);
     listen(3_500);
@@ -457,9 +458,9 @@ test('a router with a long interval that is asked stays online only if it answer
 test('a disabled router is awaited only as long as a live one needs to answer', (t) => {
   const { presence, listen } = metered();
   presence.refuse('r1', new QuorateError('hello-refused').toWire(), at(11));
-  t.like([...presence.progress(standing)], [{ disabling: { isTold: false } }]);
+  t.like([...presence.views.progress(standing)], [{ disabling: { isTold: false } }]);
   listen(3_500);
-  t.like([...presence.progress(standing)], [{ disabling: undefined }]);
+  t.like([...presence.views.progress(standing)], [{ disabling: undefined }]);
 });
 
 test('a router that only repeats its hello stays a finding while it is offline in between', (t) => {
@@ -469,18 +470,18 @@ test('a router that only repeats its hello stays a finding while it is offline i
     if (nowMs <= 120_000 && nowMs % 30_000 === 0) presence.hello(hello('r1'), null, nowMs, at(10));
     if (nowMs !== 140_000) continue;
     t.is(presence.online, 0);
-    t.regex(presence.stalled()[0]?.reason ?? '', /large packets/);
+    t.regex(presence.views.stalled()[0]?.reason ?? '', /large packets/);
   }
-  t.deepEqual(presence.stalled(), []);
+  t.deepEqual(presence.views.stalled(), []);
 });
 
 test('a router that is enabled again is awaited as long as a live one needs to answer', (t) => {
   const { presence, listen } = metered();
   presence.refuse('r1', new QuorateError('hello-refused').toWire(), at(11));
   presence.enabled('r1');
-  t.like([...presence.progress(standing)], [{ presence: 'unheard' }]);
+  t.like([...presence.views.progress(standing)], [{ presence: 'unheard' }]);
   listen(3_500);
-  t.like([...presence.progress(standing)], [{ presence: 'offline' }]);
+  t.like([...presence.views.progress(standing)], [{ presence: 'offline' }]);
 });
 
 test('a router of another cluster is not stalled, unless it has been adopted and still makes no progress', (t) => {
@@ -491,7 +492,7 @@ test('a router of another cluster is not stalled, unless it has been adopted and
       presence.heartbeat(beat(clusterId, { clusterId, position: at(9) }), standing, nowMs);
   }
   t.deepEqual(
-    presence.stalled().map(({ router }) => router),
+    presence.views.stalled().map(({ router }) => router),
     ['own', 'adopted'],
   );
 });
@@ -516,7 +517,7 @@ test('a router is silent unless it has said goodbye, or was lost during an outag
   presence.heartbeat(beat('silent'), standing, 500);
   for (let nowMs = 1_000; nowMs <= 30_000; nowMs += 500) presence.listened(nowMs);
   t.deepEqual(
-    [...presence.progress(standing)].flatMap(({ id, isSilent }) => (isSilent ? id : [])),
+    [...presence.views.progress(standing)].flatMap(({ id, isSilent }) => (isSilent ? id : [])),
     ['silent'],
   );
 });

@@ -18,8 +18,8 @@ function tracked() {
     presence.heartbeat({ ...sender, endpoints: null, counters: {}, ...report, ...more }, standing(model), nowMs);
     pass(1000, model);
   };
-  const view = (model: number) => presence.view(standing(model), nowMs)[0];
-  return { beat, pass, view, ended: () => [...presence.progress(standing(1))][0]?.ended };
+  const view = (model: number) => presence.views.view(standing(model), nowMs)[0];
+  return { beat, pass, view, ended: () => [...presence.views.progress(standing(1))][0]?.ended };
 }
 
 test('a router is stuck after a minute without progress, but not while it trails constant writes', (t) => {

@@ -4,7 +4,7 @@ import { replaceFileSync } from '../../../../messaging/files/atomic-file.js';
 import { reasonOf } from '../../../../messaging/files/text-file.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
-import { withoutNext } from '../../../../messaging/wire/kinds/config.js';
+import { withoutStagedData } from '../../../../messaging/wire/kinds/config.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import { readWhole } from '../../../model/read.js';
 import { type ExportFile, type ExportSyntax, exportOf, writeExport } from '../../../model-files/formats/export-file.js';
@@ -48,7 +48,11 @@ export const exportCommand = defineCommand({
     const syntax: ExportSyntax = given.format ?? syntaxOf(given.file ?? '');
     const model = await withSession(context, given, ({ client }) => readWhole(context, client));
     // An export holds only the stable data of a config that is being rolled out.
-    const made = exportOf({ ...model, entities: model.entities.map(withoutNext) }, given.cluster, softwareVersion);
+    const made = exportOf(
+      { ...model, entities: model.entities.map(withoutStagedData) },
+      given.cluster,
+      softwareVersion,
+    );
     if (given.file === undefined) return writeToStream(out.io, made, syntax);
     writeToFile(given.file, made, syntax);
     const { position, counts, entitiesSha256 } = made.head;

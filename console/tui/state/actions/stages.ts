@@ -156,7 +156,7 @@ export function confirmStages(state: State, dialog: StagesOverlay): Step<State> 
   return [sending, [{ type: 'request', request, timeoutMs: undoTimeoutMs }]];
 }
 
-export function takeStagesPlanned(state: State, { number, outcome }: MessageOf<'stages-planned'>): State {
+export function showStagePlan(state: State, { number, outcome }: MessageOf<'stages-planned'>): State {
   const dialog = dialogFor(state, number);
   if (dialog?.aim.type !== 'start') return state;
   if (!outcome.ok) return withDialog(state, dialog, { phase: { step: 'refused', error: outcome.error } });

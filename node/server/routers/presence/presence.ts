@@ -4,40 +4,36 @@
  * publishes the differences, and followers learn the published state from the leader's events. A new leader therefore
  * publishes only real changes.
  *
- * `liveness.ts` judges silence, `record-updates.ts` takes in what a message says, and `router-views.ts` shapes a record
- * for its readers. This module is pure: the caller passes in the time.
+ * `liveness.ts` judges silence, `record-updates.ts` takes in what a message says, and `fleet-views.ts` shapes the records
+ * for their readers. This module is pure: the caller passes in the time.
  */
 
-import { type ApplyState, applyStateOf, needsRetry } from '../../../../messaging/rules/rollout/reports.js';
+import { needsRetry } from '../../../../messaging/rules/rollout/reports.js';
 import { isInService } from '../../../../messaging/rules/rollout-policy/allowance.js';
-import { firstMatching } from '../../../../messaging/util/binary-search.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';
 import type { Position } from '../../../../messaging/wire/position.js';
 import type { Applied } from '../../../../messaging/wire/schemas/rollout.js';
-import type { Heartbeat, HelloRequest, RouterView } from '../../../../messaging/wire/schemas/router.js';
+import type { Heartbeat, HelloRequest } from '../../../../messaging/wire/schemas/router.js';
 import { lifted } from '../directed/lifted.js';
 import type { ContentsReport } from '../verification/expected-contents.js';
-import { type Holding, type Lineage, objectionOf } from '../verification/objections.js';
+import { type Lineage, objectionOf } from '../verification/objections.js';
 import type { Census } from './census.js';
+import { Duplicates } from './duplicates.js';
+import { FleetViews } from './fleet-views.js';
+import { HeartbeatRequests } from './heartbeat-requests.js';
 import type { KnownRouter } from './known.js';
-import { Liveness, type LivenessOptions, overdueHeartbeats } from './liveness.js';
+import { Liveness, type LivenessOptions } from './liveness.js';
 import { reasonForHello, recordHeartbeat, recordHello } from './record-updates.js';
 import {
   awaySentence,
   isBehind,
-  isStuck,
   lacksNothing,
-  modelSyncOf,
   newRecord,
-  type ReportedModel,
-  type RouterStates,
   repeatsRecord,
-  reportedModelOf,
   type Seen,
   type Standing,
-  stateOf,
 } from './router-record.js';
-import { type Progress, progressOf, type Recipient, type RouterSummary, viewOf } from './router-views.js';
+import type { Recipient } from './router-views.js';
 import type { Report } from './sessions.js';
 import type { Sign } from './stall-watch.js';
 
@@ -56,25 +52,17 @@ export interface Transition {
   readonly message: string;
 }
 
-/**
- * How long the model that a router reported is still taken into account if the router is not online. A router without a
- * session sends only hellos, and older versions send them up to 15 s apart.
- */
-const holdingKnownMs = 20_000;
-
 /** A disabled router that still runs sends a hello at least every 15 minutes. */
 const refusedKnownMs = 1_200_000;
 const longAbsenceMs = 3_600_000;
-
-/** A refused process sends a hello at least this often, or once in this many intervals if it has asked for long ones. */
-const twinKnownMs = 90_000;
-const twinKnownKeepalives = 16;
-const twinsMax = 16;
 
 /** Number of heartbeats that prove that a process is alive. A single one may have been in flight when it exited. */
 const heardToLive = 2;
 
 export class Presence {
+  readonly duplicates: Duplicates;
+  readonly requests: HeartbeatRequests;
+  readonly views: FleetViews;
   readonly #options: PresenceOptions;
   readonly #routers = new Map<string, Seen>();
   /** Sorted ids; null if they must be sorted again. */
@@ -94,6 +82,19 @@ export class Presence {
   constructor(options: PresenceOptions) {
     this.#options = options;
     this.#liveness = new Liveness(options);
+    const shared = { routers: this.#routers, liveness: this.#liveness };
+    this.duplicates = new Duplicates(this.#routers);
+    this.requests = new HeartbeatRequests({
+      ...shared,
+      heartbeatMs: options.heartbeatMs,
+      mayBeOnline: (router) => this.mayBeOnline(router),
+    });
+    this.views = new FleetViews({
+      ...shared,
+      troubled: this.#troubled,
+      sortedIds: () => this.#sortedIds(),
+      lifted: (seen, report) => this.#lifted(seen, report),
+    });
   }
 
   get known(): number {
@@ -122,13 +123,6 @@ export class Presence {
       if (!isInService({ online, lastContactMs: nowMs - heardAt })) this.#longGone += 1;
   }
 
-  /** Counts the routers in each state. */
-  states(standing: Standing): RouterStates {
-    const states = { 'in-sync': 0, behind: 0, refused: 0, away: 0 };
-    for (const seen of this.#routers.values()) states[stateOf(seen, this.#syncOf(seen, standing))] += 1;
-    return states;
-  }
-
   /**
    * Records a hello that was sent to any controller. `refused` is the refusal that this controller would answer with,
    * and `model` is the position of its model.
@@ -141,39 +135,6 @@ export class Presence {
     this.#model = model;
     this.#watchProgress(seen, hello, this.#lifted(seen).position, nowMs);
     this.#changed(seen);
-  }
-
-  /**
-   * Whether the message comes from a second process with the id of an online router. If such a process were not
-   * refused, the two would keep replacing each other.
-   */
-  isTwin({ router, incarnation }: Pick<HelloRequest, 'router' | 'incarnation'>): boolean {
-    const seen = this.#routers.get(router);
-    return seen?.online === true && seen.twins?.has(incarnation) === true;
-  }
-
-  /** Records the hello of a second process, which must not change anything else in the record. */
-  twinHeard({ router, incarnation }: Pick<HelloRequest, 'router' | 'incarnation'>, nowMs: number): void {
-    const seen = this.#routers.get(router);
-    if (seen === undefined) return;
-    seen.twins ??= new Map();
-    seen.twins.delete(incarnation);
-    seen.twins.set(incarnation, nowMs);
-    for (const oldest of [...seen.twins.keys()].slice(0, -twinsMax)) seen.twins.delete(oldest);
-  }
-
-  hasTwin(router: string): boolean {
-    return Boolean(this.#routers.get(router)?.twins?.size);
-  }
-
-  /** The online routers whose id a second process has asked for lately. A refused process does not say when it stops. */
-  duplicated(nowMs: number): string[] {
-    const isHeard = ({ twins, keepaliveMs = 0 }: Seen): boolean =>
-      twins?.values().some((atMs) => nowMs - atMs < Math.max(twinKnownMs, twinKnownKeepalives * keepaliveMs)) === true;
-    return Array.from(
-      this.#routers.values().filter((seen) => seen.online && isHeard(seen)),
-      ({ id }) => id,
-    );
   }
 
   has(router: string): boolean {
@@ -230,7 +191,7 @@ export class Presence {
    * noticing, returns the reason. Otherwise returns null.
    */
   heartbeat(heartbeat: Heartbeat, standing: Standing, nowMs: number): string | null {
-    if (this.isTwin(heartbeat)) return twinSentence;
+    if (this.duplicates.isTwin(heartbeat)) return twinSentence;
     const seen = this.#hear(heartbeat.router, nowMs, true);
     if (seen === null || repeatsRecord(seen, heartbeat, standing)) return null;
     const { before } = seen;
@@ -239,7 +200,7 @@ export class Presence {
       if (heartbeat.leaving === true || before.heard < heardToLive) return null;
       this.#noteModel(seen, heartbeat);
       // The first process keeps the id. The second process is refused at its next hello.
-      this.twinHeard({ router: seen.id, incarnation: seen.incarnation }, nowMs);
+      this.duplicates.twinHeard({ router: seen.id, incarnation: seen.incarnation }, nowMs);
       Object.assign(seen, { incarnation: heartbeat.incarnation, before: null });
       return twinSentence;
     }
@@ -273,14 +234,6 @@ export class Presence {
   /** A router that keeps the model of another cluster or timeline is not stalled: it has an alarm of its own. */
   #objects(seen: Seen, model: Position): boolean {
     return objectionOf(seen, this.#options.lineage?.() ?? null, model) !== null;
-  }
-
-  /** The routers that make no progress, with the likely cause. */
-  stalled(): { readonly router: string; readonly reason: string }[] {
-    return [...this.#troubled].flatMap((seen) => {
-      const reason = this.#liveness.stallOf(seen);
-      return reason === undefined ? [] : { router: seen.id, reason };
-    });
   }
 
   /** Records that a leader, possibly this member, has published the router's online state. */
@@ -322,39 +275,8 @@ export class Presence {
     }
   }
 
-  /** Holds a router with a long interval to the usual one until it answers. `sent`: the caller has sent the request. */
-  ask(router: string, request: 'sent' | 'due'): void {
-    const seen = this.#routers.get(router);
-    if (seen?.keepaliveMs === undefined) return;
-    if (request === 'sent') seen.probe.expect(this.#liveness.listenedMs);
-    else seen.probe.ask(this.#liveness.listenedMs);
-  }
-
-  /**
-   * Has these routers asked for a heartbeat, unless they are online.
-   * @param hasGap whether this member may have missed messages. Routers with the usual interval then speak first.
-   */
-  findOut(routers: Iterable<string>, hasGap: boolean): void {
-    const { census, listenedMs } = this.#liveness;
-    for (const id of routers) {
-      const seen = this.#routers.get(id);
-      const isQuiet = seen === undefined || seen.keepaliveMs !== undefined;
-      const waitMs =
-        seen?.keepaliveMs === undefined && (hasGap || this.mayBeOnline(id))
-          ? this.#options.heartbeatMs * overdueHeartbeats
-          : 0;
-      if (seen?.online ? hasGap && isQuiet : !seen?.refused) census.add(id, listenedMs + waitMs, hasGap && isQuiet);
-    }
-  }
-
   get census(): Pick<Census, 'isUnknown'> {
     return this.#liveness.census;
-  }
-
-  /** False while a router that this member may have missed has not had the time to speak. */
-  get isSettled(): boolean {
-    const isAwaited = (seen: Seen): boolean => seen.recalled && this.#liveness.presenceOf(seen) === 'unheard';
-    return this.#liveness.census.isComplete && !this.#routers.values().some(isAwaited);
   }
 
   register(router: string): void {
@@ -376,14 +298,6 @@ export class Presence {
       this.forget(seen.id);
       yield seen.id;
     }
-  }
-
-  /** The routers that the caller must now ask for a heartbeat. */
-  *takeDueProbes(): Generator<string> {
-    yield* this.#liveness.census.takeDue(this.#liveness.listenedMs);
-    for (const seen of this.#routers.values())
-      if (seen.probe.takeDue(this.#liveness.listenedMs, this.#options.heartbeatMs) && this.mayBeOnline(seen.id))
-        yield seen.id;
   }
 
   /** Records a keepalive that stands for an unknown heartbeat. It shows that the router lives, but not in which state. */
@@ -451,28 +365,6 @@ export class Presence {
     return this.#routers.get(router)?.protocolVersion ?? 0;
   }
 
-  /**
-   * The online routers whose programs report, in no particular order.
-   * @param among `troubled` leaves out the routers that are healthy, reject nothing and have applied everything
-   */
-  *reporting(
-    among: 'all' | 'troubled',
-  ): Generator<{ readonly id: string; readonly applied: Applied; readonly stuck: boolean }> {
-    for (const seen of among === 'all' ? this.#routers.values() : this.#troubled) {
-      const { id, online, applied } = seen;
-      if (online && applied !== undefined) yield { id, applied, stuck: isStuck(seen, this.#liveness.listenedMs) };
-    }
-  }
-
-  /** Yields the progress of all known routers, ordered by id. */
-  *progress(standing: Standing, isWanted: (id: string) => boolean = () => true): Generator<Progress> {
-    for (const seen of this.#sortedIds()
-      .filter(isWanted)
-      .flatMap((id) => this.#routers.get(id) ?? [])) {
-      yield progressOf(seen, standing, this.#liveness, (report) => this.#lifted(seen, report));
-    }
-  }
-
   /** False only if this member has listened long enough to know that the router is not online. */
   mayBeOnline(router: string): boolean {
     const seen = this.#routers.get(router);
@@ -484,16 +376,6 @@ export class Presence {
   isInService(router: string, nowMs: number): boolean {
     const heardAt = this.#routers.get(router)?.heardAt ?? -Infinity;
     return isInService({ online: this.mayBeOnline(router), lastContactMs: nowMs - heardAt });
-  }
-
-  /** Number of online routers in each state of applying the model. */
-  applyStates(standing: Standing): Readonly<Record<ApplyState, number>> {
-    const states = { applied: 0, pending: 0, rejected: 0, received: 0 };
-    for (const seen of this.#routers.values()) {
-      const { applied, position } = this.#lifted(seen);
-      if (seen.online) states[applyStateOf({ applied, position, inSync: this.#syncOf(seen, standing).inSync })] += 1;
-    }
-    return states;
   }
 
   /** Whether the router announced its shutdown in its last message. */
@@ -539,46 +421,6 @@ export class Presence {
       }));
   }
 
-  *summaries(nowMs: number): Generator<RouterSummary> {
-    for (const seen of this.#routers.values()) {
-      const { id, online, position, refused, heardAt, scope, directed, protocolVersion } = seen;
-      const lastContactMs = nowMs - heardAt;
-      const { arrivedBytes } = seen.stall;
-      yield { id, online, position, refused, lastContactMs, scope, directed, protocolVersion, arrivedBytes };
-    }
-  }
-
-  /** Yields the positions of the online routers, as of their last heartbeat. */
-  *positions(): Generator<ReportedModel> {
-    for (const seen of this.#routers.values()) {
-      const claim = reportedModelOf(seen);
-      if (claim !== null) yield claim;
-    }
-  }
-
-  /**
-   * Yields what each router reported about its model, if it was recently in contact and is neither refused nor stopped.
-   */
-  *holdings(nowMs: number): Generator<Holding> {
-    for (const seen of this.#routers.values())
-      if (seen.online || (seen.refused === null && !seen.left && nowMs - seen.heardAt < holdingKnownMs)) yield seen;
-  }
-
-  /**
-   * Routers with ids after `after`, in the order of their ids, at most `limit`, so that a list of ten thousand can be read
-   * in pages.
-   */
-  view(standing: Standing, nowMs: number, after = '', limit = Number.POSITIVE_INFINITY): readonly RouterView[] {
-    const ids = this.#sortedIds();
-    const from = firstMatching(ids, (id) => id > after);
-    return ids
-      .slice(from, from + limit)
-      .flatMap((id) => this.#routers.get(id) ?? [])
-      .map((seen) =>
-        viewOf(seen, this.#lifted(seen), this.#syncOf(seen, standing), this.#liveness.stallOf(seen), nowMs),
-      );
-  }
-
   /**
    * Finds or adds the record of a router, and updates its time of last contact.
    *
@@ -614,11 +456,6 @@ export class Presence {
     const { reach } = this.#options;
     if (seen.directed && reach !== undefined) return lifted(report, (held) => reach(seen.id, held));
     return { position: report.position, applied: report.applied };
-  }
-
-  #syncOf(seen: Seen, standing: Standing): Pick<RouterView, 'inSync' | 'contents' | 'stuck'> {
-    const sync = modelSyncOf(seen, this.#lifted(seen, { position: seen.position }).position, standing);
-    return isStuck(seen, this.#liveness.listenedMs) ? { ...sync, inSync: false, stuck: true } : sync;
   }
 
   #changed(seen: Seen): void {

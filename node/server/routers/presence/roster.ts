@@ -59,7 +59,7 @@ export class Roster {
   /** Call this when the entity of a router was written. */
   changed({ id, tags }: Entity): void {
     const { model, presence, keepalives, isLeader } = this.#options;
-    if (isLeader() && presence.recipient(id) === undefined) presence.findOut([id], false);
+    if (isLeader() && presence.recipient(id) === undefined) presence.requests.findOut([id], false);
     const entity = model.entity('router', id);
     if (entity === undefined || isDisabledRouter(entity)) this.#enabled.delete(id);
     else this.#enabled.add(id);
@@ -78,7 +78,7 @@ export class Roster {
       this.#inModel = new Set(entities.map(({ id }) => id));
       this.#enabled = new Set(entities.filter((each) => !isDisabledRouter(each)).map(({ id }) => id));
       // A member that is catching up does not have all routers yet.
-      presence.findOut(this.#inModel, this.#readIn === undefined || !this.#hasServed);
+      presence.requests.findOut(this.#inModel, this.#readIn === undefined || !this.#hasServed);
       this.#readIn = circumstances;
       this.#hasServed ||= serves();
     }

@@ -4,11 +4,11 @@ import { planWithinPolicy } from '../../../../console/rollout/policy.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { toleratedAmong } from '../../../../messaging/rules/rollout-policy/settings.js';
 import type { RolloutPlan, StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
-import { Absentees } from '../../../../node/server/rollouts/absentees.js';
 import type { RouterVerdict } from '../../../../node/server/rollouts/command-changes.js';
 import { type Watched, watchedAtStart } from '../../../../node/server/rollouts/cut-off.js';
 import { nextStep, type RolloutStep } from '../../../../node/server/rollouts/next-step.js';
 import { earlyWith, participantsOf, type Stage, withCanaries } from '../../../../node/server/rollouts/participants.js';
+import { RollCall } from '../../../../node/server/rollouts/roll-call.js';
 import { conditionsWith } from '../../../../node/server/rollouts/router-state.js';
 import { judgeStage } from '../../../../node/server/rollouts/stage-judge.js';
 import { StageWatch } from '../../../../node/server/rollouts/stage-watch.js';
@@ -91,12 +91,12 @@ async function isDecidedRightly(setup: Setup, effect: Effect, seed: number): Pro
 }
 
 function callSample(fleet: NoisyFleet, time: { nowMs: number }): Promise<Watched> {
-  return new Absentees().call(
+  return new RollCall().call(
     watchedAtStart(fleet.reports(time.nowMs)),
     {
       progress: (isWanted) => fleet.reports(time.nowMs, isWanted),
       prompt: () => {},
-      presence: { ask: () => {} },
+      presence: { requests: { ask: () => {} } },
       answersPrompts: () => true,
     },
     steppingClock(time),
