@@ -1,6 +1,6 @@
 /**
  * The etcd cluster that the benchmarks compare against: three members on loopback, and a gRPC client built on Node's
- * HTTP/2. The client has one connection to the leader, just as Quorate's client has one connection to NATS.
+ * HTTP/2. Each client has one connection to the leader, just as Quorate's client has one connection to NATS.
  */
 import { mkdirSync } from 'node:fs';
 import { type ClientHttp2Session, connect, constants } from 'node:http2';
@@ -45,8 +45,8 @@ const members = 3;
 const places = Array.from({ length: members }, (_, member) => member);
 const electionMaxMs = 30_000;
 
-/** Starts the cluster. `more` contains extra arguments for each member, such as its timeouts. */
-export async function startEtcd(binary: string, more: readonly string[] = []): Promise<Etcd> {
+/** Starts the cluster. `more` contains extra arguments for each member, such as its timeouts. The `clients` take turns. */
+export async function startEtcd(binary: string, more: readonly string[] = [], clients = 1): Promise<Etcd> {
   const ports = await freePorts(members * 2);
   const directory = temporaryDirectory('etcd');
   const urlOf = (member: number): string => `http://127.0.0.1:${ports[member * 2]}`;
@@ -88,14 +88,19 @@ export async function startEtcd(binary: string, more: readonly string[] = []): P
 
   const first = urlOf(await leader());
   const { etcdserver } = JSON.parse(await textOf(`${first}/version`)) as { etcdserver: string };
-  const session = connect(first);
-  session.setMaxListeners(0);
-  session.on('error', () => undefined); // The requests on the session fail too, and report the error.
+  // The requests on a failed session report its error.
+  const open = () =>
+    connect(first)
+      .setMaxListeners(0)
+      .on('error', () => undefined);
+  const sessions = Array.from({ length: clients }, open);
+  let asked = 0;
+  const next = () => sessions[asked++ % clients] ?? open();
   return {
     version: etcdserver,
     urls: places.map(urlOf),
-    put: (key, value) => put(session, key, value),
-    get: (key) => call(session, 'Range', [[1, Buffer.from(key)]]),
+    put: (key, value) => put(next(), key, value),
+    get: (key) => call(next(), 'Range', [[1, Buffer.from(key)]]),
     get pids() {
       return running.map(({ pid }) => pid);
     },
@@ -120,7 +125,7 @@ export async function startEtcd(binary: string, more: readonly string[] = []): P
       await textOf(`${urlOf(from)}/v3/maintenance/transfer-leadership`, JSON.stringify({ targetID }));
     },
     async stop() {
-      session.close();
+      for (const session of sessions) session.close();
       await Promise.all(running.map((process) => process.isRunning() && process.kill('SIGTERM')));
     },
   };

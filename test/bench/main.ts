@@ -8,7 +8,9 @@
  * should measure neither V8's compiler nor the comparison of models that a new leader begins after 30 s, and then
  * repeats only every ten minutes.
  */
+
 import { createApiClient } from '../../messaging/clients/api/client.js';
+import { type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
 import { findTool } from '../support/checkout.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { readOptions } from '../support/options.js';
@@ -41,7 +43,7 @@ const given = readOptions(
       type: 'string',
       number: 'whole',
       default: '1',
-      describe: 'API clients that share the requests; only writes of one client share messages',
+      describe: 'clients of each system, with a connection each; only writes of one client share messages',
     },
     what: { type: 'string', default: 'write,read', describe: 'what to measure' },
     'no-etcd': { type: 'boolean', default: false, describe: 'Quorate alone' },
@@ -102,14 +104,18 @@ async function main(): Promise<void> {
     nodeArguments: ['--requests-per-second', '10000000'],
     env: given.profile === undefined ? {} : { NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${given.profile}` },
   });
-  const etcd = etcdBinary === undefined ? undefined : await startEtcd(etcdBinary);
-  const stores = { quorate: quorateStore(cluster), etcd: etcd && etcdStore(etcd) };
+  const etcd = etcdBinary === undefined ? undefined : await startEtcd(etcdBinary, [], Number(given.clients));
+  const connections = await Promise.all(
+    Array.from({ length: Number(given.clients) }, () => openConnection({ servers: [cluster.natsUrl], name: 'bench' })),
+  );
+  const stores = { quorate: quorateStore(cluster, connections), etcd: etcd && etcdStore(etcd) };
   await warmUp(stores);
   const rows: Row[] = [];
   for (const what of given.what.split(',') as What[])
     for (const inFlight of inFlightCounts) rows.push(await compare(stores, what, inFlight));
   const latency = await latencies(cluster);
   await etcd?.stop();
+  await Promise.all(connections.map((each) => each.close()));
   await cluster.end();
   if (given.json)
     process.stdout.write(
@@ -118,11 +124,11 @@ async function main(): Promise<void> {
   else print(rows, etcd?.version, latency);
 }
 
-function quorateStore(cluster: TestCluster): Store {
+function quorateStore(cluster: TestCluster, connections: readonly NatsConnection[]): Store {
   const pidOf = (id: string): number => cluster.node(id).process?.pid ?? Number.NaN;
   const [kind, timeoutMs] = ['service', 30_000];
-  const clients = Array.from({ length: Number(given.clients) }, () =>
-    createApiClient({ connection: cluster.connection, cluster: cluster.name, from: 'bench' }),
+  const clients = connections.map((connection) =>
+    createApiClient({ connection, cluster: cluster.name, from: 'bench' }),
   );
   let asked = 0;
   const next = () => clients[asked++ % clients.length] ?? cluster.api;
