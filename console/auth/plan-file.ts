@@ -27,6 +27,8 @@ const hostSchema = z.object({
   replaces: nodeIdSchema.optional(),
   /** When the host last got another address, in milliseconds since 1970. */
   movedAt: z.int().min(0).optional(),
+  /** The address before that. Only the folder that made the move has it. */
+  movedFrom: z.string().optional(),
 });
 export type PlannedHost = z.infer<typeof hostSchema>;
 

@@ -73,6 +73,29 @@ export function addressesLeft(before: HostsPlan, after: HostsPlan, installedFor:
 type Heard = readonly NodeStatus[] | 'unknown';
 
 /**
+ * A controller runs on without the NATS server of its host. If it is heard with its old address, it is either the
+ * original, or the moved host itself.
+ * @param runsAt whether a controller runs at this new address; undefined if that is unknown
+ */
+export function originalFindings(
+  moved: readonly OldHost[],
+  heard: Heard,
+  runsAt: (address: string) => boolean | undefined,
+): readonly Finding[] {
+  return moved.flatMap(({ id, address }) => {
+    const old = heard === 'unknown' ? undefined : heard.find(({ node }) => node === id)?.host?.name;
+    if (old === undefined || old === address || runsAt(address) === true) return [];
+    return runsAt(address) === false
+      ? fail('old-hosts-off', stillAnswer([{ id, address: old }]), switchOff)
+      : warn(
+          'old-hosts-off',
+          `${id} runs, and this machine could not check whether at ${old} or at ${address}`,
+          switchOff,
+        );
+  });
+}
+
+/**
  * A moved host that knows only old addresses cannot check the quorum, so its installation needs --accept-downtime. It
  * keeps that check if the operator hears it, or if it hears a leader.
  */
@@ -116,7 +139,9 @@ export function movedPlan(plan: HostsPlan, addresses: readonly string[], now: nu
   const staying = stayingHosts(plan);
   const hosts = plan.hosts.map((host) => {
     const address = addresses[staying.indexOf(host)] ?? host.address;
-    return address === host.address ? host : { ...host, address, movedAt: Math.max(now, (host.movedAt ?? 0) + 1) };
+    return address === host.address
+      ? host
+      : { ...host, address, movedFrom: host.address, movedAt: Math.max(now, (host.movedAt ?? 0) + 1) };
   });
   return { ...plan, hosts };
 }

@@ -48,8 +48,8 @@ export interface Sightings {
   readonly fromHosts: readonly Greetings[];
 }
 
-const showsAbsence = (greeting: Greeting | undefined): boolean =>
-  typeof greeting === 'object' || greeting === 'ECONNREFUSED' || greeting === 'EHOSTUNREACH';
+const isAnswer = (greeting: Greeting | undefined): boolean =>
+  typeof greeting === 'object' || greeting === 'ECONNREFUSED';
 
 /** Whether the server that was installed for this address answers there. This function is pure. */
 export function servesAt(
@@ -57,7 +57,9 @@ export function servesAt(
   { natsCluster, fromOperator, fromHosts }: Sightings,
 ): 'yes' | 'no' | 'unknown' {
   if ([fromOperator, ...fromHosts].some((each) => answersIn(each, natsCluster).get(address) === address)) return 'yes';
+  // A new host may be in another network, so it proves nothing if it finds no machine.
+  if (fromHosts.some((each) => isAnswer(each.get(address)))) return 'no';
   // A firewall may reject all connections of the operator's machine, so it counts only if it reaches some server.
-  const witnesses = answersIn(fromOperator, natsCluster).size > 0 ? [fromOperator, ...fromHosts] : fromHosts;
-  return witnesses.some((each) => showsAbsence(each.get(address))) ? 'no' : 'unknown';
+  if (answersIn(fromOperator, natsCluster).size === 0) return 'unknown';
+  return isAnswer(fromOperator.get(address)) || fromOperator.get(address) === 'EHOSTUNREACH' ? 'no' : 'unknown';
 }

@@ -28,6 +28,7 @@ spec:
     - name: maintenance
       image: quorate
       command: [sleep, infinity]
+      workingDir: /tmp
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true

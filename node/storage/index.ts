@@ -21,6 +21,7 @@
  */
 
 import { join } from 'node:path';
+import { hasWriteAheadLog } from './directory/better-copies.js';
 import { emptyFolder } from './directory/files.js';
 import { lockDirectory } from './directory/lock.js';
 import { modelFileName, raftFileName, restoreFolderName } from './directory/names.js';
@@ -60,10 +61,11 @@ export function openStorage(options: StorageOptions): DirectoryStorage {
   let raft: SqliteRaftStore | undefined;
   try {
     finishReset(lock);
+    const hadLog = hasWriteAheadLog(options.directory);
     raft = new SqliteRaftStore(join(options.directory, raftFileName), { ...options, layOutLog: true });
     const model = openModel(options.directory, raft);
     dropDamagedTail({ raft, model });
-    noteLostWrites(options.directory, raft, model);
+    noteLostWrites(options.directory, raft, model, hadLog);
     if (raft.isCopy()) {
       markCopyAsRecovering({ raft, model });
       // Discard any promise to found a cluster. Since the copy was made, the controller may have founded that cluster

@@ -1,7 +1,6 @@
 /** Adds a host to a planned cluster. All checks that can do so run before a key is issued or the host is touched. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
 import { fail, warn } from '../../../messaging/rules/operations/finding.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
@@ -32,6 +31,7 @@ import {
   keepContext,
   refuseOtherCluster,
   refuseUnreachable,
+  refuseUnwritableFolder,
   warnOfAuthority,
 } from './folder.js';
 import { type HostOptions, memberIds, retire, runWorkflow } from './remove-hosts.js';
@@ -49,7 +49,7 @@ export interface AddOptions extends HostOptions {
 export async function addHost(context: CommandContext, given: AddOptions): Promise<ExitCode> {
   const { out } = context;
   const store = new AuthStore(given.directory);
-  refuseUnwritable(store.directory, '--dir');
+  refuseUnwritableFolder(context.out, store, given.dryRun);
   const { plan, host } = withHost(await currentPlan(given, store, out), given, store.read());
   refuseUnreachable(plan.hosts.map(({ address }) => address));
   if (given.noWait && given.sshUser !== undefined)

@@ -2,9 +2,10 @@
 
 import { existsSync } from 'node:fs';
 import { basename, relative } from 'node:path';
+import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
 import { isLoopback } from '../../../messaging/nats/security.js';
 import { shellOperands, shellOption, shellWord } from '../../../messaging/util/shell-word.js';
-import { QuorateError } from '../../../messaging/wire/errors.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { type Access, accessTo, isDetour } from '../../auth/access.js';
 import { authorityWarning } from '../../auth/authority.js';
 import { folderFlags } from '../../auth/folder-flags.js';
@@ -40,6 +41,16 @@ export function detourOf(
 ): readonly string[] | undefined {
   const hosts = readHostsPlan(store).hosts.map(({ address }) => address);
   return isDetour(nats, { hosts, port: store.read().port }) ? nats : undefined;
+}
+
+/** A dry run only reads an existing folder, so it gets a warning. @throws QuorateError */
+export function refuseUnwritableFolder(out: Output, store: AuthStore, isDryRun: boolean): void {
+  try {
+    refuseUnwritable(store.directory, '--dir');
+  } catch (error) {
+    if (!isDryRun || !store.exists()) throw error;
+    out.warn(toQuorateError(error).message);
+  }
 }
 
 export function warnOfAuthority(out: Output, store: AuthStore): void {

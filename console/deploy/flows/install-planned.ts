@@ -17,7 +17,7 @@ import { type ArchiveFile, putArchive } from '../archive.js';
 import { type HostState, holds, lacksQuorate, needsBundle, readHostState, stateFindings } from '../host-state.js';
 import { greetingsFrom, observeFrom } from '../host-steps.js';
 import { isCutOff } from '../move.js';
-import type { Answers, Greetings, NatsPort } from '../sightings.js';
+import type { Greetings, NatsPort } from '../sightings.js';
 import { installThroughSsh } from '../ssh.js';
 import { admin } from './folder.js';
 
@@ -55,11 +55,9 @@ export class Installer {
     requireChecks(this.#context.out, findings, false);
   }
 
-  /** For each host, the address that its installed bundle has. */
-  async installedFor(hosts: readonly PlannedHost[]): Promise<Answers> {
-    return new Map(
-      (await this.#read(hosts)).map(({ host, state }) => [host.address, state.installedFor ?? host.address]),
-    );
+  /** The hosts that are to get their bundles, with what they hold. */
+  async pending(hosts: readonly PlannedHost[]): Promise<readonly { host: PlannedHost; state: HostState }[]> {
+    return (await this.#read(hosts)).filter(({ host, state }) => needsBundle(state, host));
   }
 
   /** What each of the hosts finds at these addresses. */

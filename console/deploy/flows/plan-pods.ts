@@ -7,6 +7,7 @@ import {
   natsServerVersionShipped,
   serverVersionFindings,
 } from '../../../messaging/rules/operations/server-versions.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../messaging/util/words.js';
 import { identityOf, inOperatorMode } from '../../auth/deployment.js';
 import { folderFlags } from '../../auth/folder-flags.js';
@@ -57,7 +58,7 @@ export function retirementLines(store: AuthStore, plan: KubernetesPlan): readonl
   return [
     '',
     'Once it is applied and `quorate status` shows a leader, revoke the keys of the removed pods, and delete their volumes:',
-    ...left.map((id) => `  quorate auth revoke controller ${id}${dir}`),
+    ...left.map((id) => `  quorate auth revoke controller ${shellOperands(id, dir)}`),
     `  ${kubectl(plan, `delete pvc ${left.map((id) => `data-${id}`).join(' ')}`)}`,
     `To scale up again later, run \`quorate auth add controller POD${dir}\` before the plan, and \`quorate members join POD\` after it is applied.`,
   ];

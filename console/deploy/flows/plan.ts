@@ -1,7 +1,6 @@
 /** Plans a deployment, or the successor of a lost one: its keys, the files for its hosts, and the context. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../../auth/deployment.js';
@@ -33,6 +32,7 @@ import {
   keepContext,
   refuseForeignContext,
   refuseUnreachable,
+  refuseUnwritableFolder,
   shortPath,
   warnOfAuthority,
 } from './folder.js';
@@ -54,7 +54,7 @@ export interface PlanOptions extends FolderOptions, ConfirmFlags {
 export async function planDeployment(context: CommandContext, given: PlanOptions): Promise<void> {
   const { out } = context;
   const store = new AuthStore(given.directory);
-  refuseUnwritable(store.directory, '--dir');
+  refuseUnwritableFolder(context.out, store, given.dryRun);
   const cluster = clusterOf(store, given);
   const { stored, isReachable } = await latestPlan(context, store, given);
   const wanted = given.planOf(stored);

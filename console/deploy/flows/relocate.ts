@@ -22,6 +22,7 @@ import {
   moveRefusal,
   type OldHost,
   oldHostFindings,
+  originalFindings,
   sshFlag,
 } from '../move.js';
 import { relocationRefusal, successorPlan } from '../plan.js';
@@ -77,10 +78,18 @@ export async function checkOldHosts(
   seen: Greetings = new Map(),
 ): Promise<void> {
   const moved = due.filter(({ movedAt }) => movedAt !== undefined);
-  const installedFor =
-    (await given.installer?.installedFor(moved)) ?? answersIn(seen, accountName(given.folder.deployment.cluster));
-  const old = addressesLeft(stored, plan, installedFor);
-  const findings = oldHostFindings(old, await lookAt(old, moved, given, seen));
+  const pending = await given.installer?.pending(moved);
+  const formerOf = ({ address, movedFrom }: PlannedHost, installedFor = address) =>
+    installedFor === address ? (movedFrom ?? address) : installedFor;
+  const former =
+    pending === undefined
+      ? answersIn(seen, accountName(given.folder.deployment.cluster))
+      : new Map(pending.map(({ host, state }) => [host.address, formerOf(host, state.installedFor)]));
+  const old = addressesLeft(stored, plan, former);
+  if (old.length === 0) return;
+  const [sightings, heard] = await Promise.all([lookAt(old, moved, given, seen), heardStatuses(given.folder)]);
+  const runsAt = (address: string) => pending?.find(({ host }) => host.address === address)?.state.isRunning;
+  const findings = [...oldHostFindings(old, sightings), ...originalFindings(moved, heard, runsAt)];
   if (findings.length > 0) requireChecks(out, findings, false);
 }
 

@@ -1,6 +1,5 @@
 /** Removes hosts from a planned cluster, and revokes their keys. */
 
-import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
@@ -27,7 +26,14 @@ import type { CommandContext, ExitCode } from '../../terminal/context.js';
 import { done, Output } from '../../terminal/output.js';
 import { plannedHost, withoutHost } from '../plan.js';
 import { adoptHosts } from '../write-bundles.js';
-import { currentPlan, detourOf, folderAccess, keepContext, refuseOtherCluster } from './folder.js';
+import {
+  currentPlan,
+  detourOf,
+  folderAccess,
+  keepContext,
+  refuseOtherCluster,
+  refuseUnwritableFolder,
+} from './folder.js';
 
 export type HostOptions = ClientSettings & CheckFlags & FolderOptions;
 
@@ -46,7 +52,7 @@ export async function removeHosts(
   // An interrupted command may have retired some of its hosts.
   const left = named.filter((id) => !plan.retired.includes(id));
   const hosts = (left.length > 0 ? left : named).map((id) => plannedHost(plan, id));
-  refuseUnwritable(store.directory, '--dir');
+  refuseUnwritableFolder(context.out, store, given.dryRun);
   refuseOtherCluster(context, given, store);
   const nats = given.nats.filter((server) => answering.includes(server) || !folder.servers.includes(server));
   const narrowed = { ...given, nats: nats.length > 0 ? nats : given.nats };

@@ -1,6 +1,5 @@
 /** What `quorate deploy upgrade` and `renew` check, ask and print. */
 
-import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
 import { worseFindings } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { inOrder, plural } from '../../../messaging/util/words.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
@@ -30,7 +29,7 @@ import {
   StoppedWithAdvice,
 } from '../rolling/run.js';
 import { concludeUpgrade, confirmAndFinalize, finalPurpose } from './finalize.js';
-import { currentPlan, folderAccess, refuseOtherCluster } from './folder.js';
+import { currentPlan, folderAccess, refuseOtherCluster, refuseUnwritableFolder } from './folder.js';
 import { commandTo, lockHost, progressOn, type RemoteOptions } from './remote.js';
 
 export function changeHosts(context: CommandContext, given: RemoteOptions, target: PackageFile | null): Promise<void> {
@@ -53,7 +52,7 @@ async function withHosts(
   const store = new AuthStore(given.directory);
   const plan = await currentPlan(given, store, out);
   const chosen = given.only === undefined ? plan.hosts : [plannedHost(plan, given.only)];
-  refuseUnwritable(store.directory, '--dir');
+  refuseUnwritableFolder(context.out, store, given.dryRun);
   refuseOtherCluster(context, given, store);
   const timeoutMs = given.hostTimeoutMs;
   const hosts: RemoteHost[] = [];

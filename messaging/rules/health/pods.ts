@@ -36,14 +36,14 @@ export function startMaintenance(pod: Pod): string {
 }
 
 function inMaintenance(pod: Pod, command: string): string {
-  const line = command.replace('--data-dir DIR', `--data-dir ${dataFolder}`);
-  const file = '/tmp/model.snapshot';
+  const line = command.replace('--data-dir DIR', `--data-dir ${shellWord(dataFolder)}`);
+  const file = 'model.snapshot';
   const exec = kubectl(pod, `exec -it ${maintenancePod} -- ${line.replace(' FILE ', ` ${file} `)}`);
   if (!line.includes(' FILE ')) return exec;
   return `${exec} && ${kubectl(pod, `cp ${maintenancePod}:${file} FILE`)}`;
 }
 
-const onDirectory = /(?<=`)quorate [^`]*--data-dir [^`]*(?=`)/g;
+const onDirectory = /(?<=`)quorate [^`]*--data-dir\s[^`]*(?=`)/g;
 
 /**
  * Rewrites the commands of a remedy that need the directory of a stopped controller. Only commands are matched, so this

@@ -3,14 +3,37 @@
 import { howTo, moveTemplate } from '../../../messaging/rules/health/remedies.js';
 import { lastMoveOf } from '../../../messaging/rules/registers/host-register.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
-import type { HostEntry } from '../../../messaging/wire/schemas/hosts.js';
+import type { HostEntry, HostRegister } from '../../../messaging/wire/schemas/hosts.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Context } from '../context/index.js';
-import type { KeyRegister } from '../enrolment/register.js';
 import type { Alarms } from '../publish/alarms.js';
 import type { StatusBoard } from './status-board.js';
 
 const code = 'old-address';
+
+type Running = Pick<NodeStatus, 'node' | 'host'>;
+
+function problemOf({ node, host }: Running, running: readonly Running[], entries: readonly HostEntry[]) {
+  if (host?.platform !== 'systemd') return null;
+  const runs = `${node} runs with the address ${host.name}`;
+  const repeat = `If the move is unfinished, repeat \`${moveTemplate}\`.`;
+  const address = lastMoveOf(entries, node)?.address ?? host.name;
+  if (address.toLowerCase() !== host.name.toLowerCase())
+    return {
+      message: `${runs}, but has moved to ${address}; two copies of a controller can lose writes`,
+      remedy: `${repeat} If that is an old machine, run \`systemctl disable --now quorate-controller quorate-nats\` on it, and start the new one${howTo([{ ...host, name: address }], 'restart')}.`,
+    };
+  // The cluster learns of a move only at its end.
+  const other = running.find(
+    (each) => each.node < node && each.host?.platform === 'systemd' && each.host.name === host.name,
+  );
+  return other
+    ? {
+        message: `${runs}, and so does ${other.node}; clients reject the certificate of one of these hosts`,
+        remedy: repeat,
+      }
+    : null;
+}
 
 export class OldAddressWatch {
   readonly #alarms: Pick<Alarms, 'raise' | 'clear'>;
@@ -20,26 +43,24 @@ export class OldAddressWatch {
     this.#alarms = alarms;
   }
 
-  look(running: readonly Pick<NodeStatus, 'node' | 'host'>[], entries: readonly HostEntry[]): void {
+  look(running: readonly Running[], entries: readonly HostEntry[]): void {
     const raised: string[] = [];
-    for (const { node, host } of running) {
-      const address = lastMoveOf(entries, node)?.address;
-      if (host?.platform !== 'systemd' || address === undefined || address.toLowerCase() === host.name.toLowerCase())
-        continue;
-      raised.push(`${code} ${node}`);
-      this.#alarms.raise(`${code} ${node}`, {
-        code,
-        severity: 'warning',
-        message: `${node} runs with the address ${host.name}, but has moved to ${address}; two copies of a controller can lose writes`,
-        remedy: `If the move is unfinished, repeat \`${moveTemplate}\`. If that is an old machine, run \`systemctl disable --now quorate-controller quorate-nats\` on it, and start the new one${howTo([{ ...host, name: address }], 'restart')}.`,
-      });
+    for (const status of running) {
+      const [key, problem] = [`${code} ${status.node}`, problemOf(status, running, entries)];
+      if (problem === null) continue;
+      raised.push(key);
+      this.#alarms.raise(key, { code, severity: 'warning', ...problem });
     }
     for (const key of this.#raised) if (!raised.includes(key)) this.#alarms.clear(key);
     this.#raised = raised;
   }
 }
 
-export function watchOldAddresses({ alarms, state, nodeId }: Context, board: StatusBoard, register: KeyRegister): void {
+export function watchOldAddresses(
+  { alarms, state, nodeId }: Context,
+  board: StatusBoard,
+  register: { hosts(): HostRegister },
+): void {
   const watch = new OldAddressWatch(alarms);
   board.onStatus(({ node }) => {
     if (node !== nodeId) return;

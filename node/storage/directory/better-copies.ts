@@ -2,6 +2,7 @@
  * Finds evidence that the databases of a directory are not its best copy of the model. SQLite silently drops a damaged
  * or missing write-ahead log, so databases that verify may still have lost acknowledged writes.
  */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ok, warn } from '../../../messaging/rules/operations/finding.js';
@@ -12,7 +13,8 @@ import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { finishedFilesIn, manifestOf, namesIn } from '../snapshots/catalogue.js';
 import { inspectSnapshot } from '../snapshots/inspect.js';
 import type { ModelFacts, RaftFacts } from './facts.js';
-import { backupsFolderName, modelFileName, snapshotsFolderName } from './names.js';
+import { sizeOf } from './files.js';
+import { backupsFolderName, modelFileName, raftFileName, snapshotsFolderName } from './names.js';
 import { WriteMark } from './write-mark.js';
 
 /** What the databases hold. `directory` has the other files, even if the databases were read from a copy. */
@@ -54,10 +56,18 @@ function earlierDirectories(directory: string): readonly string[] {
     .filter((path) => existsSync(join(path, modelFileName)));
 }
 
+export const hasWriteAheadLog = (directory: string): boolean => sizeOf(join(directory, `${raftFileName}-wal`)) > 0;
+
 /** The evidence in the databases themselves, or that which an earlier start has kept. */
-export function lostWritesOf({ directory, raft, model: { meta } }: Held): string | undefined {
+export function lostWritesOf(
+  { directory, raft, model: { meta } }: Held,
+  hadLog = hasWriteAheadLog(directory),
+): string | undefined {
   if (raft.identity === null) return undefined;
-  if (new WriteMark(directory).isAheadOf(raft.writeCount ?? 0))
+  const mark = new WriteMark(directory);
+  if (mark.isMissing && raft.writeCount !== undefined && !hadLog)
+    return 'Only the .db files were copied, so the latest writes are missing unless the controller had been stopped cleanly.';
+  if (mark.isAheadOf(raft.writeCount ?? 0))
     return 'raft.db lacks writes that it once had: it is an older copy, or raft.db-wal is damaged or missing.';
   const { synced, lostWrites } = raft.notes ?? {};
   const isBehind =

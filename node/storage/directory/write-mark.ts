@@ -47,6 +47,10 @@ export class WriteMark {
     return (this.#named ?? 0) > count;
   }
 
+  get isMissing(): boolean {
+    return this.#named === undefined;
+  }
+
   /** Ensures that exactly one mark file exists, and returns the mark to store next. */
   open(stored: StoredMark | undefined, hasBirthTimes: boolean): StoredMark {
     if (this.#named === undefined) {

@@ -36,7 +36,12 @@ function isAlone({ raft, model }: Stores): boolean {
 }
 
 /** Keeps the evidence of a loss that no other voter can repair. Call it before the start stores a new write mark. */
-export function noteLostWrites(directory: string, raft: SqliteRaftStore, model: Stores['model']): void {
+export function noteLostWrites(
+  directory: string,
+  raft: SqliteRaftStore,
+  model: Stores['model'],
+  hadLog: boolean,
+): void {
   const meta = model.meta();
   if (meta === undefined || !isAlone({ raft, model })) return;
   const facts = {
@@ -48,7 +53,7 @@ export function noteLostWrites(directory: string, raft: SqliteRaftStore, model: 
   const held = { directory, raft: facts, model: { meta } };
   const newer = raft.isCopy() ? newerSnapshot(held) : undefined;
   const lostWrites =
-    newer === undefined ? lostWritesOf(held) : `The snapshot ${newer.path} has writes that the databases lack.`;
+    newer === undefined ? lostWritesOf(held, hadLog) : `The snapshot ${newer.path} has writes that the databases lack.`;
   if (lostWrites !== facts.notes.lostWrites) raft.note({ lostWrites, synced: undefined });
 }
 

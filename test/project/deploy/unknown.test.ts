@@ -2,7 +2,14 @@
 import test from 'ava';
 import { aliasFindings } from '../../../console/deploy/addresses.js';
 import { stateFinding } from '../../../console/deploy/host-state.js';
-import { addressesLeft, isCutOff, movedPlan, moveRefusal, oldHostFindings } from '../../../console/deploy/move.js';
+import {
+  addressesLeft,
+  isCutOff,
+  movedPlan,
+  moveRefusal,
+  oldHostFindings,
+  originalFindings,
+} from '../../../console/deploy/move.js';
 import { firstPlan } from '../../../console/deploy/plan.js';
 import type { Greetings } from '../../../console/deploy/sightings.js';
 import { unseenFindings } from '../../../console/operations/founders.js';
@@ -20,7 +27,9 @@ test('an old machine counts as off only if somebody could look', (t) => {
   for (const [operator, hosts, expected] of [
     [{ old: own }, [], 'fail'],
     [{ old: 'ETIMEDOUT' }, [{ old: 'EHOSTUNREACH' }, { old: own }], 'fail'],
-    [{ old: 'ETIMEDOUT' }, [{ old: 'EHOSTUNREACH' }], 'ok'],
+    [{ old: 'ETIMEDOUT' }, [{ old: 'EHOSTUNREACH' }], 'warn'],
+    [{ old: 'ETIMEDOUT' }, [{ old: 'ECONNREFUSED' }], 'ok'],
+    [{ old: 'EHOSTUNREACH', new: own }, [], 'ok'],
     [{ old: 'ECONNREFUSED', new: own }, [], 'ok'],
     [{}, [{ old: { ...own, cluster: 'other' } }], 'ok'],
     [{ old: 'ECONNREFUSED', new: 'ECONNREFUSED' }, [], 'warn'],
@@ -44,6 +53,15 @@ test('an interrupted move continues, and still checks the addresses that no othe
     t.is(moveRefusal(plan, { hosts }, answers), null);
     t.deepEqual(addressesLeft(plan, plan, answers), [{ id: 'ctrl3', address: 'c' }]);
   }
+});
+
+test('a controller that is heard, but does not run on its new host, is the original', (t) => {
+  const moved = [{ id: 'n2', address: 'new' }];
+  const heard = [{ ...statusOf('n2'), host: { name: 'old' } }];
+  t.is(outcomeOf(originalFindings(moved, heard, () => false)), 'fail');
+  t.is(outcomeOf(originalFindings(moved, heard, () => undefined)), 'warn');
+  t.is(outcomeOf(originalFindings(moved, heard, () => true)), 'ok');
+  t.is(outcomeOf(originalFindings(moved, [statusOf('n1')], () => false)), 'ok');
 });
 
 test('a moved host keeps its check of the quorum if it hears a leader, or is heard', (t) => {
@@ -95,4 +113,9 @@ test('the alarm for an old address lasts while a member runs with it', (t) => {
     watch.look([{ node: 'n1', host: { name, platform: 'systemd' } }], entries);
     t.is(raised.size, count, name);
   }
+  watch.look(
+    ['n1', 'n2'].map((node) => ({ node, host: { name: 'a', platform: 'systemd' } })),
+    [],
+  );
+  t.is(raised.size, 1, 'half of a swap');
 });

@@ -35,6 +35,8 @@ drill('cloned', {
       t.regex((await operator.run(line)).stderr, /ctrl3 still answers/, line);
     t.is((await copy.run('systemctl is-active quorate-controller')).stdout.trim(), 'inactive');
 
+    await original.succeed('systemctl stop quorate-nats');
+    await operator.sees(`${move} --ssh root --dry-run`, /ctrl3 still answers/);
     await original.succeed(`systemctl stop ${both}`);
     t.notRegex(await operator.succeed(`${move} --ssh root 2>&1`), /could not check/);
     await copy.succeed('systemctl stop quorate-controller');

@@ -1,5 +1,5 @@
 /** A controller without other voters starts on a copy of its directory, and commands read a copy on a read-only disk. */
-import { cpSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, globSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { openReadOnly, withDatabase } from '../../../node/storage/database.js';
@@ -27,14 +27,15 @@ async function killedAfterWrites(standalone: boolean) {
 for (const [standalone, missing, end] of [
   [false, [], null],
   [true, [], null],
-  [false, ['model'], null],
-  [false, ['raft', 'model'], 'restore'],
-  [false, ['raft', 'model'], 'acknowledgement'],
-  [true, ['raft', 'model'], 'acknowledgement'],
-  [true, ['model'], 'restore'],
+  [false, ['model.db-wal'], null],
+  [false, ['*-wal'], 'restore'],
+  [false, ['write-mark.*'], null],
+  [false, ['*-wal', 'write-mark.*'], 'acknowledgement'],
+  [true, ['*-wal'], 'acknowledgement'],
+  [true, ['model.db-wal'], 'restore'],
 ] as const)
   test.serial(
-    `the copy of a ${standalone ? 'standalone controller' : 'sole voter'} without the -wal of [${missing}] has ${end ? `an alarm until the ${end}` : 'no alarm'}`,
+    `the copy of a ${standalone ? 'standalone controller' : 'sole voter'} without [${missing}] has ${end ? `an alarm until the ${end}` : 'no alarm'}`,
     async (t) => {
       t.timeout(180_000);
       const { cluster, directory } = await killedAfterWrites(standalone);
@@ -42,7 +43,7 @@ for (const [standalone, missing, end] of [
       const original = `${directory}.original`;
       renameSync(directory, original);
       cpSync(original, directory, { recursive: true });
-      for (const name of missing) rmSync(join(directory, `${name}.db-wal`));
+      for (const name of globSync([...missing], { cwd: directory })) rmSync(join(directory, name));
       const quorate = (...words: string[]) =>
         callWorkflow([...words, '--nats', cluster.natsUrl, '--cluster', cluster.name]);
       const reportsLoss = async (): Promise<readonly boolean[]> => {
