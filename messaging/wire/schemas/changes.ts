@@ -67,7 +67,7 @@ export const undoPlanSchema = z.object({
   change: pastChangeSchema,
   /** Counts of the changes that the undo would make. */
   counts: z.array(changeCountSchema),
-  /** The entities that would change, up to 100. */
+  /** The entities that would change, up to 100, and as far as they fit into the message. If not even one fits, it lacks its values. */
   steps: z.array(undoStepSchema),
   /** The conflicts that prevent the undo, up to 20. */
   obstacles: z.array(undoObstacleSchema),

@@ -3,9 +3,11 @@
  * fewer if the items are large. To read a whole list, a client continues after the last item for as long as `more` is
  * set.
  */
+
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { protocolVersion } from '../../../messaging/wire/protocol.js';
 import type { ApiBatchResult, ApiResult, ApiVerb } from '../../../messaging/wire/schemas/api.js';
+import { shorterHistory, shorterUndoPlan } from './shortened.js';
 
 /**
  * A page ends with the item that reaches this size. With the largest entity as that item, it still fits NATS's default
@@ -43,7 +45,7 @@ export function encodeAnswer(verb: string, result: unknown, { node, bytesMax }: 
     // The first attempt fits nearly always, so the result is encoded only once.
     const bytes = Buffer.from(JSON.stringify({ v: protocolVersion, ok: true, node, result: fitting }));
     if (bytes.byteLength <= bytesMax) return bytes;
-    const smaller = halved(verb, fitting);
+    const smaller = shorter(verb, fitting);
     if (smaller === null)
       throw new QuorateError(
         'too-large',
@@ -52,6 +54,12 @@ export function encodeAnswer(verb: string, result: unknown, { node, bytesMax }: 
       );
     fitting = smaller;
   }
+}
+
+/** The casts are safe, because a result comes from the handler of its verb. */
+function shorter(verb: string, result: unknown): unknown {
+  if (verb === 'model.plan-undo') return shorterUndoPlan(result as ApiResult<typeof verb>);
+  return verb === 'model.history' ? shorterHistory(result as ApiResult<typeof verb>) : halved(verb, result);
 }
 
 function halved(verb: string, result: unknown): unknown {

@@ -1,8 +1,10 @@
 /** Every transfer, with the largest entities, at the smallest `max_payload` that Quorate accepts. */
+
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { connectRouter } from '../../../messaging/index.js';
 import { maxPayloadNeededBytes } from '../../../messaging/nats/needs.js';
 import { documentBytesMax } from '../../../messaging/wire/kinds/document.js';
 import { callWorkflow } from '../../support/cli.js';
@@ -11,7 +13,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
 function largeConfigs(count: number): string {
-  const tags = Object.fromEntries(Array.from({ length: 32 }, (_, at) => [`tag-${at}`, '長'.repeat(1_024)]));
+  const tags = Object.fromEntries(Array.from({ length: 64 }, (_, at) => [`tag-${at}`, '長'.repeat(1_024)]));
   const config = (at: number) => {
     const data = {
       text: randomBytes(documentBytesMax)
@@ -22,7 +24,7 @@ function largeConfigs(count: number): string {
       kind: 'config',
       id: `c${at}`,
       name: `c${at}`,
-      tags: at < 2 ? tags : {},
+      tags: at === 23 ? tags : {},
       spec: { type: 'large', data },
     };
   };
@@ -53,12 +55,29 @@ test('writes, lists, history, undo, joins, snapshots, restores and routers work 
   };
   await apply(24);
   await quorate('model create router --id r1 --name r1 --set configs=["c0"]');
-  await cluster.startRouter('r1');
+  const router = await connectRouter({
+    id: 'r1',
+    cluster: cluster.name,
+    servers: [cluster.natsUrl],
+    dataDirectory: temporaryDirectory('r1'),
+  });
+  t.teardown(() => router.close());
+  router.onConfig('large', { apply: () => {} });
   await apply(24);
-  for (const line of ['model history', 'model list config', 'export --file all.json', 'snapshot save saved'])
+  for (const line of [
+    'model history',
+    'model history config c23',
+    'model list config',
+    'export --file all.json',
+    'snapshot save saved',
+  ])
     await quorate(line);
-  await quorate(`model undo ${/r\d+@\d+/.exec(await quorate('model history'))} --yes`);
-  await apply(4, ' --stages 100% --bake 1s');
+  const undo = async () => quorate(`model undo ${/r\d+@\d+/.exec(await quorate('model history'))} --yes`);
+  await undo();
+  await apply(7, ' --stages 100% --bake 1s');
+  await undo();
+  await quorate('model update config c23 --set data={}');
+  await undo();
   await cluster.startBlank('n3');
   await cluster.join('n3');
   await quorate(`restore ./saved --yes --i-understand ${cluster.name}`);
