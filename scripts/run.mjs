@@ -12,6 +12,7 @@ const programs = {
     sites: { file: 'dist/test/bench/sites/main.js', tool: 'etcd' },
     servers: { file: 'dist/test/bench/servers/cpu.js', tool: 'etcd' },
     reconnect: { file: 'dist/test/bench/servers/reconnect.js' },
+    routes: { file: 'dist/test/bench/routes.js', tool: 'nats-server-newest' },
     idle: { file: 'dist/test/bench/idle.js' },
     link: { file: 'dist/test/bench/link/main.js' },
     limits: { file: 'dist/test/bench/limits.js' },

@@ -7,19 +7,9 @@ import { hasLoopbackHosts } from '../../support/operator-mode.js';
 import { eventually } from '../../support/wait.js';
 import { enrol } from '../../system/security/operator-world.js';
 import { startKeyedMesh } from './keyed-mesh.js';
+import { loseRoutes, type Mesh, routeLosses, shareServices } from './route-losses.js';
 
-type Mesh = Awaited<ReturnType<typeof startKeyedMesh>>;
 const timeoutMs = 150_000;
-
-/** The first server is that of the leader. */
-const rows: readonly (readonly [title: string, lost: readonly string[], fault?: 'stall'])[] = [
-  ["the leader's server to one other", ['1-3']],
-  ["both of a follower's server", ['1-3', '2-3']],
-  ["both of the leader's server", ['1-2', '1-3']],
-  ["between the followers' servers", ['2-3']],
-  ['all', ['1-2', '1-3', '2-3']],
-  ["both of the leader's server, which drop bytes", ['1-2', '1-3'], 'stall'],
-];
 
 async function checkStatus(t: ExecutionContext, mesh: Mesh, lost: readonly string[]): Promise<void> {
   const hasQuorum = lost.length < 3;
@@ -67,21 +57,9 @@ for (const tool of ['nats-server-2.9', 'nats-server-newest'] as const)
     const mesh = await startKeyedMesh(findTool(tool));
     t.teardown(mesh.stop);
     await mesh.reset();
-    t.like(
-      await mesh.admin(
-        'model create policy --name all --set type=Dial --set routerRoles=["#all"] --set serviceRoles=["#all"]',
-      ),
-      { code: 0 },
-    );
-    for (const [row, [title, lost, fault]] of rows.entries()) {
-      await mesh.reset();
-      const routers: RouterClient[] = [];
-      for (const [at, url] of mesh.urls.entries())
-        for (const scope of ['whole', 'own'] as const)
-          routers.push(await mesh.startRouter(`${scope}${at}`, url, scope));
-      for (const name of lost)
-        if (fault === 'stall') mesh.routes.get(name)?.stall('both');
-        else mesh.routes.get(name)?.cut();
+    t.like(await mesh.admin(shareServices), { code: 0 });
+    for (const [row, [title, lost, fault]] of routeLosses.entries()) {
+      const routers = await loseRoutes(mesh, lost, fault);
       const lostAtMs = performance.now();
       await checkStatus(t, mesh, lost);
       if (lost.length < 3) await checkWrites(t, mesh, routers, row);
