@@ -40,10 +40,10 @@ async function runAgent(
   writeFileSync(fleet, entities.map((each) => JSON.stringify(each)).join('\n---\n'));
   writeFileSync(
     path.join(home, 'agent.yaml'),
-    JSON.stringify({ router: { apply: { site: { file, render: 'echo "$PATH"; cat' } } } }),
+    JSON.stringify({ router: { apply: { site: { file, render: 'echo "$PATH"; cat', reload: 'true' } } } }),
   );
   const controller = await start([...'node --id ctrl1 --data-dir data --bootstrap --http off'.split(' '), ...target]);
-  const patience = { timeoutMs: waitMs, intervalMs: 1_000, show: controller.logs };
+  const patience = { timeoutMs: 180_000, intervalMs: 1_000, show: controller.logs };
   await eventually(async () => (await callQuorate(['apply', '-f', fleet, '--yes', ...target])).code === 0, {
     ...patience,
     what: 'a write',
