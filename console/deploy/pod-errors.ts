@@ -26,6 +26,7 @@ export function remedyInPod(
       pod,
       false,
     );
+  if (code === 'not-writable') return 'Give the pods a new fsGroup, and Kubernetes hands their volumes to that group.';
   if (isController) return forPod(remedy, pod, false);
   if (code === 'data-dir-locked')
     return 'The controller of this pod keeps running. `quorate status` on your own machine names the steps for pods.';

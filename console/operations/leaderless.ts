@@ -176,7 +176,7 @@ export function chooseSurvivor(view: RecoveryView, wanted: string | undefined): 
   if (view.survivors.length === 0) {
     throw new QuorateError('no-responders', 'no member of the cluster is reachable', {
       remedy:
-        'Start a controller that survived and try again, or recover its data directory on its machine: `quorate recover --data-dir DIR`.',
+        'Start a controller that survived and try again, or recover its data directory on its machine: `quorate recover --data-dir DIR`. In Kubernetes, see "Repair a pod" in docs/guides/deployment.md.',
     });
   }
   const node = wanted ?? view.recommended;

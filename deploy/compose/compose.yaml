@@ -52,8 +52,8 @@ services:
     image: quorate
     pull_policy: never
     profiles: [console]
+    # It has no `depends_on`, with which `run` would recreate the NATS server under podman.
     command: [console]
-    depends_on: [nats]
     # The health check of the image asks a controller.
     healthcheck: { disable: true }
     environment:

@@ -135,7 +135,8 @@ function warningsOf(stored: Plan | null, plan: Plan): readonly string[] {
     ...(size < 3 ? [`a cluster of ${plural(size, 'controller')} survives no failure; three survive one`] : []),
     ...(size > 3 && size % 2 === 0 ? [`${size} controllers survive no more failures than ${size - 1}`] : []),
     ...leaving.map(
-      (id) => `before you apply it, run \`quorate members remove ${shellOperands(id)}\`: a deleted pod keeps its vote`,
+      (id) =>
+        `before you apply it, run \`quorate members remove ${shellOperands(id)}\`, unless it is no member: a deleted pod keeps its vote`,
     ),
   ];
 }

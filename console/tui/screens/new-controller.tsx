@@ -2,6 +2,7 @@
 
 import { leaderOf, mayJoin, membersOf } from '../../../messaging/rules/health/members.js';
 import { deploymentOf } from '../../../messaging/rules/health/places.js';
+import { mayEmptyVolume } from '../../../messaging/rules/health/pod-replacement.js';
 import { emptyVolume, ifNodeIsOff, isPod, type Pod } from '../../../messaging/rules/health/pods.js';
 import { isLeftBehind, reuseRemedy } from '../../../messaging/rules/health/removed.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
@@ -51,11 +52,13 @@ function podLines(facts: Facts, pod: Pod, replaces: string | null, { width, keyO
   const text = (line: string) => textLines(line, width);
   const command = (line: string) => commandLines(line, width);
   if (leaderOf(facts) === null) return text('There is no leader, so keep all volumes. The overview says what to do.');
+  if (replaces !== null && !mayEmptyVolume(facts, replaces))
+    return text(
+      `The quorum needs ${replaces}, so keep its volume. Repair or add other voters first, as the overview says.`,
+    );
   if (replaces !== null)
     return [
-      ...text(
-        'A pod keeps its name. While the other voters are healthy, delete its volume claim, and the leader sends the data again:',
-      ),
+      ...text('A pod keeps its name. Delete its volume claim, and the leader sends the data again:'),
       ...command(emptyVolume({ ...pod, name: replaces })),
       [],
       ...text(`A pod on a dead node stays Terminating. ${ifNodeIsOff({ ...pod, name: replaces })}`),

@@ -43,6 +43,8 @@ function inMaintenance(pod: Pod, command: string): string {
   return `${exec} && ${kubectl(pod, `cp ${maintenancePod}:${file} FILE`)}`;
 }
 
+const saveOf = (id: string): string => `quorate snapshot save FILE ${shellOption('node', id)}`;
+
 const onDirectory = /(?<=`)quorate [^`]*--data-dir\s[^`]*(?=`)/g;
 
 /**
@@ -57,10 +59,22 @@ export function forPod(remedy: string, place: Place | null | undefined, isRunnin
     if (command.startsWith('quorate restore ')) return 'quorate bootstrap --recover-from FILE';
     // A reset keeps a backup, and so must this.
     if (isRunning && command.startsWith('quorate reset '))
-      return `quorate snapshot save FILE ${shellOption('node', place.name)} && ${emptyVolume(place)}`;
+      return remedy.includes(saveOf(place.name))
+        ? emptyVolume(place)
+        : `${saveOf(place.name)} && ${emptyVolume(place)}`;
     needsMaintenance = true;
     return inMaintenance(place, command);
   });
   if (!needsMaintenance) return rewritten;
-  return `${rewritten} First start the pod ${maintenancePod} on the volume of ${place.name}: \`${startMaintenance(place)}\`. Delete it afterwards: \`${kubectl(place, `delete pod ${maintenancePod}`)}\`.`;
+  const firstUse = rewritten.indexOf(`exec -it ${maintenancePod}`);
+  const sentenceAt = /^.*\. /s.exec(rewritten.slice(0, firstUse))?.[0].length ?? 0;
+  const start = `The next commands need a maintenance pod on the volume of ${place.name}: \`${startMaintenance(place)}\`.`;
+  return `${rewritten.slice(0, sentenceAt)}${start} ${rewritten.slice(sentenceAt)} Delete the maintenance pod afterwards: \`${kubectl(place, `delete pod ${maintenancePod}`)}\`.`;
+}
+
+/** Unless an alarm says to save the model of its own controller, only the operator knows which pod is meant. */
+export function alarmRemedy(remedy: string, host: Place | undefined): string {
+  return isPod(host)
+    ? forPod(remedy, remedy.includes(saveOf(host.name)) ? host : { ...host, name: 'POD' }, true)
+    : remedy;
 }

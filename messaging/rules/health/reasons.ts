@@ -15,7 +15,7 @@ import type { Level } from './level.js';
 import { contactMsMax, lagEntriesMax, silentAfterMs, staleAfterMs } from './limits.js';
 import { ageOf, type ClusterFacts, claimants, isFresh, type Leader, lagOf, type MemberRow } from './members.js';
 import { placeOf } from './places.js';
-import { forPod, isPod, planAgain, rejoinAdvice } from './pods.js';
+import { alarmRemedy, isPod, planAgain, rejoinAdvice } from './pods.js';
 import { type Reason, statementOf } from './reason.js';
 import { howTo } from './remedies.js';
 import { isLeftBehind, leftBehindRemedy } from './removed.js';
@@ -347,8 +347,7 @@ export function alarmReasons(facts: ClusterFacts): readonly Reason[] {
             code: alarm.code,
             level: alarm.severity === 'error' ? 'bad' : 'warn',
             sentence: `${record.status.node}: ${alarm.message}`,
-            // The alarm may be about another controller, whose volume only the operator can choose.
-            remedy: forPod(alarm.remedy, record.status.host && { ...record.status.host, name: 'POD' }, true),
+            remedy: alarmRemedy(alarm.remedy, record.status.host),
             node: record.status.node,
             since: alarm.since,
           }),

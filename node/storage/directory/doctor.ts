@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { reuseRemedy } from '../../../messaging/rules/health/removed.js';
 import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
 import { shellOperands, shellOption, shellWord } from '../../../messaging/util/shell-word.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { plural } from '../../../messaging/util/words.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../messaging/wire/position.js';
@@ -354,7 +355,8 @@ function leavingAsItWas<Result>(directory: string, work: () => Result): Result {
       if (index === undefined) rmSync(shared, { force: true });
       else if (existsSync(shared) && !readFileSync(shared).equals(index.bytes)) {
         writeFileSync(shared, index.bytes);
-        utimesSync(shared, index.changedAt, index.changedAt);
+        // Only the owner of a file may set its time.
+        tryOr(() => utimesSync(shared, index.changedAt, index.changedAt), undefined);
       }
       if (!hadLog && sizeOf(`${path}-wal`) === 0) rmSync(`${path}-wal`, { force: true });
     }

@@ -3,8 +3,10 @@
  * backup, has a different creation time. The creation time does not change when a file is moved within a file system,
  * or when its volume is attached to another machine.
  */
+
 import { statSync, utimesSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { type StoredMark, WriteMark } from './write-mark.js';
 
 export interface Origin {
@@ -17,8 +19,9 @@ export interface Origin {
 export function originOf(path: string): Origin | null {
   const { atime, mtime } = statSync(path);
   // If the file system has no creation time, Node returns the change time in its place. Updating the change time reveals that
-  // case, because the two times then remain equal.
-  utimesSync(path, atime, mtime);
+  // case, because the two times then remain equal. Only the file's owner may do this, and the file of another user has been
+  // changed since its creation anyway.
+  tryOr(() => utimesSync(path, atime, mtime), undefined);
   const { ino, birthtimeNs, ctimeNs } = statSync(path, { bigint: true });
   return birthtimeNs === 0n || birthtimeNs === ctimeNs ? null : { inode: String(ino), bornAt: String(birthtimeNs) };
 }

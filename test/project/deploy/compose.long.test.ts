@@ -18,6 +18,7 @@ const serviceSchema = z.object({
   command: z.array(z.string()),
   environment: z.record(z.string(), z.string()).default({}),
   volumes: z.array(z.string()),
+  depends_on: z.unknown().optional(),
   profiles: z.array(z.string()).optional(),
 });
 type Service = z.infer<typeof serviceSchema>;
@@ -76,6 +77,7 @@ test('the commands in the header of the compose file start a cluster and open it
   }
 
   t.regex(text, /^# +docker compose .* run --rm console$/m);
+  t.is(operator.depends_on, undefined);
   t.truthy(operator.profiles, '`up` does not start the console');
   const terminal = await startTerminal(['env', ...argumentsOf(operator, project, port)]);
   t.teardown(() => terminal.kill());

@@ -3,7 +3,8 @@ import { restartWarnings } from '../../../console/deploy/flows/plan-pods.js';
 import { factsOf } from '../../../console/session/cluster-view.js';
 import { remedyFor } from '../../../messaging/rules/health/causes.js';
 import { shellCommands } from '../../../messaging/rules/health/commands.js';
-import { forPod } from '../../../messaging/rules/health/pods.js';
+import { mayEmptyVolume } from '../../../messaging/rules/health/pod-replacement.js';
+import { alarmRemedy, forPod } from '../../../messaging/rules/health/pods.js';
 import { progressOf, statusOf } from '../../ui/console/fixtures.js';
 
 const pod = { name: 'n2', platform: 'kubernetes', namespace: 'shops' } as const;
@@ -33,7 +34,18 @@ test('a command for a stopped controller becomes one for a pod, and keeps a copy
   const reset = 'Run `quorate reset --data-dir DIR`.';
   t.is(forPod(reset, { name: 'a', platform: 'systemd' }, true), reset);
   t.regex(forPod(reset, pod, true), /`quorate snapshot save FILE --node n2 && kubectl .* delete pvc/);
+  t.regex(alarmRemedy(`Run \`quorate snapshot save FILE --node n2\`. ${reset}`, pod), /Run `kubectl .* pod\/n2`/);
   const rewritten = forPod(reset, pod, false);
-  t.regex(rewritten, /quorate-maintenance -- quorate reset --data-dir \/var\/lib\/quorate`.*s\/@pod\/n2\//);
+  t.regex(rewritten, /s\/@pod\/n2\/.*quorate-maintenance -- quorate reset --data-dir \/var\/lib\/quorate`/);
   t.is(forPod(rewritten, pod, true), rewritten);
+});
+
+test('the console offers to replace only a pod that the quorum does not need', (t) => {
+  const progress = [progressOf('n1'), progressOf('n2'), progressOf('n3', { active: false })];
+  const degraded = factsOf([statusOf('n1', { raft: { progress } }), statusOf('n2')], 'demo');
+  t.deepEqual(
+    ['n1', 'n2', 'n3'].map((id) => mayEmptyVolume(degraded, id)),
+    [false, false, true],
+  );
+  t.false(mayEmptyVolume(factsOf([statusOf('n2')], 'demo'), 'n3'));
 });
