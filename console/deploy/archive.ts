@@ -89,7 +89,7 @@ export interface Platform {
 export const platformScript = `echo "quorate-machine $(uname -m)"
 echo "quorate-library $(getconf GNU_LIBC_VERSION 2>/dev/null || ldd --version 2>&1 | grep -o ^musl)"
 for each in tar gzip sha256sum flock timeout mktemp; do command -v $each >/dev/null || echo "quorate-unpacks-with $each"; done
-[ -z "$(ls -A ${archiveFolder} 2>/dev/null)" ] || echo quorate-folder-taken`;
+[ -z "$(ls -A ${archiveFolder} 2>/dev/null)" ] && [ ! -L ${archiveFolder} ] && ! mountpoint -q ${archiveFolder} || echo quorate-folder-taken`;
 
 export const platformIn = (output: string): Platform => ({
   machine: /^quorate-machine (.*)/m.exec(output)?.[1] ?? '',
@@ -128,7 +128,7 @@ export function platformFinding(
   if (isFolderTaken)
     return fail(
       check,
-      `${archiveFolder} on ${address} is not empty, but holds no Quorate that runs`,
+      `${archiveFolder} on ${address} holds no Quorate that runs, but is a link, a mount point, or not empty`,
       'Move that folder away.',
     );
   if (machine !== '' && library !== '') return null;

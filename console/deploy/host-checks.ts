@@ -20,7 +20,7 @@ import type { Bundle } from './bundle.js';
 import * as at from './layout.js';
 import { hostConfigPaths } from './layout.js';
 import { oldHostFindings } from './move.js';
-import { programFindings, reachFindings, systemPrograms } from './programs.js';
+import { nodeProgram, programFindings, reachFindings, systemPrograms } from './programs.js';
 import { dataEntries } from './removal.js';
 import type { HostFile } from './services.js';
 import { greetingsAt } from './sightings.js';
@@ -38,6 +38,14 @@ export function systemFindings(): readonly Finding[] {
     ];
   if (process.getuid?.() !== 0)
     return [fail('root', 'only root can install or remove a service', 'Run it again with sudo.')];
+  if (/[$`]/.test(nodeProgram()))
+    return [
+      fail(
+        'programs',
+        `a unit cannot name ${nodeProgram()}`,
+        'Install it in a folder whose path has no dollar sign and no backtick.',
+      ),
+    ];
   return [...[process.execPath, program].flatMap(reachFindings), ...programFindings(systemPrograms)];
 }
 

@@ -27,7 +27,7 @@ export function readPackageFile(path: string): PackageFile {
   const invalid = (problem: string): QuorateError =>
     new QuorateError('invalid-config', `${path} ${problem}`, {
       remedy:
-        'Give the file quorate-VERSION.tgz, which `npm pack` writes in a checkout, or an archive of `npm run archive`.',
+        'Copy it again. In a checkout, `npm run archive` writes the archives, and `npm pack` the file quorate-VERSION.tgz.',
     });
   let bytes: Buffer | null;
   try {

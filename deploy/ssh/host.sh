@@ -166,7 +166,8 @@ unpack_package() {
   if $is_archive; then
     need tar gzip
     mkdir -p lib/node_modules/quorate
-    tar -xzf quorate.tgz --no-same-owner --strip-components=1 -C lib/node_modules/quorate
+    said=$(tar -xzf quorate.tgz --no-same-owner --strip-components=1 -C lib/node_modules/quorate 2>&1) ||
+      refuse "the archive cannot be unpacked in $staging: $(echo "$said" | tail -n 3)"
     rm quorate.tgz
     said=$(lib/node_modules/quorate/bin/quorate --version 2>&1) || refuse "${said#error: }"
     return
@@ -203,7 +204,7 @@ put_archive() {
   stage "$1"
   # The link comes first, because a host with the folder does not get this step again.
   mkdir -p /usr/local/bin
-  ln -sfn --backup=numbered "$2/bin/quorate" /usr/local/bin/quorate
+  [ "$(readlink /usr/local/bin/quorate)" = "$2/bin/quorate" ] || ln -sn --backup=numbered "$2/bin/quorate" /usr/local/bin/quorate
   sync -f /usr/local/bin
   mv -T "$PWD" "$2"
   rm -rf "$staging"
@@ -367,6 +368,9 @@ check() {
   receive "$1"
   need tar gzip sync
   [ -z "$1" ] || need find
+  if [ -n "$1" ] && mountpoint -q "$package"; then
+    refuse "$package is a mount point, which an upgrade cannot rename" 'Install Quorate in a folder below it.'
+  fi
   option=$("$(node_of "$next")" "$next/$main" deploy install --help | grep -o -m 1 -e --accept-downtime || :)
   output=$(install_with "$next" --dry-run $option) || refuse "$output"
   # Releases before 0.5.0 do not check the settings themselves.

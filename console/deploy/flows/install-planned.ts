@@ -85,6 +85,8 @@ export class Installer {
         out.note(`  ${id} runs on ${address} already, and keeps its present bundle`);
         continue;
       }
+      if (archive !== undefined && !lacksQuorate(state))
+        out.note(`  ${address} has Quorate, and does not get the archive`);
       const acceptsDowntime = host.movedAt !== undefined && (await this.#isCutOff(folder, host)) !== 'no';
       const target = { user, address, bundle: bundleFileOf(folder.store, id), acceptsDowntime };
       const installing = installThroughSsh(target, { ...this.#context, timeoutMs });

@@ -25,6 +25,7 @@ import {
 } from '../host-checks.js';
 import * as at from '../layout.js';
 import { hostConfigPaths } from '../layout.js';
+import { programChangeFindings } from '../program-change.js';
 import { findNatsProgram } from '../programs.js';
 import { type Aside, asideOf, deletions, movesAside, unitRemovals } from '../removal.js';
 import { controllerConfig, controllerService, natsService } from '../services.js';
@@ -60,7 +61,7 @@ export async function installBundle(context: HostContext, given: InstallOptions)
     ...(await portFindings(bundle)),
   ]);
   report.require([...certificateFindings(bundle, Date.now()), ...natsConfigFindings(bundle, natsProgram ?? '')]);
-  report.require([...settingsFindings(bundle, given), ...(await moveFindings(bundle))]);
+  report.require([...settingsFindings(bundle, given), ...programChangeFindings(), ...(await moveFindings(bundle))]);
   const nats = natsService(bundle, natsProgram ?? '');
   // Write the installation record first, so that a rerun recognises an interrupted installation as its own.
   const first = { ...nats, files: [recordOf(bundle), ...nats.files] };

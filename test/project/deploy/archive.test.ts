@@ -1,6 +1,8 @@
 /** Which file fits which host. */
+
 import test from 'ava';
 import { platformFinding, upgradeRefusal } from '../../../console/deploy/archive.js';
+import { copyFindings } from '../../../console/deploy/program-change.js';
 
 const ofNpm = { version: '1' };
 const archiveOf = (architecture: string) => ({ ...ofNpm, archive: { architecture, protocol: { min: 1, max: 1 } } });
@@ -36,4 +38,21 @@ test('an archive is put only on a host that can run it', (t) => {
     [{ isFolderTaken: true }, 'fail'],
   ] as const)
     t.is(platformFinding('a', { ...debian, ...other }, archiveOf('x64'))?.outcome, expected, JSON.stringify(other));
+});
+
+test('an installation from another copy names both versions, and is refused only during an upgrade', (t) => {
+  const [used, older, npm] = [
+    { folder: '/opt/a', version: '2' },
+    { folder: '/opt/b', version: '1' },
+    { folder: undefined },
+  ];
+  t.regex(copyFindings(used, older, false)[0]?.sentence ?? '', /runs 2 from \/opt\/a.* to 1 from \/opt\/b/);
+  for (const [from, to, isPending, expected] of [
+    [npm, npm, true, undefined],
+    [used, used, true, undefined],
+    [used, { folder: '/opt/.quorate-staged/1/quorate' }, true, undefined],
+    [npm, used, false, 'warn'],
+    [used, older, true, 'fail'],
+  ] as const)
+    t.is(copyFindings(from, to, isPending)[0]?.outcome, expected);
 });

@@ -1,0 +1,53 @@
+/** A host can hold several unpacked archives, and an installation makes the controller run the one that performs it. */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fail, warn } from '../../messaging/rules/operations/finding.js';
+import { shellWord } from '../../messaging/util/shell-word.js';
+import { tryOr } from '../../messaging/util/try-or.js';
+import { softwareVersion } from '../../messaging/version.js';
+import type { Finding } from '../../messaging/wire/schemas/operations.js';
+import { units, upgradePendingFile } from './layout.js';
+import { unitState } from './system.js';
+
+interface Copy {
+  /** Undefined for the npm package. */
+  readonly folder: string | undefined;
+  readonly version?: string | undefined;
+}
+
+/** A rollback would restore the kept package into the wrong folder. This function is pure. */
+export function copyFindings(used: Copy, own: Copy, isUpgradePending: boolean): readonly Finding[] {
+  // An upgrade runs the checks from its staging folder.
+  if (used.folder === own.folder || own.folder?.includes('/.quorate-staged/')) return [];
+  const named = ({ folder = 'the npm package', version }: Copy): string =>
+    version ? `${version} from ${folder}` : folder;
+  const sentence = `the controller runs ${named(used)}, and this command changes it to ${named(own)}`;
+  const command =
+    used.folder === undefined ? 'the command of that package' : `\`${shellWord(`${used.folder}/bin/quorate`)}\``;
+  const keep = `To keep it, install the bundle with ${command}.`;
+  return isUpgradePending
+    ? [
+        fail(
+          'programs',
+          `${sentence}, but an upgrade is not final`,
+          `${keep} Otherwise finalize the upgrade, or roll it back.`,
+        ),
+      ]
+    : [warn('programs', sentence, keep)];
+}
+
+const folderOf = (node: string): string | undefined => /^(.*)\/runtime\/node$/.exec(node)?.[1];
+
+export function programChangeFindings(): readonly Finding[] {
+  const { program } = unitState(units.controller);
+  if (program === '') return [];
+  const folder = folderOf(program);
+  const version =
+    folder && tryOr(() => String(JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).version), undefined);
+  return copyFindings(
+    { folder, version },
+    { folder: folderOf(process.execPath), version: softwareVersion },
+    existsSync(upgradePendingFile),
+  );
+}
