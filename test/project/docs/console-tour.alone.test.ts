@@ -23,7 +23,10 @@ async function startDemo(t: ExecutionContext, words: readonly string[]): Promise
 
 test('the tour has all the main workflows, and the tests that the README names exist', (t) => {
   const typed = parts.flatMap(({ rows }) => rows.flatMap(({ keys }) => keys[0]?.split(' ')[0] ?? []));
-  t.deepEqual([...new Set(typed)], [':kill', ':remove', ':join', ':restore', 'q', ':recover', ':adopt', ':migrate']);
+  t.deepEqual(
+    [...new Set(typed)],
+    [':kill', ':remove', ':join', ':restore', 'q', ':recover', ':adopt', ':reset', ':migrate'],
+  );
   const named = codeIn(readme).filter((code) => code.endsWith('.test.ts'));
   t.true(named.length >= 5);
   for (const file of named) t.true(existsSync(path.join(checkoutRoot, 'test/system', file)), file);

@@ -106,7 +106,7 @@ test('an operation of an unknown workflow is listed with the known ones, and can
   t.regex(list, /join n4 as voter .*● done/u);
   const text = frameOf(stateAfter(state, ...keys('/', 'r', 'e', 'b', 'enter', 'enter')));
   t.regex(text, /○ unsure +Zones are odd/u);
-  t.regex(text, /Checks +passed, 1 not understood/u);
+  t.regex(text, /Checks +1 not understood by this version, 0 passed/u);
   t.regex(text, /○ paused/u);
   t.regex(text, /resumed by olga .*: sideways/u);
 });
