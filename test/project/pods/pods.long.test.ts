@@ -131,14 +131,6 @@ step('a smaller plan revokes a key, and a scaled StatefulSet leads to a larger p
   await operator.obey(rotation, /--drop-old/, named('quorate-0'));
 });
 
-step('the controllers run as another user on the same volumes', async () => {
-  const securityContext = { runAsUser: 2_000, runAsGroup: 2_000, fsGroup: 2_000 };
-  await operator.succeed(
-    `${operator.kubectl} patch statefulset quorate --patch '${JSON.stringify({ spec: { template: { spec: { securityContext } } } })}'`,
-  );
-  await operator.succeed(`${operator.kubectl} rollout status statefulset quorate`);
-});
-
 step('a snapshot is restored', async (t) => {
   await operator.succeed('quorate snapshot save night && quorate model create service --name later');
   await operator.succeed(`quorate restore ./night ${named('lab').confirm}`);
@@ -173,4 +165,13 @@ step('after the loss of all volumes, what a maintenance pod has saved comes back
   await operator.sees('quorate status', /3 of 3 voters/);
   await operator.obeyStatus(/quorate restore FILE/, { FILE: 'volume.snapshot', ...named('lab') });
   t.true((await services()).includes('after-the-backup'));
+});
+
+// This comes last, because the maintenance pod keeps the user of the plan.
+step('the controllers run as another user on the same volumes', async () => {
+  const securityContext = { runAsUser: 2_000, runAsGroup: 2_000, fsGroup: 2_000 };
+  await operator.succeed(
+    `${operator.kubectl} patch statefulset quorate --patch '${JSON.stringify({ spec: { template: { spec: { securityContext } } } })}'`,
+  );
+  await operator.succeed(`${operator.kubectl} rollout status statefulset quorate`);
 });
