@@ -9,7 +9,7 @@ import { QuorateError } from '../../../messaging/wire/errors.js';
 import { leafServerName } from '../../../messaging/wire/schemas/hosts.js';
 import { type Access, commonOptions, withControllers } from '../access.js';
 import { serversOf } from '../deployment.js';
-import { awayAttemptsMin, leafLabel, type ServerEffect } from '../effect.js';
+import { awayAttemptsMin, leafLabel, type ServerEffect, serversIn } from '../effect.js';
 import { plainHost } from '../host.js';
 import { isPortForward, kubernetesPlanOf } from '../kubernetes-access.js';
 import { leafOf } from './leaf.js';
@@ -36,9 +36,21 @@ const controllerTrialApartMs = 250;
 
 export async function testServers(pushed: Pushed): Promise<readonly ServerEffect[]> {
   const ofLeaves = Promise.all(pushed.leaves.map((leaf) => testLeaf(pushed, leaf)));
+  const { access, resolvers } = pushed;
+  // A refused login resets its connection, which can end a port-forward. A controller tests that server instead.
+  const forwards = access.servers.filter((server) => isPortForward(access, server));
+  const direct = access.servers.filter((server) => !forwards.includes(server));
+  const effects = await testCluster(pushed, direct);
+  // If no controller has done so, the port-forwards are worth the risk only if they complete the test.
+  const forwarded = forwards.map((server) => resolvers.connections.get(server)?.info?.server_name);
+  const untested = access.acceptsUntested === true ? [] : serversIn({ servers: effects }, 'untested');
+  const needsForwards = untested.length > 0 && untested.every((name) => forwarded.includes(name));
+  return [...(needsForwards ? await testCluster(pushed, access.servers) : effects), ...(await ofLeaves)];
+}
+
+/** Tests the servers at the addresses in `direct` from this machine, and asks a controller to test the others. */
+async function testCluster(pushed: Pushed, direct: readonly string[]): Promise<readonly ServerEffect[]> {
   const { access } = pushed;
-  // A refused login resets its connection, which ends a port-forward. A controller tests that server instead.
-  const direct = access.servers.filter((server) => !isPortForward(access, server));
   const all = await Promise.all(direct.map((server) => testServer(pushed, server)));
   // In Kubernetes, every address leads to one of the pods, so a silent one is no further server.
   const tested = kubernetesPlanOf(access) === null ? all : all.filter(({ effect }) => effect.state !== 'away');
@@ -46,7 +58,7 @@ export async function testServers(pushed: Pushed): Promise<readonly ServerEffect
   const names = tested.map(({ name }) => name);
   const distinct = tested.filter(({ name }, at) => names.indexOf(name) === at).map(({ effect }) => effect);
   const addresses = distinct.map(({ server }) => server);
-  return [...distinct, ...(await testOthers(pushed, { addresses, names })), ...(await ofLeaves)];
+  return [...distinct, ...(await testOthers(pushed, { addresses, names }))];
 }
 
 /** Tests the server at one address, and returns its name. Behind a load balancer, each test may reach another server. */

@@ -210,10 +210,20 @@ async function runPod(machine: Machine, { name, namespace, program, spec }: Pod)
   );
 }
 
+/** Forwards a loopback port of one machine to the NATS server of another, and returns the URL of that port. */
+async function forward(from: Machine, port: number, to: Machine): Promise<string> {
+  const relay = `(client) => stream.pipeline(client, net.connect(4222, "${to.address}"), client, () => {})`;
+  const started = await from.start(
+    `node -e 'net.createServer(${relay}).listen(${port}, "127.0.0.1", () => console.log("listening"))'`,
+  );
+  await started.waitForLog(/listening/);
+  return `tls://127.0.0.1:${port}`;
+}
+
 const refused = machinesRefused('none');
 
 (refused === null ? test.serial : test.serial.skip)(
-  `the pods become ready, and form a healthy cluster${refused === null ? '' : ` (${refused})`}`,
+  `the pods become ready, form a healthy cluster, and revoke a key while no controller runs${refused === null ? '' : ` (${refused})`}`,
   async (t) => {
     t.timeout(400_000);
     const machines = await Machines.create();
@@ -245,6 +255,19 @@ const refused = machinesRefused('none');
       timeoutMs: 60_000,
       intervalMs: 1_000,
     });
-    t.pass();
+
+    const quorate = (line: string) => shell(`nsenter ${anyServer.network.join(' ')} quorate ${line}`);
+    t.like(await quorate('auth add operator leaver'), { code: 0 });
+    const forwards: string[] = [];
+    for (const { pod, machine } of running) {
+      if (pod.program === 'quorate') await machine.powerOff();
+      else forwards.push(await forward(anyServer, 5_000 + forwards.length, machine));
+    }
+    const throughOne = await quorate('auth revoke operator leaver --yes');
+    t.is(throughOne.code, 1);
+    t.regex(throughOne.stdout, /--accept-untested/);
+    const throughAll = await quorate(`auth revoke operator leaver --yes --nats ${forwards.join()}`);
+    t.is(throughAll.code, 0, throughAll.stderr);
+    t.regex(throughAll.stdout, /tested on 3 servers/);
   },
 );
