@@ -37,13 +37,18 @@ export function changeText(change: PastChange): string {
   return `${change.overridesPolicy === true ? '[policy overridden] ' : ''}${effectText(change)}`;
 }
 
+/** Says why a change lacks the previous version of its entity, as the end of a sentence about that version. */
+export function whyNoBefore({ tooLarge }: PastChange): string {
+  return tooLarge === true ? 'does not fit into one NATS message with the new one' : 'is not kept';
+}
+
 function effectText(change: PastChange): string {
   const { counts, type, entity } = change;
   if (totalOf(counts) > 1) return countsText(counts);
   const fields = type === 'updated' ? fieldsOf(change) : [];
   const what = `${type} ${entity.kind} ${entity.name}`;
   if (change.trimmed === true) return `${what}: its values are not kept`;
-  if (fields === null) return `${what}: its previous version is not kept`;
+  if (fields === null) return `${what}: its previous version ${whyNoBefore(change)}`;
   // The last stage of a rollout moves the staged data to `data`, which would show the same change twice.
   const hasData = fields.some(({ field }) => /^(spec\.)?data\b/.test(field));
   const staged = hasData ? null : stagedText(change);

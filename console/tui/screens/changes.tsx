@@ -12,6 +12,7 @@ import {
   undoPartsText,
   undoVerbs,
   undoWarnings,
+  whyNoBefore,
 } from '../../presentation/past-changes.js';
 import { glyphs } from '../../presentation/tones.js';
 import { mayOverwrite, mayTypeUndo, undoConfirmation } from '../state/actions/undo.js';
@@ -42,11 +43,14 @@ export function pastChangeLines(viewport: Viewport, change: PastChange): readonl
   ];
   const isOne = totalOf(change.counts) === 1;
   const fields = fieldsOf(change);
-  const gone = change.trimmed === true ? 'The values of this change are' : 'The previous version of the entity is';
+  const gone =
+    change.trimmed === true
+      ? 'The values of this change are not kept.'
+      : `The previous version of the entity ${whyNoBefore(change)}.`;
   const details: readonly Spans[] = !isOne
     ? sentenceLines(' ', `The last of them is the ${entity.kind} ${entity.name}.`, width, 'dim')
     : fields === null
-      ? sentenceLines(glyphs.warn, `${gone} not kept.`, width, 'warn')
+      ? sentenceLines(glyphs.warn, gone, width, 'warn')
       : fields.flatMap((field) => changeOfField(field, width));
   return [
     headingSpans({ title: formatPosition(position), info: [{ text: changeTitle(change) }], width }),

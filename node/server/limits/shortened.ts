@@ -4,12 +4,15 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
-import type { Content } from '../../../messaging/wire/schemas/changes.js';
+import type { Content, PastChange } from '../../../messaging/wire/schemas/changes.js';
 
 type UndoPlan = ApiResult<'model.plan-undo'>;
 type History = ApiResult<'model.history'>;
 
 const withoutValues = <T extends Content>(content: T): T => ({ ...content, tags: {}, spec: {} });
+
+const withoutBefore = (change: PastChange): PastChange =>
+  change.before ? { ...change, before: undefined, tooLarge: true } : change;
 
 /** The writes go last, because a rollout policy may need them. The counts still cover every step. */
 export function shorterUndoPlan(plan: UndoPlan): UndoPlan | null {
@@ -23,7 +26,7 @@ export function shorterUndoPlan(plan: UndoPlan): UndoPlan | null {
   if (obstacles.some(({ later }) => later?.before))
     return {
       ...plan,
-      obstacles: obstacles.map((each) => ({ ...each, later: each.later && { ...each.later, before: undefined } })),
+      obstacles: obstacles.map((each) => ({ ...each, later: each.later && withoutBefore(each.later) })),
     };
   // One step stays, because clients take a plan without steps for one that changes nothing.
   const named = steps.map((step) => ({
@@ -37,6 +40,6 @@ export function shorterUndoPlan(plan: UndoPlan): UndoPlan | null {
 
 /** A page is too large only if it has a single change. */
 export function shorterHistory(page: History): History | null {
-  const changes = page.changes.map((change) => ({ ...change, before: undefined }));
+  const changes = page.changes.map(withoutBefore);
   return page.changes.length === 1 && page.changes[0]?.before ? { ...page, changes } : null;
 }

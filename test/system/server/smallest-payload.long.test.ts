@@ -41,11 +41,10 @@ test('writes, lists, history, undo, joins, snapshots, restores and routers work 
   const cluster = await startCluster({ controllers: 2, natsConfig: `max_payload: ${maxPayloadNeededBytes}` });
   t.teardown(() => cluster.end());
   const cwd = temporaryDirectory('payload');
+  const call = (line: string) =>
+    callWorkflow([...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name], { cwd });
   const quorate = async (line: string): Promise<string> => {
-    const { code, stdout, stderr } = await callWorkflow(
-      [...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name],
-      { cwd },
-    );
+    const { code, stdout, stderr } = await call(line);
     t.is(code, 0, `${line}: ${stderr}`);
     return stdout;
   };
@@ -90,4 +89,11 @@ test('writes, lists, history, undo, joins, snapshots, restores and routers work 
   await cluster.agrees();
   for (const id of ['n1', 'n2', 'n3'])
     t.notRegex(cluster.node(id).process?.logs() ?? '', /max_payload|not-sent|too-large/);
+
+  await apply(24);
+  const diff = () => call('model diff config c23');
+  t.regex((await diff()).stderr.replaceAll(/\s+/g, ' '), /does not fit into one NATS message.*Raise `?max_payload/);
+  cluster.nats.reload('max_payload: 1048576');
+  await cluster.nats.restart();
+  await eventually(async () => (await diff()).code === 0, { what: 'the remedy to work', timeoutMs: 60_000 });
 });

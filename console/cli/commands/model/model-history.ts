@@ -9,7 +9,7 @@ import { undoChange } from '../../../model/undo.js';
 import { changeColumns } from '../../../presentation/columns/changes.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { formatTime } from '../../../presentation/format.js';
-import { fieldsOf, valueText } from '../../../presentation/past-changes.js';
+import { fieldsOf, valueText, whyNoBefore } from '../../../presentation/past-changes.js';
 import { withSession } from '../../../session/session.js';
 import { type CommandContext, usageError } from '../../../terminal/context.js';
 import { type Column, printedColumns, tableLines } from '../../../terminal/table.js';
@@ -104,10 +104,17 @@ export const modelDiffCommand = defineSessionCommand({
         `The history keeps only the newest large values. See the present ones: \`quorate model get ${kind} ${shellOperands(ref)}\`.`,
       );
     const fields = fieldsOf(found);
+    const missing = `the version of the ${kind} ${ref} before ${formatPosition(found.position)} ${whyNoBefore(found)}`;
+    if (found.tooLarge === true)
+      throw new QuorateError(
+        'too-large',
+        missing,
+        'Raise `max_payload` of the NATS servers to 1 MiB, its default, and restart them one at a time.',
+      );
     if (fields === null)
       throw new QuorateError(
         'not-found',
-        `the version of the ${kind} ${ref} before ${formatPosition(found.position)} is not kept`,
+        missing,
         `See the entity after the change: \`quorate model history ${kind} ${shellOperands(ref, ' --json')}\`.`,
       );
     if (out.json) return out.printJson({ change: found, fields });
