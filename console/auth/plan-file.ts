@@ -70,7 +70,7 @@ export const manifestsFileOf = (store: AuthStore): string => join(store.director
 export const outsideHostsOf = ({ externalHosts }: KubernetesPlan): string[] =>
   externalHosts.length > 0 ? externalHosts : ['127.0.0.1'];
 
-export const applyCommand = (store: AuthStore): string => `kubectl apply -f ${shellWord(manifestsFileOf(store))}`;
+export const kubectlApply = (manifests: string): string => `kubectl apply -f ${shellWord(manifests)}`;
 
 /** Reads the plan, or returns null if the folder has none. @throws QuorateError `invalid-config` */
 export function readPlan(store: AuthStore): Plan | null {
@@ -119,7 +119,7 @@ export function readHostsPlan(store: AuthStore): HostsPlan {
     });
   const again = (option = ''): string => `\`quorate deploy plan${option}${folderFlags(store).dir}\``;
   throw new QuorateError('invalid-config', `${store.directory} holds a plan for Kubernetes, which has no hosts`, {
-    remedy: `To upgrade or go back, run ${again(' --image IMAGE')}. To add or remove controllers, run ${again(' --replicas N')}. To renew the certificate, run ${again()}. Then: \`${applyCommand(store)}\`.`,
+    remedy: `To upgrade or go back, run ${again(' --image IMAGE')}. To add or remove controllers, run ${again(' --replicas N')}. To renew the certificate, run ${again()}. Then: \`${kubectlApply(manifestsFileOf(store))}\`.`,
   });
 }
 

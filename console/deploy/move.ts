@@ -4,10 +4,9 @@ import { fail, warn } from '../../messaging/rules/operations/finding.js';
 import { shellOption, shellWord } from '../../messaging/util/shell-word.js';
 import { inOrder, plural } from '../../messaging/util/words.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
-import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { FolderError } from '../auth/folder-flags.js';
 import { type HostsPlan, type PlannedHost, stayingHosts } from '../auth/plan-file.js';
-import { type Answers, type Sightings, servesAt } from './sightings.js';
+import { type Answers, type Heard, type Sightings, servesAt } from './sightings.js';
 
 export interface Move {
   /** The addresses of all hosts, in the order of the plan. */
@@ -69,8 +68,6 @@ export function addressesLeft(before: HostsPlan, after: HostsPlan, installedFor:
     );
   });
 }
-
-type Heard = readonly NodeStatus[] | 'unknown';
 
 /**
  * A controller runs on without the NATS server of its host. If it is heard with its old address, it is either the

@@ -2,7 +2,11 @@
 
 import * as z from 'zod';
 import { probeServer } from '../../messaging/nats/server-probe.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { serversOf } from '../auth/deployment.js';
+
+/** The statuses of the controllers, or `unknown` if NATS could not be asked. */
+export type Heard = readonly NodeStatus[] | 'unknown';
 
 /** The greeting of a NATS server, or the code of the error that came instead. */
 export const greetingSchema = z.object({ cluster: z.string().default(''), server_name: z.string() }).or(z.string());

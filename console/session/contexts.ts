@@ -140,6 +140,7 @@ export function changeContexts<Changed extends Contexts>(
 
 /** The content of the file, with what newer versions have written into it. */
 function withUnknownKeys({ current, byName }: Contexts, path: string): object {
+  // `readContexts` reads every value as text. The values of unknown keys must keep their types.
   const stored = tryOr(() => readFile(path, false), null) ?? readFile(path);
   const contexts = Object.entries(byName).map(([name, { problem, ...known }]) => {
     const unknown = Object.entries(problem === undefined ? {} : (stored.contexts[name] ?? {})).filter(

@@ -20,7 +20,7 @@ import type { Who } from '../key-manager.js';
 import { type OpenKeys, operatorMode } from '../keys.js';
 import { kubernetesPlanOf } from '../kubernetes-access.js';
 import { modeOf } from '../mode.js';
-import { applyCommand } from '../plan-file.js';
+import { kubectlApply, manifestsFileOf } from '../plan-file.js';
 import {
   type KeyPlan,
   operationLines,
@@ -113,7 +113,7 @@ function report(out: Output, access: Access, given: RotateSettings, applied: Rec
 /** Null unless the controllers run in Kubernetes. */
 function deliveryToPod(access: Access): string | null {
   if (kubernetesPlanOf(access) === null) return null;
-  return `Run \`quorate deploy plan${flagsOf(access).dir}\` and \`${applyCommand(access.store)}\`. Give the pod two minutes to receive its Secret`;
+  return `Run \`quorate deploy plan${flagsOf(access).dir}\` and \`${kubectlApply(manifestsFileOf(access.store))}\`. Give the pod two minutes to receive its Secret`;
 }
 
 const keyInFile = ({ key }: ControllerFacts): string | null => (typeof key === 'string' ? null : key.publicKey);

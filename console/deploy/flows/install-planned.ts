@@ -17,7 +17,7 @@ import { type ArchiveFile, putArchive } from '../archive.js';
 import { type HostState, holds, lacksQuorate, needsBundle, readHostState, stateFindings } from '../host-state.js';
 import { greetingsFrom, observeFrom } from '../host-steps.js';
 import { isCutOff } from '../move.js';
-import type { Greetings, NatsPort } from '../sightings.js';
+import type { Greetings, Heard, NatsPort } from '../sightings.js';
 import { installThroughSsh } from '../ssh.js';
 import { admin } from './folder.js';
 
@@ -144,8 +144,6 @@ export class Installer {
     return found;
   }
 }
-
-export type Heard = readonly NodeStatus[] | 'unknown';
 
 export async function heardStatuses(folder: Access): Promise<Heard> {
   const servers = await answeringServers(folder);

@@ -15,7 +15,7 @@ import { operatorMode } from '../../auth/keys.js';
 import { type KubernetesPlan, type Plan, votersMax } from '../../auth/plan-file.js';
 import type { AuthStore } from '../../auth/store.js';
 import { factsOf } from '../../session/cluster-view.js';
-import type { Heard } from './install-planned.js';
+import type { Heard } from '../sightings.js';
 
 export const defaultNatsImage = `docker.io/library/nats:${natsServerVersionShipped}`;
 

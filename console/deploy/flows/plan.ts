@@ -1,7 +1,7 @@
 /** Plans a deployment, or the successor of a lost one: its keys, the files for its hosts, and the context. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../../auth/deployment.js';
 import { accessOf, type FolderOptions } from '../../auth/flows/outcome.js';
@@ -11,6 +11,7 @@ import {
   bundleFileOf,
   type HostsPlan,
   type KubernetesPlan,
+  kubectlApply,
   manifestsFileOf,
   outsideHostsOf,
   type Plan,
@@ -244,7 +245,7 @@ async function forKubernetes(store: AuthStore, cluster: string, plan: Kubernetes
     servers: serversOf({ hosts: outsideHostsOf(plan), port: defaultPort }),
     lines: [
       'Apply the manifests:',
-      `  kubectl apply -f ${shellWord(shortPath(manifests))}`,
+      `  ${kubectlApply(shortPath(manifests))}`,
       ...(isExposed ? [] : [forward]),
       ...retirementLines(store, plan),
     ],

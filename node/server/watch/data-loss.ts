@@ -64,7 +64,7 @@ export function idTakenOver({ nodeId, dataDirectory }: { nodeId: string; dataDir
 }
 
 export interface DataLossDeps {
-  readonly board: Pick<StatusBoard, 'all'>;
+  readonly board: Pick<StatusBoard, 'running'>;
 }
 
 export class DataLossWatch {
@@ -125,12 +125,6 @@ export class DataLossWatch {
     return true;
   }
 
-  #running(): readonly NodeStatus[] {
-    const nowMs = this.#context.clock.monotonicMs();
-    const heard = this.#deps?.board.all() ?? [];
-    return heard.flatMap(({ status, heardAtMs }) => (nowMs - heardAtMs <= silentAfterMs ? [status] : []));
-  }
-
   #lookAtLostEntries(core: Member['core']): void {
     const { nodeId, log, alarms, storage } = this.#context;
     const before = this.#owes;
@@ -138,7 +132,7 @@ export class DataLossWatch {
     this.#owes =
       core.requiredLogEnd === undefined ? undefined : core.isRecovering ? 'past-lost' : (before ?? 'log-damaged');
     const code = this.#owes;
-    const running = code === undefined ? [] : this.#running();
+    const running = code === undefined ? [] : (this.#deps?.board.running(silentAfterMs) ?? []);
     core.reportBlank(running.flatMap(({ node, state }) => (state === 'blank' ? [node] : [])));
     if (before !== undefined && before !== code) alarms.clear(before);
     if (code === undefined) {

@@ -156,10 +156,10 @@ export class StatusBoard {
     return this.#heard.peek(node);
   }
 
-  /** The statuses that are recent. */
-  running(): readonly NodeStatus[] {
+  /** The statuses that were received in the last `withinMs`. */
+  running(withinMs = endedAfterMs): readonly NodeStatus[] {
     const now = this.#context.clock.monotonicMs();
-    return this.all().flatMap(({ status, heardAtMs }) => (now - heardAtMs <= endedAfterMs ? [status] : []));
+    return this.all().flatMap(({ status, heardAtMs }) => (now - heardAtMs <= withinMs ? [status] : []));
   }
 
   /** Ids of the other controllers of this cluster that have recently published a status. */

@@ -140,7 +140,7 @@ function planOf(stored: Plan | null, given: Given): Plan {
     ((given.hosts ?? given.sshUser) !== undefined || given.move || given.standalone || stored?.platform === 'systemd')
   )
     throw usageError('a plan is either for hosts or for Kubernetes', 'Leave out one of them, or choose another --dir.');
-  if (isKubernetes) return kubernetesPlanOf(stored?.platform === 'kubernetes' ? stored : null, given);
+  if (isKubernetes) return wantedKubernetesPlan(stored?.platform === 'kubernetes' ? stored : null, given);
   const only = (['image', 'natsImage', 'namespace', 'replicas', 'externalHosts'] as const).find(
     (name) => given[name] !== undefined,
   );
@@ -161,7 +161,7 @@ function planOf(stored: Plan | null, given: Given): Plan {
   return given.standalone ? { ...plan, standalone: true } : plan;
 }
 
-function kubernetesPlanOf(stored: KubernetesPlan | null, given: Given): KubernetesPlan {
+function wantedKubernetesPlan(stored: KubernetesPlan | null, given: Given): KubernetesPlan {
   const image = given.image ?? stored?.image;
   if (image === undefined)
     throw usageError(
