@@ -304,7 +304,7 @@ class NatsRouterClient implements RouterClient {
           this.#log('warn', error.message, { code: 'router.nats.unreachable' satisfies RouterLogCodeName });
         },
         change: (change) => {
-          this.#link.leaderSearch.end();
+          this.#link.leaderSearch.leaderHeard();
           if ('put' in change && change.reportAfterMs !== undefined) this.#reporter.hold(change.reportAfterMs);
           this.#dispatch({ input: 'change', change });
           this.#wake();
@@ -316,7 +316,7 @@ class NatsRouterClient implements RouterClient {
         },
         direct: (direct) => {
           // Followers ask for heartbeats too.
-          if (direct.what !== 'heartbeat-again') this.#link.leaderSearch.end();
+          if (direct.what !== 'heartbeat-again') this.#link.leaderSearch.leaderHeard();
           this.#onDirect(direct);
           this.#wake();
           this.#reporter.hurry();

@@ -26,17 +26,30 @@ const electionMaxMs = 10_000;
 /** One heartbeat may be lost in an election. */
 const unansweredHeartbeatsMin = 2;
 
+/** The part of an outage that one connection sees. */
+interface Outage {
+  readonly schedule: SearchSchedule;
+  isSearching: boolean;
+}
+
 export class LeaderSearch {
   readonly #options: LeaderSearchOptions;
   #unansweredHeartbeats = 0;
-  #outage: { readonly schedule: SearchSchedule; isReported: boolean; isSearching: boolean } | undefined;
+  #outage: Outage | undefined;
+  #isReported = false;
   #cancelWait: () => void = () => {};
 
   constructor(options: LeaderSearchOptions) {
     this.#options = options;
   }
 
-  /** Call this for each message from the leader, and when the connection ends. */
+  /** Call this for each message from the leader. */
+  leaderHeard(): void {
+    this.#isReported = false;
+    this.end();
+  }
+
+  /** Call this when the connection ends. The outage may go on, and is not reported again. */
   end(): void {
     this.#unansweredHeartbeats = 0;
     if (this.#outage !== undefined) this.#cancelWait();
@@ -53,7 +66,7 @@ export class LeaderSearch {
     if (!isDoubtful && this.#unansweredHeartbeats < unansweredHeartbeatsMin) return;
     const { clock, keepaliveMs, spread } = this.#options;
     const isFirst = this.#outage === undefined;
-    this.#outage ??= { schedule: new SearchSchedule(keepaliveMs), isReported: false, isSearching: false };
+    this.#outage ??= { schedule: new SearchSchedule(keepaliveMs), isSearching: false };
     const outage = this.#outage;
     if (outage.isSearching || !(outage.schedule.failed(clock.now()) || isFirst)) return;
     outage.isSearching = true;
@@ -64,23 +77,24 @@ export class LeaderSearch {
     this.#cancelWait = clock.after(waitMs, () => void this.#search(outage).then(done, done));
   }
 
-  async #search(outage: { isReported: boolean }): Promise<void> {
+  async #search(outage: Outage): Promise<void> {
     const { here, there, routes, onLeaderless, move } = this.#options;
     const isLeaderless = async (): Promise<boolean> => {
       const contact = await here();
-      if (outage === this.#outage && typeof contact === 'object') this.end();
+      if (outage === this.#outage && typeof contact === 'object') this.leaderHeard();
       return outage === this.#outage && contact === 'none';
     };
     if (!(await isLeaderless())) return;
-    if (!outage.isReported) onLeaderless();
-    outage.isReported = true;
+    if (!this.#isReported) onLeaderless();
+    this.#isReported = true;
     for (const route of routes()) {
       const contact = await there(route);
       if (outage !== this.#outage) return;
       if (typeof contact !== 'object') continue;
       // The leader may have been elected just now, and answer through every server.
-      if (await isLeaderless()) move(route, contact.leader);
-      return;
+      if (!(await isLeaderless())) return;
+      this.leaderHeard();
+      return move(route, contact.leader);
     }
   }
 }
