@@ -1,8 +1,10 @@
 /** Which file fits which host. */
 
 import test from 'ava';
-import { platformFinding, upgradeRefusal } from '../../../console/deploy/archive.js';
+import { platformFinding, platformIn, platformScript, upgradeRefusal } from '../../../console/deploy/archive.js';
 import { copyFindings } from '../../../console/deploy/program-change.js';
+import { runProcess } from '../../support/process.js';
+import { ownMounts } from '../../support/small-disk.js';
 
 const ofNpm = { version: '1' };
 const archiveOf = (architecture: string) => ({ ...ofNpm, archive: { architecture, protocol: { min: 1, max: 1 } } });
@@ -55,4 +57,45 @@ test('an installation from another copy names both versions, and is refused only
     [used, older, true, 'fail'],
   ] as const)
     t.is(copyFindings(from, to, isPending)[0]?.outcome, expected);
+});
+
+const mounts = ownMounts();
+const testWithMounts = mounts === undefined ? test.skip : test;
+
+/** Runs a script that sees an empty folder in place of this one. */
+const withEmpty = (folder: string, script: string, ...args: string[]) =>
+  runProcess('unshare', [
+    ...(mounts ?? []),
+    'sh',
+    '-c',
+    `mount -t tmpfs none ${folder} || exit; ${script}`,
+    'sh',
+    ...args,
+  ]);
+
+testWithMounts('the folder of the archive is free only if it is absent, or an empty plain folder', async (t) => {
+  for (const [prepare, isTaken] of [
+    ['true', false],
+    ['mkdir quorate', false],
+    ['mkdir quorate && touch quorate/.notes', true],
+    ['mkdir empty && ln -s empty quorate', true],
+    ['mkdir quorate && mount -t tmpfs none quorate', true],
+  ] as const) {
+    const { code, stdout } = await withEmpty('/opt', `cd /opt && ${prepare} || exit; ${platformScript}`);
+    t.deepEqual([code, platformIn(stdout).isFolderTaken], [0, isTaken], prepare);
+  }
+});
+
+testWithMounts('an installation refuses a path of Node that a unit would expand', async (t) => {
+  const checks = new URL('../../../console/deploy/host-checks.js', import.meta.url).href;
+  const print = 'import(process.argv[1]).then((checks) => console.log(JSON.stringify(checks.systemFindings())))';
+  const script = 'mkdir -p /run/systemd/system && touch "$2" && mount --bind "$1" "$2" && "$2" -e "$3" "$4"';
+  for (const [node, isRefused] of [
+    ['/run/node', false],
+    ['/run/$node', true],
+    ['/run/`node`', true],
+  ] as const) {
+    const { code, stdout, stderr } = await withEmpty('/run', script, process.execPath, node, print, checks);
+    t.deepEqual([code, stdout.includes('a unit cannot name')], [0, isRefused], `${node}: ${stderr}`);
+  }
 });
