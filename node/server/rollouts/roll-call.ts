@@ -22,7 +22,7 @@ export class RollCall {
   readonly #absent = new Map<string, number>();
   #key = '';
   /** The time of each router's last message before it was called. */
-  readonly #heardBefore = new Map<string, number>();
+  #heardBefore = new Map<string, number>();
 
   /**
    * Asks those routers of a step that have a long interval or are absent, and returns whether all have answered.
@@ -52,6 +52,8 @@ export class RollCall {
       ({ presence, heardAt }) => presence === 'online' && heardAt >= sinceMs,
     );
     const awaited = new Map(called.map(({ id, heardAt }) => [id, heardAt]));
+    this.#key = '';
+    this.#heardBefore = new Map(awaited);
     // After a prompt alone, a router with a long interval would have minutes before it counts as offline.
     for (const id of awaited.keys()) reports.presence.requests.ask(id, 'due');
     const beganAtMs = clock.monotonicMs();
@@ -63,6 +65,11 @@ export class RollCall {
     }
     for (const [id, atMs] of awaited) this.#absent.set(id, atMs);
     return { count: watched.count - awaited.size, routers: watched.routers.filter((id) => !awaited.has(id)) };
+  }
+
+  /** Counts the answers to the `call` that has just ended for this step too, so that no router is asked twice. */
+  countAnswersFor(key: string): void {
+    this.#key = key;
   }
 
   /** Watches those again that were only slow. Returns the same object if there are none. */

@@ -300,9 +300,9 @@ export class StagedRollouts {
     return this.#store.update(leading, rollout, { returning: undefined, early, stages });
   }
 
-  #awaitsRollCall({ reports, replica }: LeaderContext, rollout: StagedRollout, step: RolloutStep): boolean {
-    const key = [rollout.id, rollout.revision, replica.leadership().term].join(' ');
-    return !this.#rollCallOf(rollout).isComplete(key, this.#routersAddedBy(step, rollout), reports);
+  #awaitsRollCall(leading: LeaderContext, rollout: StagedRollout, step: RolloutStep): boolean {
+    const routers = this.#routersAddedBy(step, rollout);
+    return !this.#rollCallOf(rollout).isComplete(stepKeyOf(leading, rollout), routers, leading.reports);
   }
 
   #routersAddedBy(step: RolloutStep, rollout: StagedRollout): readonly string[] {
@@ -452,11 +452,14 @@ export class StagedRollouts {
     if (rollout.state !== 'running' || rollout.drivers === undefined) return rollout;
     const { reports } = leading;
     const rollCall = this.#rollCallOf(rollout);
-    const onlineAtStart =
-      rollout.stage === 0 && rollout.onlineAtStart === undefined
-        ? await rollCall.call(watchedAtStart([...reports.progress()]), reports, this.#clock)
-        : rollCall.withReturned(rollout.onlineAtStart, reports);
-    return onlineAtStart === rollout.onlineAtStart ? rollout : this.#store.update(leading, rollout, { onlineAtStart });
+    const isStarting = rollout.stage === 0 && rollout.onlineAtStart === undefined;
+    const onlineAtStart = isStarting
+      ? await rollCall.call(watchedAtStart([...reports.progress()]), reports, this.#clock)
+      : rollCall.withReturned(rollout.onlineAtStart, reports);
+    if (onlineAtStart === rollout.onlineAtStart) return rollout;
+    const updated = await this.#store.update(leading, rollout, { onlineAtStart });
+    if (isStarting) rollCall.countAnswersFor(stepKeyOf(leading, updated));
+    return updated;
   }
 
   async #watchedOnResume({ reports }: LeaderContext, rollout: StagedRollout): Promise<Watched> {
@@ -510,4 +513,8 @@ function checkPlan(plan: RolloutPlan): void {
   );
   if (wrong !== undefined)
     throw new QuorateError('invalid-request', `the write of the ${wrong.kind} ${wrong.id} does not fit the stages`);
+}
+
+function stepKeyOf({ replica }: LeaderContext, { id, revision }: StagedRollout): string {
+  return [id, revision, replica.leadership().term].join(' ');
 }

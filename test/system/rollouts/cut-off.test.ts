@@ -118,3 +118,19 @@ for (const [title, answersAtMs, absent, waitedMs] of [
     time.nowMs = never;
     t.deepEqual(rollCall.withReturned(watched, reports), all, 'a late answer');
   });
+
+test('roll call: a metered router answers once for the first stage, and again for a later one', async (t) => {
+  const time = { nowMs: 0 };
+  const router = { id: 'a', presence: 'online' as const, position: null, ended: [], keepaliveMs: 300_000 };
+  const reports = {
+    progress: () => [{ ...router, heardAt: time.nowMs }],
+    prompt: () => {},
+    presence: { requests: { ask: () => {} } },
+    answersPrompts: () => true,
+  };
+  const rollCall = new RollCall();
+  await rollCall.call({ count: 1, routers: ['a'] }, reports, steppingClock(time));
+  rollCall.countAnswersFor('stage 1');
+  t.true(rollCall.isComplete('stage 1', ['a'], reports));
+  t.false(rollCall.isComplete('stage 2', ['a'], reports));
+});

@@ -41,7 +41,7 @@ async function startFleet(t: ExecutionContext) {
   await eventually(async () => (await api.request('routers.rollout', {})).counts.applied === 3, { what: 'reports' });
 
   /** Ends a router and takes back its farewell, so that it looks as if it had been killed. */
-  async function kill(id: string, { answersCalls = false } = {}): Promise<void> {
+  async function kill(id: string, { answersOnce = false } = {}): Promise<void> {
     const heartbeats = connection.subscribe(subjectsOf(name).routerRequests('heartbeat'));
     await connection.flush();
     await routers.get(id)?.close();
@@ -51,12 +51,10 @@ async function startFleet(t: ExecutionContext) {
       const beat = () => connection.publish(message.subject, JSON.stringify({ ...heartbeat, keepaliveMs: 300_000 }));
       const callback = (_: unknown, request: Msg) => {
         if (request.json<RouterDirect>().what !== 'heartbeat-again') return;
-        void api.request('rollout.get', {}).then(
-          ({ rollout }) => rollout?.stage === 0 && beat(),
-          () => {},
-        );
+        requests?.unsubscribe();
+        beat();
       };
-      if (answersCalls) connection.subscribe(subjectsOf(name).routerDirect(id), { callback });
+      const requests = answersOnce ? connection.subscribe(subjectsOf(name).routerDirect(id), { callback }) : undefined;
       beat();
       return connection.flush();
     }
@@ -86,7 +84,7 @@ test('a dead router does not fail a later stage, and a live one that is disabled
 
 test('a canary that answers before the change, and never after it, undoes the rollout', async (t) => {
   const { quorate, kill } = await startFleet(t);
-  await kill('a', { answersCalls: true });
+  await kill('a', { answersOnce: true });
   await quorate(`${rollOut} --detach`);
   const status = async () => (await quorate('rollout status')).stdout;
   await eventually(async () => /undone/.test(await status()), { what: 'the undo', timeoutMs: 60_000 });
