@@ -26,6 +26,8 @@ export interface GivenRouter extends Router {
   readonly isIllWithoutChange: boolean;
   /** Whether a router with a fault still has time to apply the change and to recover. */
   readonly hasTime: boolean;
+  /** Whether it has passed its own stage, and has only not yet confirmed the write of a later one. */
+  readonly isCatchingUp?: boolean;
   /** False if the change has not reached its program, or has left its files as they were. */
   readonly runsChange: boolean;
   /** Those of its subjects that it tests if it is good, and those that it has rendered to the same files as before. */

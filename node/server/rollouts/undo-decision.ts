@@ -5,7 +5,8 @@ import { type GivenRouter, isUndecided, type StageFacts, type StageFailure } fro
 
 export function undoOrHalt(failed: readonly GivenRouter[], facts: StageFacts): StageFailure {
   const serving = facts.given.filter(
-    ({ state, isHealthy }) => isHealthy && (state.type === 'good' || state.type === 'unknown'),
+    ({ state, isHealthy, isCatchingUp }) =>
+      isHealthy && (state.type === 'good' || state.type === 'unknown' || isCatchingUp),
   );
   const isChangeNeeded = facts.followsHalt || hasEarlierDataFailed(failed, facts);
   const needing = [...(isChangeNeeded ? serving : []), ...mayBeHealed(failed, facts)];

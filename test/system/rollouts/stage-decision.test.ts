@@ -245,6 +245,24 @@ const table: readonly [title: string, Given, now: Fleet, outcome: string][] = [
     'halt',
   ],
   [
+    'even if the next stage fails before that router has confirmed its write',
+    { rollout: second, start: { sick: 'a' } },
+    { sick: 'b', pending: 'a' },
+    'halt',
+  ],
+  [
+    'but a router that has yet to confirm its own stage shows no fix',
+    { rollout: second, start: { sick: 'c' } },
+    { sick: '', rejects: 'b', pending: 'c' },
+    'undo',
+  ],
+  [
+    'nor does one that now rejects the change',
+    { rollout: second, start: { sick: 'a' } },
+    { sick: '', rejects: 'b', retrying: 'a' },
+    'undo',
+  ],
+  [
     'unless it had recovered without the change',
     { rollout: second, start: { sick: 'c' }, atStage: {} },
     { sick: '', rejects: 'b' },
@@ -259,6 +277,12 @@ const table: readonly [title: string, Given, now: Fleet, outcome: string][] = [
   ['but if only some have', { rollout: second }, { sick: 'd', rejects: 'b' }, 'undo'],
   ['or if they were so before', { rollout: second, start: { sick: 'de' } }, { rejects: 'b' }, 'undo'],
   ['nor if the replaced rollout could not be undone', { rollout: { ...second, replaced } }, { rejects: 'b' }, 'halt'],
+  [
+    'whether or not its canary has confirmed the latest write',
+    { rollout: { ...second, replaced } },
+    { rejects: 'bc', pending: 'a' },
+    'halt',
+  ],
   [
     'a silent sick router does not keep a harmful change',
     { rollout: second, start: { sick: 'c' } },
