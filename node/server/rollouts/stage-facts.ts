@@ -70,7 +70,7 @@ export function factsOf(
       report.applied?.unchanged?.includes(type) ? 'same' : 'changed',
     );
     const tested = changed.filter(({ type }) => handlesType(report.applied, type) || !handled.has(type));
-    const hasPassed = router.stage <= (rollout.passed ?? 0) && !condition.offlineAtStage && !excused.has(id);
+    const hasConfirmedOwnStage = router.stage <= (rollout.passed ?? 0) && !condition.offlineAtStage && !excused.has(id);
     const hasMissedIt = report.presence === 'offline' && verdict.state === 'pending';
     return {
       ...router,
@@ -79,7 +79,7 @@ export function factsOf(
       isExcused: excused.has(id),
       isIllWithoutChange: (condition.wasUnhealthy || condition.unhealthyAtStage) && report.hasRecovered !== true,
       hasTime: report.hasTime,
-      isCatchingUp: hasPassed && verdict.state === 'pending',
+      isCatchingUp: hasConfirmedOwnStage && verdict.state === 'pending',
       runsChange: !hasMissedIt && (participant.configs.length === 0 ? router.subjects : changed).length > 0,
       tests: participant.configs.length === 0 ? router.subjects : tested.flatMap(({ subjects }) => subjects),
       renders: same.flatMap(({ subjects }) => subjects),

@@ -5,6 +5,7 @@ import { platformFinding, platformIn, platformScript, upgradeRefusal } from '../
 import { copyFindings } from '../../../console/deploy/program-change.js';
 import { runProcess } from '../../support/process.js';
 import { ownMounts } from '../../support/small-disk.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const ofNpm = { version: '1' };
 const archiveOf = (architecture: string) => ({ ...ofNpm, archive: { architecture, protocol: { min: 1, max: 1 } } });
@@ -62,16 +63,8 @@ test('an installation from another copy names both versions, and is refused only
 const mounts = ownMounts();
 const testWithMounts = mounts === undefined ? test.skip : test;
 
-/** Runs a script that sees an empty folder in place of this one. */
-const withEmpty = (folder: string, script: string, ...args: string[]) =>
-  runProcess('unshare', [
-    ...(mounts ?? []),
-    'sh',
-    '-c',
-    `mount -t tmpfs none ${folder} || exit; ${script}`,
-    'sh',
-    ...args,
-  ]);
+const withOwnMounts = (script: string, ...args: string[]) =>
+  runProcess('unshare', [...(mounts ?? []), 'sh', '-c', script, 'sh', ...args]);
 
 testWithMounts('the folder of the archive is free only if it is absent, or an empty plain folder', async (t) => {
   for (const [prepare, isTaken] of [
@@ -81,21 +74,28 @@ testWithMounts('the folder of the archive is free only if it is absent, or an em
     ['mkdir empty && ln -s empty quorate', true],
     ['mkdir quorate && mount -t tmpfs none quorate', true],
   ] as const) {
-    const { code, stdout } = await withEmpty('/opt', `cd /opt && ${prepare} || exit; ${platformScript}`);
+    const { code, stdout } = await withOwnMounts(
+      `mount -t tmpfs none /opt && cd /opt && ${prepare} || exit; ${platformScript}`,
+    );
     t.deepEqual([code, platformIn(stdout).isFolderTaken], [0, isTaken], prepare);
   }
 });
 
 testWithMounts('an installation refuses a path of Node that a unit would expand', async (t) => {
+  // The checkout may be below /run, so the module is loaded before that folder is replaced.
+  const print = `
+    const checks = await import(process.argv[1]);
+    child_process.execSync('mount -t tmpfs none /run && mkdir -p /run/systemd/system');
+    console.log(JSON.stringify(checks.systemFindings()));`;
   const checks = new URL('../../../console/deploy/host-checks.js', import.meta.url).href;
-  const print = 'import(process.argv[1]).then((checks) => console.log(JSON.stringify(checks.systemFindings())))';
-  const script = 'mkdir -p /run/systemd/system && touch "$2" && mount --bind "$1" "$2" && "$2" -e "$3" "$4"';
-  for (const [node, isRefused] of [
-    ['/run/node', false],
-    ['/run/$node', true],
-    ['/run/`node`', true],
+  const script = 'touch "$2" && mount --bind "$1" "$2" && "$2" --input-type module -e "$3" "$4"';
+  const folder = temporaryDirectory('node');
+  for (const [name, isRefused] of [
+    ['node', false],
+    ['$node', true],
+    ['`node`', true],
   ] as const) {
-    const { code, stdout, stderr } = await withEmpty('/run', script, process.execPath, node, print, checks);
-    t.deepEqual([code, stdout.includes('a unit cannot name')], [0, isRefused], `${node}: ${stderr}`);
+    const { code, stdout, stderr } = await withOwnMounts(script, process.execPath, `${folder}/${name}`, print, checks);
+    t.deepEqual([code, stdout.includes('a unit cannot name')], [0, isRefused], `${name}: ${stderr}`);
   }
 });

@@ -284,6 +284,18 @@ const table: readonly [title: string, Given, now: Fleet, outcome: string][] = [
     'halt',
   ],
   [
+    'but a router that was offline for its stage does not run the change yet',
+    { rollout: { ...second, replaced }, start: { offline: 'a' } },
+    { offline: '', rejects: 'bc', pending: 'a' },
+    'undo',
+  ],
+  [
+    'nor does one whose failure was tolerated',
+    { rollout: { ...second, replaced, tolerate: '1', excused: [{ router: 'a', reason: 'no report' }] } },
+    { rejects: 'bc', pending: 'a' },
+    'undo a',
+  ],
+  [
     'a silent sick router does not keep a harmful change',
     { rollout: second, start: { sick: 'c' } },
     { offline: 'c', rejects: 'b' },

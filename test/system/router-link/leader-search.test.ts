@@ -1,13 +1,22 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import test from 'ava';
 import { LeaderSearch } from '../../../messaging/clients/router/connection/leader-search.js';
+import type { Route } from '../../../messaging/clients/router/connection/servers.js';
 
-const rows: readonly (readonly [string, (search: LeaderSearch) => void, number])[] = [
-  ['a reconnect during an outage does not repeat the warning', (search) => search.end(), 1],
-  ['an outage after the leader was heard has its own warning', (search) => search.leaderHeard(), 2],
+const elsewhere = {} as Route;
+
+const rows: readonly (readonly [
+  title: string,
+  withLeader: readonly Route[],
+  'end' | 'leaderHeard',
+  warnings: number,
+])[] = [
+  ['a reconnect during an outage does not repeat the warning', [], 'end', 1],
+  ['an outage after the leader was heard has its own warning', [], 'leaderHeard', 2],
+  ['so has an outage after a move to the leader', [elsewhere], 'end', 2],
 ];
 
-for (const [title, between, expected] of rows)
+for (const [title, withLeader, between, expected] of rows)
   test(title, async (t) => {
     let warnings = 0;
     const atOnce = (_: number, call: () => void) => {
@@ -17,17 +26,17 @@ for (const [title, between, expected] of rows)
     const search = new LeaderSearch({
       clock: { now: () => 0, after: atOnce },
       spread: { untilTurnMs: () => 0 },
-      routes: () => [],
+      routes: () => withLeader,
       here: async () => 'none',
-      there: async () => 'none',
+      there: async () => ({ leader: 'n1' }),
       onLeaderless: () => {
         warnings += 1;
       },
-      move: () => t.fail('there is no other server'),
+      move: (route) => t.is(route, elsewhere),
     });
     search.afterHello(true);
     await turn();
-    between(search);
+    search[between]();
     search.afterHello(true);
     await turn();
     t.is(warnings, expected);
