@@ -39,7 +39,7 @@ export function changeText(change: PastChange): string {
 
 /** Says why a change lacks the previous version of its entity, as the end of a sentence about that version. */
 export function whyNoBefore({ tooLarge }: PastChange): string {
-  return tooLarge === true ? 'does not fit into one NATS message with the new one' : 'is not kept';
+  return tooLarge === true ? 'does not fit into one NATS message with the rest of the answer' : 'is not kept';
 }
 
 function effectText(change: PastChange): string {
