@@ -5,6 +5,7 @@ import { isLoopback } from '../../messaging/nats/security.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { Access } from './access.js';
 import { serversOf } from './deployment.js';
+import { type ServerEffect, serversIn } from './effect.js';
 import { type KubernetesPlan, outsideHostsOf, readPlan } from './plan-file.js';
 
 /** A damaged plan must not prevent a revocation. */
@@ -24,3 +25,20 @@ export async function withOutsideServers(access: Access): Promise<Access> {
 
 export const isPortForward = (access: Access, server: string): boolean =>
   isLoopback(server) && kubernetesPlanOf(access) !== null;
+
+interface PortForward {
+  readonly address: string;
+  /** The name of the server behind it, if one has answered. */
+  readonly name: string | undefined;
+}
+
+/** A test can end a port-forward, which is worth the risk only if it leaves no server untested. Returns their addresses. Pure. */
+export function forwardsToTest(
+  servers: readonly ServerEffect[],
+  forwards: readonly PortForward[],
+  acceptsUntested: boolean,
+): readonly string[] {
+  const untested = acceptsUntested ? [] : serversIn({ servers }, 'untested');
+  const addresses = untested.flatMap((server) => forwards.find(({ name }) => name === server)?.address ?? []);
+  return addresses.length === untested.length ? addresses : [];
+}

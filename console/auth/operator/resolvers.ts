@@ -36,6 +36,8 @@ const failedSchema = z.object({ server: z.object({ name: printable }), error: z.
 export class Resolvers {
   /** A connection to each address that could be reached, so that a server without routes also receives a push. */
   readonly connections: ReadonlyMap<string, NatsConnection>;
+  /** The server at each address, when it was reached. A connection forgets that name when it is lost. */
+  readonly #names: ReadonlyMap<string, string | undefined>;
   readonly #access: Access;
   readonly #trust: Trust;
   readonly #issuer: string;
@@ -50,6 +52,7 @@ export class Resolvers {
 
   constructor(access: Access, connections: ReadonlyMap<string, NatsConnection>) {
     this.connections = connections;
+    this.#names = new Map([...connections].map(([address, { info }]) => [address, info?.server_name]));
     this.#access = access;
     this.#trust = trustOf(access.deployment);
     this.#issuer = readAccount(this.#trust.accountJwt).issuer;
@@ -58,6 +61,10 @@ export class Resolvers {
       connection.subscribe(updateSubject, {
         callback: (error, message) => void (error === null && this.#read(message)),
       });
+  }
+
+  serverAt(address: string): string | undefined {
+    return this.connections.get(address)?.info?.server_name ?? this.#names.get(address);
   }
 
   /** Every version of the account that was looked up, or that any process has pushed since the connections were opened. */
@@ -69,9 +76,9 @@ export class Resolvers {
   async lookUp(): Promise<Lookup | 'unknown'> {
     const groups = new Map<NatsConnection, Omit<Lookup, 'isComplete'>>();
     const servers = new Set<string>();
-    const isRead = ({ info }: NatsConnection): boolean => servers.has(info?.server_name ?? '');
-    for (const connection of this.connections.values()) {
-      if (isRead(connection)) continue;
+    const isRead = (address: string): boolean => servers.has(this.serverAt(address) ?? '');
+    for (const [address, connection] of this.connections) {
+      if (isRead(address)) continue;
       const found = await this.#lookUpThrough(connection);
       if (found === 'unknown') continue;
       groups.set(connection, found);
@@ -84,7 +91,7 @@ export class Resolvers {
       servers: this.#servers,
       accounts: [...groups.values()].flatMap(({ accounts }) => accounts),
       time: Math.min(...[...groups.values()].map(({ time }) => time)),
-      isComplete: [...this.connections.values()].every(isRead),
+      isComplete: [...this.connections.keys()].every(isRead),
     };
   }
 

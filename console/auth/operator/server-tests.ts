@@ -9,9 +9,9 @@ import { QuorateError } from '../../../messaging/wire/errors.js';
 import { leafServerName } from '../../../messaging/wire/schemas/hosts.js';
 import { type Access, commonOptions, withControllers } from '../access.js';
 import { serversOf } from '../deployment.js';
-import { awayAttemptsMin, leafLabel, type ServerEffect, serversIn } from '../effect.js';
+import { awayAttemptsMin, leafLabel, type ServerEffect } from '../effect.js';
 import { plainHost } from '../host.js';
-import { isPortForward, kubernetesPlanOf } from '../kubernetes-access.js';
+import { forwardsToTest, isPortForward, kubernetesPlanOf } from '../kubernetes-access.js';
 import { leafOf } from './leaf.js';
 import type { Resolvers } from './resolvers.js';
 
@@ -41,11 +41,13 @@ export async function testServers(pushed: Pushed): Promise<readonly ServerEffect
   const forwards = access.servers.filter((server) => isPortForward(access, server));
   const direct = access.servers.filter((server) => !forwards.includes(server));
   const effects = await testCluster(pushed, direct);
-  // If no controller has done so, the port-forwards are worth the risk only if they complete the test.
-  const forwarded = forwards.map((server) => resolvers.connections.get(server)?.info?.server_name);
-  const untested = access.acceptsUntested === true ? [] : serversIn({ servers: effects }, 'untested');
-  const needsForwards = untested.length > 0 && untested.every((name) => forwarded.includes(name));
-  return [...(needsForwards ? await testCluster(pushed, access.servers) : effects), ...(await ofLeaves)];
+  const named = forwards.map((address) => ({ address, name: resolvers.serverAt(address) }));
+  const needed = forwardsToTest(effects, named, access.acceptsUntested === true);
+  const forwarded = await Promise.all(needed.map((address) => testServer(pushed, address)));
+  // If a port-forward has ended, its server stays untested.
+  const latest = (before: ServerEffect): ServerEffect =>
+    forwarded.find(({ name, effect }) => name === before.server && effect.state !== 'away')?.effect ?? before;
+  return [...effects.map(latest), ...(await ofLeaves)];
 }
 
 /** Tests the servers at the addresses in `direct` from this machine, and asks a controller to test the others. */
@@ -66,15 +68,14 @@ async function testServer(
   { access, keys, resolvers }: Pushed,
   server: string,
 ): Promise<{ readonly effect: ServerEffect; readonly name: string }> {
-  const connection = resolvers.connections.get(server);
-  if (connection === undefined) return { effect: { server, state: 'away' }, name: server };
+  if (!resolvers.connections.has(server)) return { effect: { server, state: 'away' }, name: server };
   const deadline = performance.now() + effectMaxMs;
   for (let attempt = 1; ; attempt += 1) {
     const { state, name } = await tryRevocation(server, keys, commonOptions(access));
     // The server has just accepted a connection, so a single slow attempt does not show that it is away.
     const hasTriedEnough = state !== 'away' || attempt >= awayAttemptsMin;
     if (state === 'applied' || (performance.now() > deadline && hasTriedEnough))
-      return { effect: { server, state }, name: name ?? connection.info?.server_name ?? server };
+      return { effect: { server, state }, name: name ?? resolvers.serverAt(server) ?? server };
     await sleep(effectPollMs);
   }
 }

@@ -49,11 +49,14 @@ export class Operator {
     return this.#tunnel?.isRunning() ? this.#tunnel.pid : undefined;
   }
 
+  async startForward(line: string): Promise<RunningProcess> {
+    const forward = await startProcess('env', [...this.#shell, `exec ${line}`], { name: 'port-forward' });
+    await forward.waitForLog(/Forwarding|error/i, waitMs).catch(() => undefined);
+    return forward;
+  }
+
   async run(line: string): Promise<{ readonly code: number | null; readonly output: string }> {
-    if (this.#forward !== '' && this.tunnelPid === undefined) {
-      this.#tunnel = await startProcess('env', [...this.#shell, `exec ${this.#forward}`], { name: 'port-forward' });
-      await this.#tunnel.waitForLog(/Forwarding|error/i, waitMs).catch(() => undefined);
-    }
+    if (this.#forward !== '' && this.tunnelPid === undefined) this.#tunnel = await this.startForward(this.#forward);
     const { code, stdout, stderr } = await runProcess('env', [...this.#shell, line], {
       cwd: this.#home,
       timeoutMs: waitMs,

@@ -98,6 +98,25 @@ step('keys are revoked through a port-forward, which stays open', async (t) => {
   );
 });
 
+step('a key is revoked through port-forwards while no controller runs', async (t) => {
+  const { kubectl } = operator;
+  await operator.succeed('quorate auth add operator leaver');
+  await operator.succeed(`${kubectl} scale statefulset quorate --replicas 0`);
+  await operator.succeed(`${kubectl} wait --for delete --timeout 4m pod quorate-0 quorate-1 quorate-2`);
+  const servers: string[] = [];
+  for (const at of [0, 1, 2]) {
+    const forward = await operator.startForward(`${kubectl} port-forward pod/quorate-nats-${at} :4222`);
+    t.teardown(() => void forward.kill());
+    servers.push(`tls://${/127\.0\.0\.1:\d+/.exec(forward.logs())}`);
+  }
+  // The test of a server often ends its port-forward. The usual one leads to a server too, and is started again.
+  const { code, output } = await operator.run(
+    `quorate auth revoke operator leaver --yes --nats ${servers.join()},tls://127.0.0.1:4222`,
+  );
+  t.regex(code === 0 ? output : await operator.obey(output, /--accept-untested/), /^✔/m);
+  await operator.succeed(`${kubectl} scale statefulset quorate --replicas 3`);
+});
+
 step('a removed pod joins again', async () => {
   await operator.succeed(`quorate members remove quorate-1 ${named('quorate-1').confirm}`);
   await operator.obey(

@@ -2,11 +2,14 @@
  * A revocation is not reported as done for a server that only confirms it, without a test of the revoked key. No
  * controller runs here that could make that test.
  */
+
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import path from 'node:path';
 import ava from 'ava';
+import { accessTo } from '../../../console/auth/access.js';
 import type { AppliedJson } from '../../../console/auth/effect.js';
+import { withResolvers } from '../../../console/auth/operator/resolvers.js';
 import { callQuorate } from '../../support/cli.js';
 import { hasLoopbackHosts, startFromFolder, startOperatorServers } from '../../support/operator-mode.js';
 import { reservePort } from '../../support/ports.js';
@@ -96,6 +99,23 @@ test('behind a load balancer, a revocation counts as tested only on the server t
     (await revoke(second, first, second, first)).stdout,
     /^▲.*\n.*confirmed by 127.0.0.2, but not tested there\n/,
   );
+});
+
+test('a server whose connection is lost counts as read only if it answers through another', async (t) => {
+  t.timeout(120_000);
+  const { urls, store, running } = await start(2);
+  await withResolvers(accessTo(store, urls), async (resolvers) => {
+    await resolvers.connections.get(urls[1] ?? '')?.close();
+    const readBoth = async () => {
+      const found = await resolvers.lookUp();
+      return found !== 'unknown' && found.servers.length === 2 && found;
+    };
+    t.like(await eventually(readBoth, { what: 'the route between the servers', timeoutMs: 60_000 }), {
+      isComplete: true,
+    });
+    await running.get('127.0.0.2')?.stop();
+    t.like(await resolvers.lookUp(), { isComplete: false });
+  });
 });
 
 test('a leaf node reconnects to another server when its server hangs', async (t) => {
