@@ -6,7 +6,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
 import type { RouterLog } from '../../messaging/clients/router/index.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import type { ApplyStep } from '../../messaging/wire/schemas/rollout.js';
+import { textOfField } from './field.js';
 import { type FileSet, type FileVersion, sha256Of } from './file-version.js';
 import { checkFileRule, type Owner } from './machine-check.js';
 import type { SavedSet } from './record.js';
@@ -102,7 +104,9 @@ export class RuleCommands {
 
   /** Whether `data` renders to something other than `files`, or is refused. Running out of time shows neither. */
   async rendersOther(data: unknown, files: FileSet, call: Call): Promise<boolean> {
-    for (const { path, render } of this.#files) {
+    for (const { path, render, field } of this.#files) {
+      if (field !== undefined && tryOr(() => sha256Of(textOfField(data, field)), null) === files[path]?.sha256)
+        continue;
       if (render === undefined) return true;
       if (call.signal?.aborted) return false;
       this.#lastInput = undefined;
@@ -144,7 +148,8 @@ export class RuleCommands {
     if (!result.isOk) throw new CommandError(endOf(result.said) || endingText(result.ending), result.ending);
   }
 
-  async #renderOne({ path, render }: FileRule, data: unknown, call: Call): Promise<Buffer> {
+  async #renderOne({ path, render, field }: FileRule, data: unknown, call: Call): Promise<Buffer> {
+    if (field !== undefined) return Buffer.from(textOfField(data, field));
     if (render === undefined) return Buffer.from(`${JSON.stringify(data, null, 2)}\n`);
     const name = this.paths.length === 1 ? 'render' : `render of ${basename(path)}`;
     const output = await this.#run('render', render, { ...call, file: path, input: `${JSON.stringify(data)}\n` }, name);

@@ -4,6 +4,8 @@ export interface FileRule {
   /** An absolute path. */
   readonly path: string;
   readonly render?: string | undefined;
+  /** In place of `render`: the path of the text that is the file. It begins with the type if the rule has `types`. */
+  readonly field?: string | undefined;
   readonly mode?: number | undefined;
   /** `USER`, `USER:GROUP` or `:GROUP`, by name or by number. */
   readonly owner?: string | undefined;

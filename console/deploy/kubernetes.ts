@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { parseAllDocuments, stringify } from 'yaml';
+import { parseAllDocuments } from 'yaml';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { maintenancePod } from '../../messaging/rules/health/pods.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
@@ -13,6 +13,7 @@ import { controllerFiles, type FileText, natsHostFiles } from '../auth/operator/
 import type { KubernetesPlan } from '../auth/plan-file.js';
 import { manifestsFileOf } from '../auth/plan-file.js';
 import type { AuthStore } from '../auth/store.js';
+import { toYaml } from '../model-files/formats/serialize.js';
 import { packageRoot } from '../package-paths.js';
 import * as at from './layout.js';
 import { ensureKey } from './write-bundles.js';
@@ -91,7 +92,7 @@ function controllerFilesOf(store: AuthStore, plan: KubernetesPlan): readonly Fil
   const files = controllerIdsOf(plan).flatMap((id) =>
     controllerFiles(store, id).map((file) => (file.name.endsWith('.creds') ? { ...file, name: `${id}.creds` } : file)),
   );
-  return [{ name: 'quorate.yaml', text: stringify(config), secret: false }, ...files];
+  return [{ name: 'quorate.yaml', text: toYaml(config), secret: false }, ...files];
 }
 
 function namespaceOf({ namespace }: KubernetesPlan): string {
@@ -99,7 +100,7 @@ function namespaceOf({ namespace }: KubernetesPlan): string {
     'pod-security.kubernetes.io/enforce': 'restricted',
     'pod-security.kubernetes.io/warn': 'restricted',
   };
-  return stringify({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace, labels } });
+  return toYaml({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace, labels } });
 }
 
 /** A ConfigMap and a Secret, which a pod mounts as one folder. */
@@ -114,13 +115,13 @@ function holdersOf(name: string, { namespace }: KubernetesPlan, files: readonly 
   return [
     { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: dataOf(false, 'utf8') },
     { apiVersion: 'v1', kind: 'Secret', metadata, data: dataOf(true, 'base64') },
-  ].map((each) => stringify(each, { lineWidth: 0, version: '1.1' }));
+  ].map(toYaml);
 }
 
 function maintenanceOf(plan: KubernetesPlan): string {
   const [pod] = filledIn('maintenance.yaml', plan, { image: plan.image, replicas: 1, files: [] });
   const metadata = { name: maintenancePod, namespace: plan.namespace };
-  return stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { pod } }, { lineWidth: 0, version: '1.1' });
+  return toYaml({ apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { pod } });
 }
 
 interface Filling {

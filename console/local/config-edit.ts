@@ -1,6 +1,7 @@
 /** Changes some settings of a config file that the operator may have edited. */
 import { parseDocument } from 'yaml';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import { documentText } from '../model-files/formats/serialize.js';
 import { spellingsIn, startsWith, valueAt, writtenKeys } from './config-keys.js';
 
 /**
@@ -20,9 +21,9 @@ export function withSettings(text: string, path: string, settings: Readonly<Reco
       // Another spelling of the key would contradict the new value.
       for (const keys of spellings.map((each) => writtenKeys(each, names)))
         if (value === null || !startsWith(keys, names)) document.deleteIn(keys);
-      if (value !== null) document.setIn(names, value);
+      if (value !== null) document.setIn(names, document.createNode(value));
     }
-    return document.toString() === before ? text : document.toString();
+    return document.toString() === before ? text : documentText(document);
   } catch (error) {
     throw new QuorateError('invalid-config', `${path} is not a YAML mapping of settings`, {
       remedy: 'Correct it, or move it away to have it written again, without your own settings.',

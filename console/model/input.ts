@@ -7,6 +7,7 @@ import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { documentFields } from '../../messaging/wire/schemas/model.js';
 import { nameOfGiven } from '../local/given-file.js';
 import { type EntityFile, filesAt, fromSnapshot, readEntityFile } from '../model-files/apply/entity-files.js';
+import { valueReaders, withoutValueFiles } from '../model-files/apply/value-files.js';
 import { readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
 import { specValue, typeOfField } from '../model-files/formats/spec-values.js';
 import { lookalikesIn, type UnquotedText } from '../model-files/formats/unquoted.js';
@@ -48,12 +49,16 @@ export async function readFiles(
     return found;
   });
   const [read, empty]: [EntityFile[], string[]] = [[], []];
-  for (const file of new Set(files)) {
+  const readerFor = valueReaders(paths);
+  for (const file of withoutValueFiles([...new Set(files)])) {
     const where = nameOfGiven(file);
     const content = await readTextOrSnapshot(file, {
       remedy: 'Correct the path given with --file, or its permissions.',
     });
-    const each = typeof content === 'string' ? readEntityFile(content, where, kind) : fromSnapshot(content, where);
+    const each =
+      typeof content === 'string'
+        ? readEntityFile(content, where, kind, readerFor(file))
+        : fromSnapshot(content, where);
     const sentence = `${where} contains no entities`;
     if (typeof content === 'string' && content.trim() === '') refuseEmpty(sentence);
     if (each.documents.length === 0 && !allowEmpty) empty.push(sentence);
@@ -141,9 +146,11 @@ export function mergedData(held: unknown, patch: unknown): unknown {
   return isList ? [...merged.values()] : Object.fromEntries(merged);
 }
 
+const nullWord = /^(?:null|Null|NULL|~)$/;
+
 function parseField(field: string, value: string, given: string): unknown {
   const type = typeOfField(field);
-  if (/^(?:null|Null|NULL|~)$/.test(value)) return null;
+  if (nullWord.test(value)) return null;
   if (type === 'text' && !/^["']/.test(value)) return value;
   // Most roles begin with #, which would start a comment in YAML, so split such lists at commas instead. Their items
   // never contain a comma.
@@ -169,6 +176,8 @@ function parseValue(value: string, given: string, within?: string): unknown {
   const parsed = parseAsYaml(value, given, within);
   // YAML would join the lines of a text without quotes, such as a certificate, and drop its final newline.
   if (typeof parsed === 'string' && value.includes('\n') && !/^\s*(?:["'|>]|!!)/.test(value)) return value;
+  // A text of only comments and blank lines is an empty document, which would remove the key.
+  if (parsed === null && value.includes('\n') && !nullWord.test(value.trim())) return value;
   // Reject a YAML comment in a single-line value, because it is never intended as a comment. A multi-line value comes
   // from a file, which may have real comments.
   const comment = value.includes('\n') ? undefined : [...new Lexer().lex(value)].find((token) => token.startsWith('#'));
@@ -183,6 +192,11 @@ function parseAsYaml(value: string, given: string, within: string | undefined): 
   try {
     return parseYaml(value, { hasRoles: true, within });
   } catch (error) {
+    if (within === 'data' && error instanceof YamlProblem && value.trim().includes('\n'))
+      throw usageError(
+        `--set: line ${error.line} of the value of ${keyAndValue(given, '--set')[0]}: ${error.message}`,
+        'To store the text of a file, write `key: !file PATH` in the YAML of the config, and use `quorate apply -f FILE`.',
+      );
     if (within !== undefined && error instanceof YamlProblem && !error.isSyntax)
       throw usageError(`--set: in "${given}", ${error.message}`, error.remedy);
     const remedy = value.trimStart().startsWith('[')

@@ -1,5 +1,6 @@
 /** Reverts a change of the model. */
 
+import { isTextChange } from '../../messaging/rules/model/line-diff.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { newRequestId } from '../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../messaging/wire/position.js';
@@ -35,6 +36,7 @@ import { undoDifferences } from '../session/recheck.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { type ConfirmFlags, confirm, refuseOutdated, replanning } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, followUp, inTarget } from '../terminal/context.js';
+import { diffLines } from '../terminal/diff-lines.js';
 
 export interface UndoOptions extends ClientSettings, StageFlags, WaitSettings, ConfirmFlags {
   readonly change: string;
@@ -158,10 +160,17 @@ function planLines(context: CommandContext, plan: UndoPlan): readonly string[] {
     out.style('dim', `${formatPosition(change.position)}, by ${change.by}, ${formatTime(change.at)}`),
     '',
     ...(steps.length === 0 ? ['Nothing would change: the entities already have their earlier values.'] : []),
-    ...shown.map((step) => {
+    ...shown.flatMap((step) => {
       const name = (step.before ?? step.after)?.name ?? step.id;
-      const fields = step.type === 'updated' ? `: ${fieldsOfStep(step).map(fieldText).join(', ')}` : '';
-      return `  ${undoVerbs[step.type]} ${step.kind} ${name}${fields}`;
+      const changes = step.type === 'updated' ? fieldsOfStep(step) : [];
+      const fields = changes
+        .filter((each) => !isTextChange(each))
+        .map(fieldText)
+        .join(', ');
+      return [
+        `  ${undoVerbs[step.type]} ${step.kind} ${name}${fields && `: ${fields}`}`,
+        ...diffLines(out, changes, '      '),
+      ];
     }),
     ...(total > shown.length && shown.length > 0
       ? [`  ${out.style('dim', `in all: ${countsText(counts, undoVerbs)}`)}`]

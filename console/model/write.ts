@@ -2,20 +2,21 @@
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { merge } from '../../messaging/rules/model/patch.js';
-import { toQuorateError } from '../../messaging/wire/errors.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { nthRequestId } from '../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../messaging/wire/position.js';
-import type { EntityPatch } from '../../messaging/wire/schemas/model.js';
-import { editText } from '../local/editor.js';
+import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
+import { EditFile } from '../local/editor.js';
 import type { PlacedDocument } from '../model-files/apply/entity-files.js';
 import {
   type EntityDocument,
   entityYaml,
-  parseDocuments,
+  parseEdited,
   patchOf,
   tagsOfNew,
 } from '../model-files/formats/entity-document.js';
 import { withoutKeyTags, withoutSetTag } from '../model-files/formats/key-tags.js';
+import { keptEditText } from '../presentation/kept-edit.js';
 import { clean } from '../presentation/text.js';
 import type { Edit } from '../rollout/edit-plan.js';
 import { abortForEdits, abortForOverride, abortNotice, rolloutBlockingDeletion } from '../rollout/flows/override.js';
@@ -145,18 +146,37 @@ export async function editEntity(
   const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
   await prepareWait(client, given);
   const before = entityYaml(entity);
-  const after = await editText(before, `${given.kind}-${entity.id}.yaml`, context.env);
-  if (after === before) {
-    context.out.note('Nothing was changed.');
-    return;
+  const file = new EditFile(`${given.kind}-${entity.id}.yaml`, before);
+  const stages = given.stages === undefined ? '' : ' Give --stages again.';
+  const kept = `${keptEditText(file.path)}${stages}`;
+  // An interrupted command does not print its error.
+  const onAbort = (): void => void (file.isChanged && context.out.warn(kept));
+  context.signal.addEventListener('abort', onAbort);
+  try {
+    const after = await file.edit(before, context.env);
+    if (after === before) context.out.note('Nothing was changed.');
+    else await storeEdit(context, given, client, entity, parseEdited(after, 'the edited file'));
+    file.discard();
+  } catch (error) {
+    if (!file.keepIfChanged()) throw error;
+    const { remedy, details, ...rest } = toQuorateError(error).toWire();
+    throw QuorateError.fromWire({
+      ...rest,
+      remedy: `${remedy}\n${kept}`.trimStart(),
+      details: { ...details, keptIn: file.path },
+    });
+  } finally {
+    context.signal.removeEventListener('abort', onAbort);
   }
-  const [document, second] = parseDocuments(after, 'the edited file');
-  if (document === undefined) return;
-  if (second !== undefined)
-    throw usageError(
-      `the edited file:${second.line}: a second entity begins here`,
-      'Use `quorate apply -f FILE` for several entities.',
-    );
+}
+
+async function storeEdit(
+  context: CommandContext,
+  given: Named & StageFlags,
+  client: ApiClient,
+  entity: Entity,
+  document: EntityDocument,
+): Promise<void> {
   await warnOfUnquoted(context.out, client, document.unquoted, document.spec ?? {});
   const patch = patchOf(entity, document);
   const { kind, id } = entity;

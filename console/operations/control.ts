@@ -86,7 +86,7 @@ export async function confirmAndResume(
   );
   const mayRun = plan.mayRun ? resumptionSentences[plan.how] : 'It cannot continue; nothing was changed.';
   if (given.dryRun) {
-    out.result(plan, () => [...planLines(out, plan, inTarget(context), given), mayRun]);
+    out.result({ ...plan, diffs: undefined }, () => [...planLines(out, plan, inTarget(context), given), mayRun]);
     return plan.mayRun ? 0 : 1;
   }
   await refuseReadOnly(session.connection, given);

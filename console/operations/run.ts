@@ -71,7 +71,7 @@ export async function runOperation(
       asked.then((found) => withRouteAdvice(session, given.cluster, found)),
     );
     if (given.dryRun) {
-      out.result(plan, () => [
+      out.result({ ...plan, diffs: undefined }, () => [
         ...planLines(out, plan, inTarget(context), given),
         plan.mayRun
           ? `Nothing was changed (--dry-run).\n  To skip the question: ${inScriptOf(parameters, plan.confirmation)}`
@@ -99,7 +99,7 @@ export async function confirmPlan(
 ): Promise<OperationView> {
   const { out } = context;
   const { parameters, confirmation: word, how } = plan;
-  out.note(planLines(out, plan, inTarget(context), given).join('\n'));
+  out.noteData(planLines(out, plan, inTarget(context), given).join('\n'));
   if (!plan.mayRun) throw refusal(plan);
   if (how !== undefined) out.note(resumptionSentences[how]);
   refuseUnconfirmed(given, parameters, word);

@@ -1,16 +1,12 @@
 /** The differences between two versions of an entity, field by field. Pure. */
 
+import { differs, type FieldChange, innerChanges, splitAtTexts } from '../../messaging/rules/model/line-diff.js';
 import { ownValue } from '../../messaging/rules/model/patch.js';
 import { isJsonMap, shortened } from '../../messaging/wire/kinds/document.js';
-import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
+import { plural } from './format.js';
 
-/** One field that a change affects; a missing value is undefined. */
-export interface FieldChange {
-  readonly field: string;
-  readonly before: unknown;
-  readonly after: unknown;
-}
+export type { FieldChange };
 
 /** The differences between an entity and its edited document: name, tags and spec fields, by key. */
 export function fieldChanges(
@@ -27,10 +23,6 @@ export function fieldChanges(
   return all.filter(differs);
 }
 
-function differs({ before, after }: FieldChange): boolean {
-  return (before === undefined) !== (after === undefined) || canonicalJson(before) !== canonicalJson(after);
-}
-
 const shownLengthMax = 160;
 const shownBeforeDifference = 20;
 
@@ -42,8 +34,12 @@ export function cutToDifference(before: string, after: string): readonly [string
   let same = 0;
   while (same < before.length && before[same] === after[same]) same += 1;
   const from = same > shownLengthMax - shownBeforeDifference ? same - shownBeforeDifference : 0;
-  const cut = (text: string): string =>
-    `${from === 0 ? '' : '…'}${shortened(text.slice(from).toWellFormed(), shownLengthMax)}`;
+  const cut = (text: string): string => {
+    const rest = text.slice(from).toWellFormed();
+    const shown = shortened(rest, shownLengthMax);
+    const more = shown === rest ? '' : ` (${plural(rest.length - shown.length + 1, 'more character')})`;
+    return `${from === 0 ? '' : '…'}${shown}${more}`;
+  };
   return [cut(before), cut(after)];
 }
 
@@ -53,13 +49,20 @@ export function inDetail(changes: readonly FieldChange[]): readonly FieldChange[
     const { field, before, after } = change;
     const isSameList = Array.isArray(before) && Array.isArray(after) && before.length === after.length;
     if (!(isJsonMap(before) && isJsonMap(after)) && !(isSameList && before.some(isJsonMap))) return [change];
-    const was = new Map(Object.entries(before));
-    const is = new Map(Object.entries(after));
-    const keys = [...new Set([...was.keys(), ...is.keys()])];
-    return inDetail(
-      keys.map((key) => ({ field: `${field}.${key}`, before: was.get(key), after: is.get(key) })).filter(differs),
-    );
+    return inDetail(innerChanges(field, before, after));
   });
+}
+
+/** Like `inDetail`, whose result is also printed as JSON, but each text of several lines is a change of its own. */
+export function shownChanges(changes: readonly FieldChange[]): readonly FieldChange[] {
+  return inDetail(changes).flatMap(splitAtTexts);
+}
+
+/** The colour of a line of a unified diff; undefined for an unchanged line. */
+export function emphasisOfLine(line: string): 'ok' | 'bad' | 'dim' | undefined {
+  if (line.startsWith('+')) return 'ok';
+  if (line.startsWith('-')) return 'bad';
+  return line.startsWith(' ') ? undefined : 'dim';
 }
 
 function keyed(

@@ -1,7 +1,10 @@
 /** Past changes of the model in words, for the command line and the console. */
+
+import { hasLines, isTextChange, lineDiff, splitAtTexts } from '../../messaging/rules/model/line-diff.js';
+import { visibleLine } from '../../messaging/util/escapes.js';
 import { nextOfConfig } from '../../messaging/wire/kinds/config.js';
 import type { ChangeCount, Content, PastChange, UndoPlan, UndoStep } from '../../messaging/wire/schemas/changes.js';
-import { cutToDifference, type FieldChange, fieldChanges, inDetail } from './field-changes.js';
+import { cutToDifference, type FieldChange, fieldChanges, inDetail, shownChanges } from './field-changes.js';
 import { plural } from './format.js';
 import { clean } from './text.js';
 
@@ -45,7 +48,7 @@ export function whyNoBefore({ tooLarge }: PastChange): string {
 function effectText(change: PastChange): string {
   const { counts, type, entity } = change;
   if (totalOf(counts) > 1) return countsText(counts);
-  const fields = type === 'updated' ? fieldsOf(change) : [];
+  const fields = type === 'updated' ? shownFieldsOf(change) : [];
   const what = `${type} ${entity.kind} ${entity.name}`;
   if (change.trimmed === true) return `${what}: its values are not kept`;
   if (fields === null) return `${what}: its previous version ${whyNoBefore(change)}`;
@@ -66,7 +69,7 @@ function stagedText({ entity, before }: PastChange): string | null {
   const next = is ?? was;
   if (next === undefined) return null;
   const [from, to] = is === undefined ? [next.data, stable] : [stable, next.data];
-  const fields = inDetail([{ field: 'data', before: from, after: to }]).map(fieldText);
+  const fields = shownChanges([{ field: 'data', before: from, after: to }]).map(fieldText);
   return `${fields.join(', ')} (${is === undefined ? 'withdrawn from' : 'staged for'} ${plural(next.routers.length, 'router')})`;
 }
 
@@ -75,8 +78,16 @@ export function fieldsOf({ type, entity, before }: PastChange): readonly FieldCh
   return before === undefined ? null : between(before, type === 'deleted' ? null : entity);
 }
 
-export function fieldsOfStep({ before, after }: UndoStep): readonly FieldChange[] {
-  return between(before, after);
+/** Like `fieldsOf`, for display. */
+export function shownFieldsOf({ type, entity, before }: PastChange): readonly FieldChange[] | null {
+  return before === undefined ? null : fieldsOfStep({ before, after: type === 'deleted' ? null : entity });
+}
+
+export function fieldsOfStep({ before, after }: Pick<UndoStep, 'before' | 'after'>): readonly FieldChange[] {
+  // A staged text is compared with the stable one, which the routers of the stage have without it.
+  const isStaged = before !== null && after !== null && hasLines([before.spec['next'], after.spec['next']]);
+  const withNext = (each: Content): Content => ({ ...each, spec: { next: { data: each.spec['data'] }, ...each.spec } });
+  return (isStaged ? between(withNext(before), withNext(after)) : between(before, after)).flatMap(splitAtTexts);
 }
 
 function between(before: Content | null, after: Content | null): readonly FieldChange[] {
@@ -86,10 +97,12 @@ function between(before: Content | null, after: Content | null): readonly FieldC
 }
 
 /** Describes the change of one field, as in `cost 5 → 6` or `tags.site removed`. */
-export function fieldText({ field, before, after }: FieldChange): string {
+export function fieldText(change: FieldChange): string {
+  const { field, before, after } = change;
   const name = field.replace(/^spec\./, '');
   if (after === undefined) return `${name} removed`;
-  const [was, is] = cutToDifference(valueText(before), valueText(after));
+  if (isTextChange(change)) return `${name} ${lineDiff(change, 0).summary}`;
+  const [was, is] = cutToDifference(shownValue(before), shownValue(after));
   return before === undefined ? `${name} ${is}` : `${name} ${was} → ${is}`;
 }
 
@@ -97,6 +110,11 @@ export function fieldText({ field, before, after }: FieldChange): string {
 export function valueText(value: unknown): string {
   if (value === undefined) return '';
   return typeof value === 'string' ? value : JSON.stringify(value);
+}
+
+/** Like `valueText`, with visible whitespace and control characters. */
+export function shownValue(value: unknown): string {
+  return typeof value === 'string' && /[^\S ]|\p{Cc}| $/u.test(value) ? visibleLine(value) : valueText(value);
 }
 
 /** The warnings about failed changes that an undo would bring back. */

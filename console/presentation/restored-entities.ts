@@ -3,9 +3,18 @@ import type { OperationPlan } from '../../messaging/wire/schemas/operations.js';
 
 const verbs = { created: 'restores', updated: 'changes', deleted: 'deletes' } as const;
 
-/** One line for each entity, such as `restores service web`. The leader lists up to 100 entities of each kind. */
-export function entityTexts({ entities }: Pick<OperationPlan, 'entities'>): readonly string[] {
-  if (entities === undefined) return ['The leader runs an older version, which cannot list the entities.'];
-  if (entities.length === 0) return ['No entity would change.'];
-  return entities.map(({ type, kind, name }) => `${verbs[type]} ${kind} ${name}`);
+/**
+ * A text for each entity, such as `restores service web`, with the lines that change in its data. The leader lists up
+ * to 100 entities of each kind.
+ */
+export function restoredEntities({ entities, diffs }: Pick<OperationPlan, 'entities' | 'diffs'>): readonly {
+  readonly text: string;
+  readonly lines?: readonly string[] | undefined;
+}[] {
+  if (entities === undefined) return [{ text: 'The leader runs an older version, which cannot list the entities.' }];
+  if (entities.length === 0) return [{ text: 'No entity would change.' }];
+  return entities.map(({ type, kind, name }) => ({
+    text: `${verbs[type]} ${kind} ${name}`,
+    lines: type === 'updated' && kind === 'config' ? diffs?.find(({ config }) => config === name)?.lines : undefined,
+  }));
 }

@@ -154,7 +154,8 @@ export function wrap(text: string, width: number): readonly string[] {
   return lines;
 }
 
-function breakWord(word: string, width: number): readonly string[] {
+/** Breaks a text into pieces of at most `width` cells, and keeps every space. */
+export function breakWord(word: string, width: number): readonly string[] {
   if (cells(word) <= width) return [word];
   const pieces: string[] = [];
   let piece = '';

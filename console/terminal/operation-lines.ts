@@ -18,9 +18,10 @@ import {
   trailOf,
   withRemediesOnce,
 } from '../presentation/operation.js';
-import { entityTexts } from '../presentation/restored-entities.js';
+import { restoredEntities } from '../presentation/restored-entities.js';
 import { cells, wrap } from '../presentation/text.js';
 import { glyphs } from '../presentation/tones.js';
+import { paintedDiff } from './diff-lines.js';
 import { type Output, styleOf } from './output.js';
 
 /** The mark for success, here and in all other messages of the command line. */
@@ -99,7 +100,16 @@ export function planLines(
     '',
     'Checks',
     ...checkLines(out, withRemediesOnce(plan.findings), verbose),
-    ...(list ? ['', 'Entities', ...entityTexts(plan).map((text) => `  ${text}`)] : []),
+    ...(list
+      ? [
+          '',
+          'Entities',
+          ...restoredEntities(plan).flatMap(({ text, lines = [] }) => [
+            `  ${text}`,
+            ...paintedDiff(out, lines, '      '),
+          ]),
+        ]
+      : []),
     ...impactLines(plan.before, plan.after),
     '',
     'Steps',

@@ -17,3 +17,15 @@ export function escapedDocument(text: string): string {
 export function escapedLine(text: string): string {
   return escapedDocument(text).replace(/\p{Cc}/gu, (character) => JSON.stringify(character).slice(1, -1));
 }
+
+/** Characters that a terminal hides or shows as a space, and a backslash that would look like the escape of one. */
+const unseen = /(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}\p{Emoji_Modifier}]|\\(?=[\\tru]|[^ -~])|·(?= *$)/gu;
+const shortEscapes: Readonly<Record<string, string>> = { '\t': '\\t', '\r': '\\r', '\\': '\\\\' };
+
+/** Escapes one line of a text, so that lines which differ also look different. A trailing space is shown as `·`. */
+export function visibleLine(line: string): string {
+  if (!/[^ -[\]-~]| $/.test(line)) return line;
+  const escaped = line.replace(unseen, (each) => shortEscapes[each] ?? each.split('').map(escapeOf).join(''));
+  const composed = escaped === escaped.normalize('NFC') ? escaped : escaped.replace(/[^ -~]/g, escapeOf);
+  return composed.trimEnd().padEnd(composed.length, '·');
+}

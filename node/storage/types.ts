@@ -28,6 +28,7 @@ import type { Notes } from './log/state-rows.js';
 
 export type { Notes };
 
+import type { OperationPlan } from '../../messaging/wire/schemas/operations.js';
 import type { PreparedHash } from './model/hash-model.js';
 
 /** The owner of a directory. Written when the controller first becomes part of a cluster, and never changed after that. */
@@ -261,6 +262,8 @@ export interface RestoreComparison {
   /** Sorted by kind. Kinds without a difference are omitted. */
   readonly differences: readonly KindDifference[];
   readonly routers: AffectedRouters;
+  /** Absent if no text of several lines changes. */
+  readonly diffs?: OperationPlan['diffs'];
 }
 
 /** The changes that a restore would make to one kind of entities. */

@@ -42,6 +42,7 @@ export interface Workflow<Parameters extends OperationParameters = OperationPara
   readonly setByLeader?: readonly string[];
   /** The first few entities that the workflow would change, for display in the plan. */
   entities?(facts: Facts): OperationPlan['entities'];
+  diffs?(facts: Facts): OperationPlan['diffs'];
   /** If set, a failed operation cannot be resumed, and this sentence says how to repeat it. */
   readonly repeatRemedy?: string;
   /** The failures that the cluster can tolerate after the operation. */

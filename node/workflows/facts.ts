@@ -20,6 +20,7 @@ import { remedyAmong } from '../../messaging/rules/health/two-clusters.js';
 import { type Inability, inabilitiesInWords, inabilityOf, lacksSpace } from '../../messaging/rules/health/voters.js';
 import type { AffectedRouters } from '../../messaging/rules/rollout-policy/allowance.js';
 import type { Place } from '../../messaging/wire/schemas/hosts.js';
+import type { OperationPlan } from '../../messaging/wire/schemas/operations.js';
 import type { restoreAnswerSchema } from '../member/transport/peer-messages.js';
 import type { RaisedGate } from '../model/index.js';
 import { type Configuration, isVoter, membersOf, votersOf } from '../raft/index.js';
@@ -124,6 +125,7 @@ export interface RestoreFacts {
         readonly countByKind: Readonly<Record<string, number>>;
         /** The changes that a restore would make, for each kind that differs. */
         readonly differences: readonly KindDifference[];
+        readonly diffs?: OperationPlan['diffs'];
         /** Identifies the state of the model that was compared. Every write of an entity changes it. */
         readonly comparedAt: string;
         /** The online routers that would run something else. */

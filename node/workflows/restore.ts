@@ -244,6 +244,7 @@ export const restore: Workflow<ParametersOf<'restore'>> = {
   needs: 'restore',
   worksAlone: true,
   impact: (_parameters, facts) => impactNow(facts),
+  diffs: ({ restore: facts }) => (facts?.file.type === 'whole' ? facts.file.diffs : undefined),
   entities: ({ restore: facts }) => {
     const differences = facts?.file.type === 'whole' ? facts.file.differences : [];
     return differences.flatMap(({ kind, names: { added, changed, removed } }) => [

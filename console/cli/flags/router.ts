@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { entityIdSchema } from '../../../messaging/wire/schemas/model.js';
-import type { ApplyRules } from '../../agent/rule.js';
+import type { ApplyRules, FileRule } from '../../agent/rule.js';
 import type { EnrolmentToken } from '../../auth/token.js';
 import type { AgentInstallation } from '../../deploy/agent-unit.js';
 import { hostConfigPaths } from '../../deploy/layout.js';
@@ -26,6 +26,7 @@ const command = text(
     .regex(/^[^\0]*[^\s\0][^\0]*$/, 'must be a command for the shell')
     .refine((line) => !line.includes('\b'), 'has a backspace, as YAML reads \\b in double quotes; use single quotes'),
 );
+const fieldError = 'must name a field of the data, such as conf';
 const modeError = 'must be three octal digits, such as 0640';
 const ownerError = 'must be USER, USER:GROUP or :GROUP';
 
@@ -33,6 +34,7 @@ const filePath = path.refine((file) => !file.endsWith('/'), 'must name a file, n
 
 const fileFields = {
   render: command.optional(),
+  field: text(z.string({ error: fieldError }).min(1, fieldError)).optional(),
   mode: text(z.string({ error: modeError }).regex(/^(0o?)?[0-7]{3}$/, modeError))
     .transform((digits) => Number.parseInt(digits.slice(-3), 8))
     .optional(),
@@ -43,7 +45,9 @@ const fields = {
   types: list(entityIdSchema).optional(),
   file: filePath.optional(),
   ...fileFields,
-  files: z.record(filePath, strictMap(fileFields, 'must be a map with render, mode or owner').nullable()).optional(),
+  files: z
+    .record(filePath, strictMap(fileFields, 'must be a map with field, render, mode or owner').nullable())
+    .optional(),
   check: command.optional(),
   reload: command,
   health: command.optional(),
@@ -70,17 +74,32 @@ function strictMap<Shape extends z.ZodRawShape>(shape: Shape, error: string) {
 const rule = strictMap(
   fields,
   'must be a map with the keys file and reload, below the name of a config type',
-).transform(({ file, files, render, mode, owner, ...others }, context) => {
+).transform(({ file, files, render, field, mode, owner, ...others }, context) => {
   const refuse = (key: string, message: string): void => context.addIssue({ code: 'custom', path: [key], message });
-  const given = Object.entries(files ?? (file === undefined ? {} : { [file]: { render } }));
+  const given = Object.entries(files ?? (file === undefined ? {} : { [file]: { render, ...(field && { field }) } }));
   if (files === undefined && file === undefined) refuse('file', 'is missing');
   else if (given.length === 0) refuse('files', 'must name at least one file');
   const repeated = others.types?.find((type, at, all) => all.indexOf(type) < at);
   if (repeated !== undefined) refuse('types', `has ${repeated} twice`);
-  if (files !== undefined && (file ?? render) !== undefined)
-    refuse(file === undefined ? 'render' : 'file', 'cannot be combined with files; move it there');
+  for (const [key, value] of Object.entries(files === undefined ? {} : { file, render, field }))
+    if (value !== undefined) refuse(key, 'cannot be combined with files; move it there');
+  for (const [name, own] of given) {
+    const message = fieldProblem(own ?? {}, others.types);
+    if (message !== undefined)
+      context.addIssue({ code: 'custom', path: files ? ['files', name, 'field'] : ['field'], message });
+  }
   return { ...others, files: given.map(([name, own]) => ({ path: resolve(name), mode, owner, ...own })) };
 });
+
+function fieldProblem(
+  { field, render }: Omit<FileRule, 'path'>,
+  types: readonly string[] | undefined,
+): string | undefined {
+  if (field === undefined) return undefined;
+  if (render !== undefined) return 'cannot be combined with render; remove one of them';
+  if (types === undefined || types.some((type) => field.startsWith(`${type}.`))) return undefined;
+  return `must begin with one of the rule's types and a dot, as in ${types[0]}.conf`;
+}
 
 const rules: z.ZodType<ApplyRules> = z
   .record(entityIdSchema, rule)

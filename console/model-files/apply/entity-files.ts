@@ -12,6 +12,7 @@ import { type ExportFile, exportFormat, exportKeys } from '../formats/export-fil
 import { linesOfText, streamExport } from '../formats/export-stream.js';
 import { readTable } from '../formats/table.js';
 import { looksLikeTable } from '../import/read-source.js';
+import type { FileReader } from '../yaml/file-tag.js';
 import { type YamlDocument, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
 
 export type PlacedDocument = EntityDocument & {
@@ -84,13 +85,18 @@ function examined<Result>(path: string, look: () => Result): Result {
  * @param kind the kind of the rows of a table that has no such column
  * @throws QuorateError `invalid-config` | `import-invalid` with the file, the line and the cause
  */
-export function readEntityFile(text: string, where: string, kind: string | undefined): EntityFile {
+export function readEntityFile(
+  text: string,
+  where: string,
+  kind: string | undefined,
+  readFile?: FileReader,
+): EntityFile {
   const isYaml =
     /\.(?:ya?ml|json)$/i.test(where) || (!/\.[ct]sv$/i.test(where) && /^ *(?:- )?(?:kind|name):\s/m.test(text));
   const isOnlyComments = !/^[ \t]*[^#\s]/m.test(text);
   return !isYaml && !isOnlyComments && looksLikeTable(text, where)
     ? fromTable(text, where, kind)
-    : fromDocuments(text, where);
+    : fromDocuments(text, where, readFile);
 }
 
 export function fromSnapshot({ entities }: ExportFile, where: string): EntityFile {
@@ -108,7 +114,7 @@ function fromTable(text: string, where: string, given: string | undefined): Enti
   };
 }
 
-function fromDocuments(text: string, where: string): EntityFile {
+function fromDocuments(text: string, where: string, readFile: FileReader | undefined): EntityFile {
   const notes: string[] = [];
   let wholeModel: EntityFile['wholeModel'];
   const documentsOf = (document: YamlDocument): readonly PlacedDocument[] => {
@@ -126,7 +132,7 @@ function fromDocuments(text: string, where: string): EntityFile {
     });
   if (isStreamed) return { documents: streamed, notes, wholeModel };
   try {
-    const documents = Array.from(yamlDocuments(text, { hasRoles: true }), (document) => {
+    const documents = Array.from(yamlDocuments(text, { hasRoles: true, readFile }), (document) => {
       for (const { line, message } of document.warnings ?? []) notes.push(`${where}:${line}: ${message}`);
       return documentsOf(document);
     });

@@ -52,6 +52,17 @@ export function parseDocuments(source: string, where: string): readonly EntityDo
   }
 }
 
+/** Like `parseDocuments`, for the text of one entity. */
+export function parseEdited(source: string, where: string): EntityDocument {
+  const [document = {}, second] = parseDocuments(source, where);
+  if (second === undefined) return document;
+  throw new QuorateError(
+    'usage',
+    `${where}:${second.line}: a second entity begins here`,
+    'Use `quorate apply -f FILE` for several entities.',
+  );
+}
+
 function documentsIn(source: string, where: string): readonly EntityDocument[] {
   const parsed: EntityDocument[] = [];
   for (const document of yamlDocuments(source, { hasRoles: true })) {

@@ -197,7 +197,7 @@ export function readExport(documents: readonly unknown[], where: string): Export
   const head = readHead(first, where);
   const inside = z.looseObject({ entities: z.array(z.unknown()) }).safeParse(first);
   const entities = (inside.success ? inside.data.entities : others).map((each, at) => readEntity(each, at, where));
-  refuseChanged(head, { count: entities.length, sha256: entitiesSha256(entities) }, where);
+  refuseChanged(head, { count: entities.length, sha256: entitiesSha256(entities), isYaml: !inside.success }, where);
   return { head, entities };
 }
 
@@ -230,11 +230,16 @@ export function readEntity(given: unknown, at: number, where: string): Entity {
 /** @throws QuorateError `import-invalid` if the entities that were read do not match the checksum in the header */
 export function refuseChanged(
   head: ExportHead,
-  found: { readonly count: number; readonly sha256: string },
+  found: { readonly count: number; readonly sha256: string; readonly isYaml: boolean },
   where: string,
 ): void {
   if (found.sha256 === head.entitiesSha256) return;
   const said = Object.values(head.counts).reduce((sum, count) => sum + count, 0);
+  if (found.count === said && found.isYaml && /^0\.\d\./.test(head.softwareVersion))
+    throw invalidImport(
+      `${where} was changed after the export, or Quorate ${head.softwareVersion} altered a text when it wrote the YAML: its ${said} entities do not match its checksum`,
+      'Export again with this version, or use a JSON export or a snapshot. If this is the only copy, correct its texts of several lines, which may have gained a line break or a backslash, and then use `quorate apply -f FILE`.',
+    );
   throw invalidImport(
     found.count === said
       ? `${where} was changed after the export: its ${said} entities do not match its checksum`

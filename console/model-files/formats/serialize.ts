@@ -2,7 +2,7 @@
  * Writes values as JSON and YAML that all parsers read in the same way, and that are safe to print on a terminal.
  * Control characters and marks that change the writing direction are escaped.
  */
-import { Document, type ScalarTag, visit } from 'yaml';
+import { Document, parseDocument, type Scalar, type ScalarTag, visit } from 'yaml';
 import { escapedDocument, leftUnescaped } from '../../../messaging/util/escapes.js';
 import { inTypographicQuotes } from '../yaml/yaml-checks.js';
 
@@ -20,31 +20,71 @@ const withExponent: ScalarTag = {
   stringify: ({ value }) => String(value).replace('e', '.0e'),
 };
 
+/** No line is folded, so a line that is added to a text in an editor stays a line of its own. */
+const unfolded = { lineWidth: 0, blockQuote: 'literal', doubleQuotedMinMultiLineLength: Infinity } as const;
+
+/** Texts that need no reading back. Most entities have no others, and reading doubles the time of an export. */
+const simpleText = /^[\w#@][\w.:/@-]*$/;
+
 /**
  * Quotes strings such as `yes`, `NO` and `12:30`, which YAML 1.1 parsers read as booleans and numbers. Repeated objects
  * are written in full, because not every parser supports aliases.
  */
 export function toYaml(value: unknown): string {
-  const document = new Document(value, {
-    aliasDuplicateObjects: false,
-    compat: 'yaml-1.1',
-    customTags: (tags) => [withExponent, ...tags],
-  });
-  visit(document, {
-    Scalar(_key, node) {
-      if (typeof node.value === 'string' && needsDoubleQuotes(node.value)) node.type = 'QUOTE_DOUBLE';
-    },
-  });
-  return escapedDocument(document.toString());
+  return documentText(
+    new Document(value, {
+      aliasDuplicateObjects: false,
+      compat: 'yaml-1.1',
+      customTags: (tags) => [withExponent, ...tags],
+    }),
+  );
+}
+
+/** Writes a document and reads it back. Each text that comes back changed is written in double quotes instead. */
+export function documentText(document: Document): string {
+  const scalars = scalarsOf(document);
+  const texts = scalars.filter((node): node is Scalar<string> => typeof node.value === 'string');
+  const write = (quoted: readonly Scalar[], doubleQuotedAsJSON: boolean): string => {
+    for (const node of quoted) node.type = 'QUOTE_DOUBLE';
+    return escapedDocument(document.toString({ ...unfolded, doubleQuotedAsJSON }));
+  };
+  const changedIn = (written: string): readonly Scalar[] => {
+    const parsed = parseDocument(written, { schema: 'failsafe', uniqueKeys: false });
+    const read = scalarsOf(parsed);
+    if (parsed.errors.length > 0 || read.length !== scalars.length) return texts;
+    return scalars.filter(({ value }, at) => typeof value === 'string' && value !== read[at]?.value);
+  };
+  // A value that was parsed has a style already, which is its author's.
+  const first = write(
+    texts.filter(({ type, value }) => type === undefined && needsDoubleQuotes(value)),
+    false,
+  );
+  const changed = texts.every(({ value }) => simpleText.test(value)) ? [] : changedIn(first);
+  if (changed.length === 0) return first;
+  const second = write(changed, true);
+  return changedIn(second).length === 0 ? second : write(texts, true);
+}
+
+function scalarsOf(document: Document): readonly Scalar[] {
+  const scalars: Scalar[] = [];
+  visit(document, { Scalar: (_key, node) => void scalars.push(node) });
+  return scalars;
 }
 
 /**
  * Whether a string must be double-quoted, which is the only style that allows escapes. It is also true for these
- * strings, which the library would leave unquoted: `=`, which has its own type in YAML 1.1; a line with a tab, which
+ * strings, which the library would leave unquoted: `=` and `<<`, which have types in YAML 1.1; a line with a tab, which
  * PyYAML rejects; and lines of only spaces, which a block scalar loses.
  */
 function needsDoubleQuotes(text: string): boolean {
   const isBlank = text !== '' && text.trim() === '';
   const hasTab = text.includes('\t') && !text.includes('\n');
-  return text === '=' || isBlank || hasTab || text.search(leftUnescaped) >= 0 || inTypographicQuotes.test(text);
+  return (
+    text === '=' ||
+    text === '<<' ||
+    isBlank ||
+    hasTab ||
+    text.search(leftUnescaped) >= 0 ||
+    inTypographicQuotes.test(text)
+  );
 }

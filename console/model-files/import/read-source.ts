@@ -87,9 +87,12 @@ export function streamSource(lines: Iterable<string>, where: string): AnySource 
   let head: ExportHead | undefined;
   let last: Entity | undefined;
   let count = 0;
+  let isYaml = false;
   const isWhole = streamExport(lines, ({ value, isHead }) => {
     if (isHead === true) head = readHead(value, where);
     if (isHead === true || value === null) return true;
+    // Only in YAML does the header come before the entities.
+    isYaml = head !== undefined;
     const entity = readEntity(value, count, where);
     if (last !== undefined && byKindAndId(last, entity) >= 0) return false;
     const list = lists.get(entity.kind) ?? new PackedList();
@@ -101,7 +104,7 @@ export function streamSource(lines: Iterable<string>, where: string): AnySource 
     return true;
   });
   if (!isWhole || head === undefined || count === 0) return null;
-  refuseChanged(head, { count, sha256: hash.digest() }, where);
+  refuseChanged(head, { count, sha256: hash.digest(), isYaml }, where);
   const byKind = new Map([...lists].map(([kind, list]) => [kind, wantedIn([list])]));
   return Object.assign(sourceOfExport(head, wantedIn([...lists.values()])), { byKind });
 }

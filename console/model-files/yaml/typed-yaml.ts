@@ -17,6 +17,7 @@ import {
   type SchemaOptions,
 } from 'yaml';
 import { type ErrorCode, QuorateError } from '../../../messaging/wire/errors.js';
+import { type FileReader, fileTag, resolveFileTags } from './file-tag.js';
 import { checkDocument, quoteRoles, YamlProblem, type YamlWarning } from './yaml-checks.js';
 import { readDataScalars } from './yaml-data.js';
 import { YamlSource } from './yaml-source.js';
@@ -68,17 +69,20 @@ export interface YamlOptions {
   readonly hasRoles?: boolean;
   /** Set if the whole text is part of this field: a config's data, or a schema. */
   readonly within?: string | undefined;
+  /** Without it, the tag `!file` is refused. */
+  readonly readFile?: FileReader | undefined;
 }
 
 /** Reads one document after the other, so that a large file is never held as a tree. @throws YamlProblem */
 export function* yamlDocuments(
   text: string,
-  { texts = false, hasRoles = false, within }: YamlOptions = {},
+  { texts = false, hasRoles = false, within, readFile }: YamlOptions = {},
 ): Generator<YamlDocument> {
   const lines = new LineCounter();
   const lineAt = (offset = 0): number => Math.max(1, lines.linePos(offset).line);
   const reviver = texts ? numbersAsText : undefined;
   const mayHaveData = /data|schema/.test(text);
+  const mayHaveFiles = text.includes(fileTag);
   let offset = 0;
   try {
     for (const document of new Composer(options).compose(new Parser(lines.addNewLine).parse(text))) {
@@ -88,6 +92,7 @@ export function* yamlDocuments(
         const reason = error.code === 'RESOURCE_EXHAUSTION' ? nestedTooDeeply : error.message;
         throw new YamlProblem(lineAt(error.pos[0]), `not valid YAML: ${reason}`, remedyOfSyntax(text, hasRoles), true);
       }
+      if (mayHaveFiles) resolveFileTags(document, readFile, lineAt);
       const { aliased, warnings } = checkDocument(document, text, hasRoles, lineAt);
       if (within !== undefined || (hasRoles && mayHaveData)) readDataScalars(document, within, lineAt);
       const source = new YamlSource(document.contents, aliased);

@@ -48,6 +48,6 @@ export function readDataScalars(
   });
 }
 
-function keyOf(node: unknown): unknown {
+export function keyOf(node: unknown): unknown {
   return isPair(node) && isScalar(node.key) ? node.key.value : undefined;
 }

@@ -1,15 +1,20 @@
 /** Shows the plan of `quorate apply` and `quorate diff`, as lines and as JSON. */
 
+import { isTextChange } from '../../../messaging/rules/model/line-diff.js';
 import { ModelGraph } from '../../../messaging/wire/model/graph.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { ApplyPlan, Step } from '../../model-files/apply/apply-plan.js';
-import { cutToDifference, type FieldChange, inDetail } from '../../presentation/field-changes.js';
+import { cutToDifference, type FieldChange, inDetail, shownChanges } from '../../presentation/field-changes.js';
 import { formatCount, plural } from '../../presentation/format.js';
-import { valueText } from '../../presentation/past-changes.js';
+import { shownValue, valueText } from '../../presentation/past-changes.js';
 import { clean } from '../../presentation/text.js';
+import { diffLines } from '../../terminal/diff-lines.js';
 import type { Output } from '../../terminal/output.js';
 
 const marks = { created: ['+', 'good'], updated: ['~', 'warn'], deleted: ['-', 'bad'] } as const;
+
+/** Number of lines that are shown of each text of a new entity. */
+const newLinesMax = 10;
 
 export class PlanView {
   readonly plan: ApplyPlan;
@@ -58,14 +63,16 @@ export class PlanView {
 
   #stepLines(out: Output, step: Step): readonly string[] {
     const [mark, style] = marks[step.type];
-    const fields = inDetail(step.fields).map((each) => clean(fieldText(each, step.type)));
-    const isInLine = step.type === 'updated' && fields.length === 1;
+    const changes = shownChanges(step.fields);
+    const fields = changes.filter((each) => !isTextChange(each)).map((each) => clean(fieldText(each, step.type)));
+    const isInLine = step.type === 'updated' && changes.length === 1 && fields.length === 1;
     const head = `${step.kind} ${clean((step.before ?? step.entity).name)}${isInLine ? `: ${fields[0]}` : ''}`;
     const routers = step.kind === 'router' ? 0 : this.#concerns(step);
     const concerns = routers === 0 ? '' : `      ${out.style('dim', `(concerns ${plural(routers, 'router')})`)}`;
     return [
       `  ${out.style(style, mark)} ${head}${concerns}`,
       ...(isInLine ? [] : fields.map((text) => `      ${text}`)),
+      ...diffLines(out, changes, '      ', step.type === 'updated' ? undefined : newLinesMax),
     ];
   }
 }
@@ -75,7 +82,7 @@ function fieldText({ field, before, after }: FieldChange, type: Step['type']): s
   const isAmbiguous = valueText(before) === valueText(after);
   const shown = (value: unknown): string => {
     if (value === undefined) return '(none)';
-    return isAmbiguous || value === '' ? JSON.stringify(value) : valueText(value);
+    return isAmbiguous || value === '' ? JSON.stringify(value) : shownValue(value);
   };
   const name = field.replace(/^spec\./, '');
   const [was, is] = cutToDifference(shown(before), shown(after));

@@ -10,6 +10,8 @@ import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import { aimedText } from '../../presentation/aimed-commands.js';
+import { keptEditText } from '../../presentation/kept-edit.js';
 import { usesUtf8 } from '../ascii-marks.js';
 import { readHistory, saveFile, writeHistory } from '../files.js';
 import { defaultKeymap, type Keymap } from '../key-bindings.js';
@@ -18,6 +20,7 @@ import { firstFrameWaitMs } from '../state/limits.js';
 import type { ProcessControl } from '../state/processes.js';
 import { initialState, type StageDefaults } from '../state/state.js';
 import type { ColorDepth, ThemeName } from '../theme.js';
+import { EditFiles } from './edit-files.js';
 import { inForeground, runTyped } from './foreground.js';
 import { type Shell, startShell } from './shell.js';
 
@@ -66,6 +69,7 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
   const { historyPath, own } = options;
   const colorDepth = colorDepthOf(process);
   const history = historyPath === undefined ? [] : readHistory(historyPath);
+  const editFiles = new EditFiles();
   const shell = startShell({
     client: options.client,
     connection: options.connection,
@@ -95,8 +99,8 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
     quit: () => quit(),
     copy: (text) => process.stdout.write(clipboardSequence(text)),
     own,
-    edit: (fileName, text) =>
-      handOver(async () => (await import('../../local/editor.js')).editText(text, fileName, process.env)),
+    editFiles,
+    edit: (fileName, text, dialog) => handOver(() => editFiles.edit(dialog, fileName, text)),
     run: async (line) => {
       if (own === undefined) throw new QuorateError('usage', 'this console runs no commands', 'Use a shell.');
       return handOver((interrupted) => runTyped(line, own, interrupted));
@@ -129,6 +133,8 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
     await drawing.ended;
   } finally {
     shell.stop();
+    for (const path of editFiles.close())
+      process.stderr.write(`${aimedText(keptEditText(path), options.origin?.aim)}\n`);
     await historyWrites.drained();
   }
   return next;

@@ -1,9 +1,10 @@
+import { hasLines, isTextChange, lineDiff } from '../../../messaging/rules/model/line-diff.js';
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import { entityYaml } from '../../model-files/formats/entity-document.js';
-import { type FieldChange, fieldChanges, inDetail } from '../../presentation/field-changes.js';
+import { type FieldChange, fieldChanges, shownChanges } from '../../presentation/field-changes.js';
 import { capital, formatCount, plural } from '../../presentation/format.js';
-import { valueText } from '../../presentation/past-changes.js';
+import { shownValue } from '../../presentation/past-changes.js';
 import { glyphs } from '../../presentation/tones.js';
 import { textLines } from '../../presentation/yaml.js';
 import type { Reach } from '../../rollout/check-write.js';
@@ -16,7 +17,7 @@ import { dialogHeading, waitingSpan } from './components/heading.js';
 import { dim, type Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { errorLines } from './details.js';
-import { keyLine, sentenceLines } from './text.js';
+import { adviceLines, diffRows, keyLine, sentenceLines } from './text.js';
 
 export function Change({ dialog, target }: { readonly dialog: ChangeOverlay; readonly target: Target }) {
   const viewport = useViewport();
@@ -48,6 +49,7 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
         title('this cannot be saved', 'bad'),
         ...errorLines(phase.error, width),
         keyLine(viewport.keyOf('edit'), 'open the editor again; your text is kept'),
+        ...keptLines(dialog, width),
       ];
     case 'checking':
       return [title(waitingSpan('validating it', viewport.now - phase.since)), ...fieldLinesOf(dialog, width)];
@@ -88,8 +90,13 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
         title(phase.requestId === null ? 'was not saved' : 'unknown: the change may or may not be saved', 'bad'),
         ...errorLines(phase.error, width),
         ...retryLines(viewport, dialog, phase.requestId !== null),
+        ...keptLines(dialog, width),
       ];
   }
+}
+
+function keptLines({ keptIn }: ChangeOverlay, width: number): readonly Spans[] {
+  return keptIn === undefined ? [] : [[], ...adviceLines(`Your edit is also in ${keptIn}.`, width, 'dim')];
 }
 
 export function warningLines(warnings: readonly string[] | undefined, width: number): readonly Spans[] {
@@ -102,6 +109,10 @@ export function overrideLines(refusal: string, width: number): readonly Spans[] 
 }
 
 function conflictLines({ field, base, theirs, yours }: Conflict, width: number): readonly Spans[] {
+  if (hasLines([base, theirs, yours]))
+    return Object.entries({ theirs, yours })
+      .flatMap(([side, after]) => shownChanges([{ field: `${side}: ${field}`, before: base, after }]))
+      .flatMap((change) => changeOfField(change, width));
   const shown = (value: unknown): string => (value === undefined ? '(not set)' : JSON.stringify(value));
   return [
     [],
@@ -134,7 +145,7 @@ export function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: numb
     ];
   }
   if (document === null) return [];
-  const changes = inDetail(fieldChanges(base, document));
+  const changes = shownChanges(fieldChanges(base, document));
   return [
     [{ text: ` ${plural(changes.length, 'field')}`, tone: 'strong' }, dim(base === null ? '' : ' would change')],
     ...changes.flatMap((change) => changeOfField(change, width)),
@@ -142,11 +153,16 @@ export function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: numb
 }
 
 /** Shows the old value above the new one, marked with `-` and `+` so that they can be told apart without colour. */
-export function changeOfField({ field, before, after }: FieldChange, width: number): readonly Spans[] {
+export function changeOfField(change: FieldChange, width: number): readonly Spans[] {
+  const { field, before, after } = change;
+  if (isTextChange(change)) {
+    const { summary, lines } = lineDiff(change);
+    return [[], [{ text: `   ${field}`, tone: 'accent' }, dim(`  ${summary}`)], ...diffRows(lines, width)];
+  }
   return [
     [],
     [{ text: `   ${field}`, tone: 'accent' }],
-    ...(before === undefined ? [] : sentenceLines('  -', valueText(before), width, 'bad')),
-    ...(after === undefined ? [] : sentenceLines('  +', valueText(after), width, 'ok')),
+    ...(before === undefined ? [] : sentenceLines('  -', shownValue(before), width, 'bad')),
+    ...(after === undefined ? [] : sentenceLines('  +', shownValue(after), width, 'ok')),
   ];
 }

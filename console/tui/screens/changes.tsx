@@ -6,8 +6,8 @@ import { formatAge, formatCount, formatTime } from '../../presentation/format.js
 import {
   changeText,
   countsText,
-  fieldsOf,
   fieldsOfStep,
+  shownFieldsOf,
   totalOf,
   undoPartsText,
   undoVerbs,
@@ -42,7 +42,7 @@ export function pastChangeLines(viewport: Viewport, change: PastChange): readonl
     { name: 'Request', value: requestId },
   ];
   const isOne = totalOf(change.counts) === 1;
-  const fields = fieldsOf(change);
+  const fields = shownFieldsOf(change);
   const gone =
     change.trimmed === true
       ? 'The values of this change are not kept.'

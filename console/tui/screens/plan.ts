@@ -7,14 +7,14 @@ import { volatile } from '../../../messaging/util/phrase.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatTime, listed, plural } from '../../presentation/format.js';
 import { laterWritesTexts, type ShownFinding, shownFindings, withRemediesOnce } from '../../presentation/operation.js';
-import { entityTexts } from '../../presentation/restored-entities.js';
+import { restoredEntities } from '../../presentation/restored-entities.js';
 import { glyphs } from '../../presentation/tones.js';
 import { commandHint } from '../key-bindings.js';
 import type { WorkflowOverlay } from '../state/overlays.js';
 import { dim, type Spans } from './components/line.js';
 import { impactLines, verdictLine } from './components/operation-lines.js';
 import type { Viewport } from './components/viewport.js';
-import { adviceLines, keyLine, remedyLines, sentenceLines } from './text.js';
+import { adviceLines, diffRows, keyLine, remedyLines, sentenceLines } from './text.js';
 
 export interface Page {
   readonly lines: readonly Spans[];
@@ -207,5 +207,11 @@ function entityLines(viewport: Viewport, { lists }: WorkflowOverlay, plan: Opera
   if (plan.entities === undefined || plan.entities.length === 0) return [];
   const key = viewport.keyOf('entities');
   if (lists !== true) return [keyLine(key, 'list the entities that would change')];
-  return [...entityTexts(plan).map((text): Spans => [{ text: `   ${text}` }]), keyLine(key, 'hide this list')];
+  return [
+    ...restoredEntities(plan).flatMap(({ text, lines = [] }) => [
+      [{ text: `   ${text}` }],
+      ...diffRows(lines, viewport.width),
+    ]),
+    keyLine(key, 'hide this list'),
+  ];
 }

@@ -23,6 +23,7 @@ import type { Answer, Effect, Message } from '../state/messages.js';
 import type { ProcessControl } from '../state/processes.js';
 import { reduceAll } from '../state/reduce.js';
 import type { State } from '../state/state.js';
+import type { EditFiles } from './edit-files.js';
 import { followContext } from './follow-context.js';
 import { needsFrame, paceFrames } from './frames.js';
 import { ask, outcomeOf } from './requests.js';
@@ -48,7 +49,8 @@ export interface ShellOptions {
   readonly quit: () => void;
   readonly copy: (text: string) => void;
   /** Returns the text from the operator's editor; rejects if there is no editor or it failed. */
-  readonly edit: (fileName: string, text: string) => Promise<string>;
+  readonly edit: (fileName: string, text: string, dialog: number) => Promise<string>;
+  readonly editFiles?: Pick<EditFiles, 'pathOf' | 'discard'>;
   /** Runs a command of the command line, and returns its exit code; rejects if it was not started. */
   readonly run: (line: string) => Promise<number>;
   /** Writes a new file and returns its path. */
@@ -257,9 +259,17 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
       options.copy(effect.text);
       return;
     case 'edit':
-      void outcomeOf(() => options.edit(effect.fileName, effect.text)).then((outcome) =>
-        stepper.act({ type: 'edited', number: effect.number, outcome }),
+      void outcomeOf(() => options.edit(effect.fileName, effect.text, effect.number)).then((outcome) =>
+        stepper.act({
+          type: 'edited',
+          number: effect.number,
+          outcome,
+          keptIn: options.editFiles?.pathOf(effect.number),
+        }),
       );
+      return;
+    case 'discard-edit':
+      options.editFiles?.discard(effect.path);
       return;
     case 'run':
       void outcomeOf(() => options.run(effect.line)).then((outcome) =>
@@ -331,7 +341,7 @@ async function performStaged(
     case 'drive-rollout': {
       const options = { timeoutMs: stageTimeoutDefaultMs, detach: true, signal };
       const drive = async () => followLeader(client, await driveRollout(client, effect.rollout, options), options);
-      return { type: 'rollout-driven', outcome: await outcomeOf(drive) };
+      return { type: 'rollout-driven', outcome: await outcomeOf(drive), keptIn: effect.keptIn };
     }
   }
 }

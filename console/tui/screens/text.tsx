@@ -6,8 +6,9 @@ import { createContext, useContext, useLayoutEffect } from 'react';
 import { phraseOf, type Reason } from '../../../messaging/rules/health/reason.js';
 import type { Phrase } from '../../../messaging/util/phrase.js';
 import { consoleLines } from '../../presentation/aimed-commands.js';
+import { emphasisOfLine } from '../../presentation/field-changes.js';
 import { formatCount } from '../../presentation/format.js';
-import { cells, cutNames, fitted, wrapPhrase } from '../../presentation/text.js';
+import { breakWord, cells, cutNames, ellipsis, fitted, wrapPhrase } from '../../presentation/text.js';
 import { glyphs, type Tone } from '../../presentation/tones.js';
 import { countersInWords } from '../state/data/counters.js';
 import type { MessageOf } from '../state/messages.js';
@@ -119,6 +120,17 @@ export function sentenceLines(
       { text: index === 0 ? ` ${mark} ` : '   ', tone: markTone },
       { ...line, tone },
     ],
+  );
+}
+
+/** The lines of a unified diff. A long line continues on further rows, after an ellipsis. */
+export function diffRows(lines: readonly string[], width: number): readonly Spans[] {
+  return lines.flatMap((line) =>
+    breakWord(line.slice(1), Math.max(10, width - 5)).map(
+      (piece, at): Spans => [
+        { text: `${at === 0 ? `   ${line[0]}` : `  ${ellipsis} `}${piece}`, tone: emphasisOfLine(line) },
+      ],
+    ),
   );
 }
 

@@ -125,7 +125,7 @@ export type Message =
   | { readonly type: 'stages-planned'; readonly number: number; readonly outcome: Outcome<PreparedEdit> }
   | { readonly type: 'rollout-started'; readonly number: number; readonly outcome: Outcome<StagedRollout> }
   /** The rollout that this console was driving has ended, or can no longer be driven. */
-  | { readonly type: 'rollout-driven'; readonly outcome: Outcome<StagedRollout> }
+  | { readonly type: 'rollout-driven'; readonly outcome: Outcome<StagedRollout>; readonly keptIn?: string }
   | ({ readonly type: 'mouse' } & MousePress)
   | Answered
   /** The reducer's only clock. Sent before the other messages of the same moment. */
@@ -147,7 +147,7 @@ export type Message =
   | { readonly type: 'operation'; readonly operation: OperationView }
   | Answer
   /** The text from the operator's editor; `number` identifies the dialog. */
-  | { readonly type: 'edited'; readonly number: number; readonly outcome: Outcome<string> }
+  | { readonly type: 'edited'; readonly number: number; readonly outcome: Outcome<string>; readonly keptIn?: string }
   /** The exit code of a command of the command line, or the reason why it was not started. */
   | { readonly type: 'ran'; readonly line: string; readonly outcome: Outcome<number> }
   /** The console's context names other servers than before. */
@@ -173,7 +173,7 @@ export type Effect =
   /** Answered by `rollout-started`. */
   | { readonly type: 'start-rollout'; readonly number: number; readonly prepared: PreparedEdit }
   /** Hands a rollout to the leader, or drives it for an older one; answered by `rollout-driven`. */
-  | { readonly type: 'drive-rollout'; readonly rollout: StagedRollout }
+  | { readonly type: 'drive-rollout'; readonly rollout: StagedRollout; readonly keptIn?: string }
   /** Checks the cluster of each context; answered by `contexts`, then by one `looked` for each. */
   | { readonly type: 'look' }
   /** Switches to the cluster of another context, if it can be reached. */
@@ -185,6 +185,8 @@ export type Effect =
   | { readonly type: 'copy'; readonly text: string }
   /** Opens text in the operator's editor; answered by `edited`. */
   | { readonly type: 'edit'; readonly number: number; readonly fileName: string; readonly text: string }
+  /** Deletes the file of an edit that was stored. */
+  | { readonly type: 'discard-edit'; readonly path: string }
   /** Runs a typed command of the command line on the terminal; answered by `ran`. */
   | { readonly type: 'run'; readonly line: string }
   /** Writes a new file in the folder where the console was started; answered by `saved`. */

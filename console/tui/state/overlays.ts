@@ -149,6 +149,10 @@ export interface ChangeOverlay extends Dialog {
   readonly base: Entity | null;
   /** The operator's last text, kept after every refusal. */
   readonly text: string;
+  /** Whether the last run of the editor changed the text. Only then does an error open the editor again. */
+  readonly isNewText?: boolean;
+  /** The file that holds the edit until it is stored. */
+  readonly keptIn?: string | undefined;
   readonly document: EntityDocument | null;
   readonly phase: ChangePhase;
   /** Set if the last check found that the rollout policy forbids the change, so that confirming it is an override. */

@@ -5,7 +5,8 @@
 
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import { rebaseChange, takeChecked, takeEdited, takeWritten } from './actions/change.js';
-import { showStagePlan, takeRolloutEnded, takeRolloutOutcome, takeRolloutStarted } from './actions/stages.js';
+import { editFileOf, withKeptEdit } from './actions/kept-edit.js';
+import { showStagePlan, takeRolloutDriven, takeRolloutEnded, takeRolloutStarted } from './actions/stages.js';
 import { takeUndone, takeUndoPlan } from './actions/undo.js';
 import { pollOperation, takeOperationRecord, takePlan, takeStarted } from './actions/workflow.js';
 import { takeExit } from './commands/command-line.js';
@@ -85,7 +86,7 @@ export function reduce(state: State, message: Message): Step<State> {
     case 'rollout-started':
       return takeRolloutStarted(state, message);
     case 'rollout-driven':
-      return [takeRolloutOutcome(state, message.outcome), []];
+      return takeRolloutDriven(state, message);
     case 'contexts':
       return [takeContexts(state, message.views), []];
     case 'looked':
@@ -109,8 +110,10 @@ export function reduce(state: State, message: Message): Step<State> {
   }
 }
 
-/** A screen opens with a selected row. */
-function afterInput(before: State, [state, effects]: Step<State>): Step<State> {
+/** A screen opens with a selected row, and an edit that is left names its file. */
+function afterInput(before: State, [after, effects]: Step<State>): Step<State> {
+  const file = editFileOf(before);
+  const state = file === undefined || editFileOf(after) === file ? after : withKeptEdit(after, file);
   return [state.view.places === before.view.places ? state : withSelection(state, listOf(state)), effects];
 }
 

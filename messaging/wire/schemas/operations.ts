@@ -281,6 +281,8 @@ export const operationPlanSchema = z.object({
   entities: z
     .array(z.object({ type: z.enum(['created', 'updated', 'deleted']), kind: z.string(), name: z.string() }))
     .optional(),
+  /** For a restore, the changed lines in the texts of the listed configs, for display. Leaders before 0.10.0 do not send it. */
+  diffs: z.array(z.object({ config: z.string(), lines: z.array(z.string()) })).optional(),
   /** For a restore, the time at which the snapshot was written. */
   snapshotAt: z.number().optional(),
   /** For each check for losses, an opaque value that changes whenever the loss does. Leaders before 0.6.0 do not send it. */

@@ -4,7 +4,11 @@
  * timelines. Runs in the worker thread.
  */
 import { hash } from 'node:crypto';
+import { isTextChange, lineDiff, splitAtTexts } from '../../../messaging/rules/model/line-diff.js';
 import { affectedRouters } from '../../../messaging/rules/rollout-policy/allowance.js';
+import { visibleLine } from '../../../messaging/util/escapes.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
+import { plural } from '../../../messaging/util/words.js';
 import { nextOfConfig, withoutStagedData } from '../../../messaging/wire/kinds/config.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
@@ -93,8 +97,35 @@ export function compareRestore(modelPath: string, path: string): RestoreComparis
       }));
       const read = (schema: string) =>
         kinds.includes('config') || kinds.includes('router') ? routersAndConfigs(database, schema) : [];
-      return { differences, routers: affectedRouters(read('main'), read('file').map(withoutStagedData)) };
+      const routers = affectedRouters(read('main'), read('file').map(withoutStagedData));
+      const diffs = textDiffs(database, differences.find(({ kind }) => kind === 'config')?.names.changed ?? []);
+      return { differences, routers, ...(diffs.length > 0 && { diffs }) };
     });
+  });
+}
+
+/** Maximum size of all diffs, so that the answer fits into one message. */
+const diffBytesMax = 128 * 1024;
+
+/** Each config gets an equal share of the space. Lines that do not fit are counted. */
+function textDiffs(database: ReturnType<typeof openReadOnly>, configs: readonly string[]) {
+  const bodies = database
+    .prepare<[string], string[]>(
+      `SELECT ours.body, theirs.body FROM file.entities AS theirs JOIN main.entities AS ours USING (kind, id)
+      WHERE kind = 'config' AND theirs.name = ?`,
+    )
+    .raw();
+  return configs.flatMap((config) => {
+    const [before, after] = (bodies.get(config) ?? []).map((body) =>
+      tryOr((): unknown => JSON.parse(body).spec.data, undefined),
+    );
+    const texts = splitAtTexts({ field: 'data', before, after }).filter(isTextChange);
+    if (texts.length === 0) return [];
+    for (const changedMax of [Infinity, 100, 20, 4, 0]) {
+      const lines = texts.flatMap((text) => [visibleLine(text.field), ...lineDiff(text, changedMax).lines]);
+      if (Buffer.byteLength(JSON.stringify(lines)) <= diffBytesMax / configs.length) return { config, lines };
+    }
+    return { config, lines: [`… and ${plural(texts.length, 'changed text')}`] };
   });
 }
 

@@ -56,6 +56,7 @@ export function planFrom(given: WorkflowParameters, facts: Facts, only?: Readonl
   const parameters = workflow.settle?.(given, facts, target) ?? given;
   const checks = workflow.checks.filter((check) => only?.has(check) ?? true);
   const entities = workflow.entities?.(facts);
+  const diffs = workflow.diffs?.(facts);
   const findings = checks.map((check) => evaluate(check, facts, given));
   return {
     parameters,
@@ -67,6 +68,7 @@ export function planFrom(given: WorkflowParameters, facts: Facts, only?: Readonl
     mayRun: findings.every(({ outcome }) => outcome !== 'fail'),
     confirmation: target,
     ...(entities === undefined ? {} : { entities }),
+    ...(diffs === undefined ? {} : { diffs }),
     ...(facts.restore?.file.type === 'whole' ? { snapshotAt: facts.restore.file.createdAt } : {}),
     losses: lossesOf(facts),
   };

@@ -34,7 +34,7 @@ const serves = (expected: string) =>
   });
 
 async function follow(block: number): Promise<string> {
-  const found = blocksOf('agent.md')[block];
+  const found = blocksOf('agent.md').filter(({ heading }) => heading.endsWith('Allow only some values'))[block];
   if (found === undefined) throw new Error(`the guide has no block ${block}`);
   return reader.follow(found);
 }

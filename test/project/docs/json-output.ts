@@ -323,7 +323,8 @@ const versionSchema = z.object({
 export const errorOutputSchema = z.object({ error: wireErrorSchema });
 
 const operation: JsonOutput = { schema: operationViewSchema, source: 'operationViewSchema' };
-const planned: JsonOutput = { ...operation, withFlag: { 'dry-run': operationPlanSchema } };
+const printedPlan = operationPlanSchema.omit({ diffs: true });
+const planned: JsonOutput = { ...operation, withFlag: { 'dry-run': printedPlan } };
 const written: JsonOutput = {
   schema: changedSchema,
   source: 'changedSchema',
@@ -348,7 +349,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   upgrade: { ...planned, note: 'Without an ID, it prints one object for each member that it upgrades.' },
   restore: {
     ...planned,
-    withFlag: { from: local.restoreFromSchema, 'dry-run': operationPlanSchema },
+    withFlag: { from: local.restoreFromSchema, 'dry-run': printedPlan },
     note: 'With `--from`, it prints `{ directory, node, cluster, start, missing, file, entities, clusterId, position, restored }`.',
   },
   operations: { schema: operationsSchema, source: 'operationsSchema', note: watched },

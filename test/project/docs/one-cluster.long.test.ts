@@ -57,6 +57,7 @@ test('the examples and the guides can be applied to the model of the demo, and n
 
 test('the agent guide shows the rules that the examples ship', (t) => {
   const read = (file: string): string => readFileSync(path.join(checkoutRoot, file), 'utf8');
-  for (const name of ['nginx', 'haproxy'])
+  for (const name of ['nginx-conf', 'nginx', 'haproxy'])
     t.true(read('docs/guides/agent.md').includes(read(`deploy/${name}/agent.yaml`)), name);
+  t.true(read('docs/guides/agent.md').includes(read('deploy/nginx-conf/fleet/shops.yaml')));
 });

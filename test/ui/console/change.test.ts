@@ -24,10 +24,10 @@ const billing = services[0] as Entity;
 const yaml = (change: string): string =>
   `kind: service\nid: billing\nname: billing\ntags: { team: money, tier: "1" }\nspec:\n  roleAttributes: [internal]\n  ${change}\n`;
 
-/** The state after the editor has saved `text`. */
+/** The state after the editor has saved `text`, and has saved it unchanged if it was opened again. */
 function afterEditor(text: string, state: State = withModel(healthyState())): State {
   const editing = stateAfter(state, ...keys('e'));
-  return validated(stateAfter(editing, edited(editing, text)));
+  return validated(stateAfter(editing, edited(editing, text), edited(editing, text)));
 }
 
 function edited(state: State, text: string): Message {
@@ -102,6 +102,21 @@ test("invalid YAML is reopened in the editor with the operator's text", (t) => {
   t.is(changeOf(invalid)?.phase.step, 'invalid');
   const [, effects] = reduceAll(invalid, keys('e'));
   t.is(effects[0]?.type === 'edit' ? effects[0].text : '', 'name: [billing');
+});
+
+test('an error opens the editor again with the right line, and an unchanged text gives up and is kept', (t) => {
+  const editing = stateAfter(withModel(healthyState()), ...keys('e'));
+  const saved = (text: string) => ({ ...edited(editing, text), keptIn: '/kept.yaml' });
+  const [again, [effect]] = reduceAll(editing, [saved('name: billing\ntypo: 1\n')]);
+  const text = effect?.type === 'edit' ? effect.text : '';
+  t.is(text.split('\n')[Number(/because of line (\d+)/.exec(text)?.[1]) - 1], 'typo: 1');
+  const [left, effects] = reduceAll(again, [saved(text), ...keys('esc')]);
+  t.deepEqual(effects, []);
+  t.regex(left.view.flash?.remedy ?? '', /apply -f \/kept\.yaml/);
+
+  const [writing, [request]] = confirmed(validated(stateAfter(again, saved(yaml('address: other')))));
+  const answer = { type: 'answer', verb: 'model.update', request, outcome: { ok: true, value: { entity: billing } } };
+  t.deepEqual(reduceAll(writing, [answer as Message])[1].at(-1), { type: 'discard-edit', path: '/kept.yaml' });
 });
 
 test('after a version conflict, the edit is reapplied to the new version and must be confirmed again', (t) => {
@@ -197,7 +212,9 @@ test('an edit cannot be confirmed before it is validated, and every error offers
   t.deepEqual(confirmed(checking)[1], []);
   for (const code of ['invalid-entity', 'version-mismatch', 'timeout'] as const) {
     const outcome = { ok: false, error: new QuorateError(code).toWire() } as const;
-    const failed = stateAfter(checking, { type: 'write-checked', number: checking.count, outcome });
+    const checked = { type: 'write-checked', number: checking.count, outcome } as const;
+    t.is(reduceAll(checking, [checked])[1][0]?.type, code === 'invalid-entity' ? 'edit' : undefined);
+    const failed = stateAfter(checking, checked, edited(editing, yaml('address: mine')), checked);
     t.regex(frameOf(failed), /Press e to open the editor again/u);
     t.like(reduceAll(failed, keys('e'))[1][0], { type: 'edit', text: yaml('address: mine') });
   }

@@ -270,7 +270,9 @@ spec: { address: "billing.internal:8443", roleAttributes: [internal, 請求] }
 function edited(size: Size, text = editedText): State {
   const editing = stateAfter(entityShown(size), ...keys('e'));
   const number = changeOf(editing)?.number ?? 0;
-  return validated(stateAfter(editing, { type: 'edited', number, outcome: { ok: true, value: text } }));
+  const saved = { type: 'edited', number, outcome: { ok: true, value: text } } as const;
+  // After an error, the editor opens again.
+  return validated(stateAfter(editing, saved, saved));
 }
 
 function refused(size: Size): State {

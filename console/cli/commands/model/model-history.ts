@@ -1,5 +1,6 @@
 /** `quorate model history|diff|undo`: who changed what and when, and how to revert it. */
 
+import { isTextChange } from '../../../../messaging/rules/model/line-diff.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
@@ -9,9 +10,10 @@ import { undoChange } from '../../../model/undo.js';
 import { changeColumns } from '../../../presentation/columns/changes.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { formatTime } from '../../../presentation/format.js';
-import { fieldsOf, valueText, whyNoBefore } from '../../../presentation/past-changes.js';
+import { fieldsOf, shownFieldsOf, shownValue, whyNoBefore } from '../../../presentation/past-changes.js';
 import { withSession } from '../../../session/session.js';
 import { type CommandContext, usageError } from '../../../terminal/context.js';
+import { diffLines } from '../../../terminal/diff-lines.js';
 import { type Column, printedColumns, tableLines } from '../../../terminal/table.js';
 import { printList } from '../../../terminal/watch.js';
 import {
@@ -119,23 +121,25 @@ export const modelDiffCommand = defineSessionCommand({
       );
     if (out.json) return out.printJson({ change: found, fields });
     out.note(`${changeHead(found)}`);
-    out.print(
-      tableLines(out, fields, [
-        { title: 'FIELD', value: ({ field }) => field },
-        {
-          title: 'BEFORE',
-          value: ({ before }) => valueText(before),
-          widthMin: 10,
-          paint: (_, shown) => out.style('bad', shown),
-        },
-        {
-          title: 'AFTER',
-          value: ({ after }) => valueText(after),
-          widthMin: 10,
-          paint: (_, shown) => out.style('good', shown),
-        },
-      ]).join('\n'),
-    );
+    const changes = shownFieldsOf(found) ?? [];
+    const values = changes.filter((each) => !isTextChange(each));
+    const texts = diffLines(out, changes, '');
+    const table = tableLines(out, values, [
+      { title: 'FIELD', value: ({ field }) => field },
+      {
+        title: 'BEFORE',
+        value: ({ before }) => shownValue(before),
+        widthMin: 10,
+        paint: (_, shown) => out.style('bad', shown),
+      },
+      {
+        title: 'AFTER',
+        value: ({ after }) => shownValue(after),
+        widthMin: 10,
+        paint: (_, shown) => out.style('good', shown),
+      },
+    ]);
+    out.print([...(values.length === 0 && texts.length > 0 ? [] : table), ...texts].join('\n'));
   },
 });
 

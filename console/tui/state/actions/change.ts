@@ -9,9 +9,10 @@ import { patched } from '../../../../messaging/rules/model/patch.js';
 import { toQuorateError, type WireError } from '../../../../messaging/wire/errors.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { mergeEdit } from '../../../model-files/apply/merge-edit.js';
-import { entityYaml, parseDocuments, patchOf } from '../../../model-files/formats/entity-document.js';
+import { entityYaml, parseEdited, patchOf } from '../../../model-files/formats/entity-document.js';
 import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
+import { editedTextName, withErrorNote, withoutErrorNote } from '../../../presentation/kept-edit.js';
 import type { EntityWrite } from '../../../rollout/check-write.js';
 import { keysIn } from '../../key-bindings.js';
 import { clusterText } from '../data/contexts.js';
@@ -20,9 +21,10 @@ import { flash, flashed, unconfirmed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { changeTimeoutMs } from '../limits.js';
 import type { AnswerTo, Effect, MessageOf, Request, Step } from '../messages.js';
-import type { ChangeOverlay, ChangePhase } from '../overlays.js';
+import type { ChangeOverlay } from '../overlays.js';
 import { pollRequest } from '../poll.js';
 import { placeOf, type State, withDialog, withView } from '../state.js';
+import { discardEdit } from './kept-edit.js';
 import { barredBy } from './offers.js';
 import { beginStages, hasDefaultStages, offersStages } from './stages.js';
 
@@ -97,26 +99,33 @@ export function editAgain(state: State, dialog: ChangeOverlay): Step<State> {
   return [withDialog(state, dialog, { phase: { step: 'editing' }, input: emptyInput }), [editorFor(dialog)]];
 }
 
-export function takeEdited(state: State, { number, outcome }: MessageOf<'edited'>): Step<State> {
+export function takeEdited(state: State, { number, outcome, keptIn }: MessageOf<'edited'>): Step<State> {
   const dialog = changeOf(state);
   if (dialog === null || dialog.number !== number || dialog.phase.step !== 'editing') return [state, []];
-  if (!outcome.ok) return [withDialog(state, dialog, { phase: { step: 'invalid', error: outcome.error } }), []];
-  return judge(state, { ...dialog, text: outcome.value, input: emptyInput, top: 0 });
+  if (!outcome.ok) return invalid(state, { ...dialog, keptIn, isNewText: false }, outcome.error);
+  const text = withoutErrorNote(outcome.value);
+  const isNewText = text !== dialog.text && text.trim() !== '';
+  return judge(state, { ...dialog, text, isNewText, keptIn, input: emptyInput, top: 0 });
+}
+
+/** Opens the editor again with the error, unless the operator has given up by leaving the text unchanged or empty. */
+function invalid(state: State, dialog: ChangeOverlay, error: WireError): Step<State> {
+  if (dialog.isNewText !== true) return [withDialog(state, dialog, { phase: { step: 'invalid', error } }), []];
+  const editor = editorFor({ ...dialog, text: withErrorNote(dialog.text, error) });
+  return [withDialog(state, dialog, { phase: { step: 'editing' } }), [editor]];
 }
 
 /** Parses the edited text, and has it validated. */
 function judge(state: State, dialog: ChangeOverlay): Step<State> {
   try {
-    const [document] = parseDocuments(dialog.text, 'what you wrote');
-    if (document === undefined) return [withView(state, { overlay: null }), []];
+    const document = parseEdited(dialog.text, editedTextName);
     if (dialog.base !== null) patchOf(dialog.base, document);
     if (dialog.base !== null && fieldChanges(dialog.base, document).length === 0)
-      return flashed(withView(state, { overlay: null }), 'info', 'Nothing was changed.');
-    if ((document.name ?? dialog.base?.name) === undefined)
-      return [withDialog(state, dialog, { phase: { step: 'invalid', error: nameless(dialog.entityKind) } }), []];
+      return flashed(withView(state, { overlay: null }), 'info', 'Nothing was changed.', discardEdit(dialog.keptIn));
+    if ((document.name ?? dialog.base?.name) === undefined) return invalid(state, dialog, nameless(dialog.entityKind));
     return check(state, { ...dialog, document });
   } catch (error) {
-    return [withDialog(state, dialog, { phase: { step: 'invalid', error: toQuorateError(error).toWire() } }), []];
+    return invalid(state, dialog, toQuorateError(error).toWire());
   }
 }
 
@@ -133,9 +142,8 @@ export function takeChecked(state: State, { number, outcome }: MessageOf<'write-
   if (dialog === null || dialog.number !== number || dialog.phase.step !== 'checking') return [state, []];
   if (!outcome.ok) {
     const { error } = outcome;
-    const isMistake = dialog.aim !== 'delete' && mistakeCodes.includes(error.code);
-    const phase: ChangePhase = isMistake ? { step: 'invalid', error } : { step: 'refused', error, requestId: null };
-    return [withDialog(state, dialog, { phase }), []];
+    if (dialog.aim !== 'delete' && mistakeCodes.includes(error.code)) return invalid(state, dialog, error);
+    return [withDialog(state, dialog, { phase: { step: 'refused', error, requestId: null } }), []];
   }
   const exceedsPolicy = outcome.value.forbidden !== undefined;
   const shown = { ...dialog, exceedsPolicy, phase: { step: 'shown', reach: outcome.value } } as const;
@@ -205,7 +213,7 @@ export function takeWritten(state: State, answer: Written): Step<State> {
   const key = keysIn(state.keymap, ['everywhere'], ['rollout']);
   const hint =
     state.routers.views.length === 0 || key === '' ? '' : `Press ${key} to follow the change through the fleet.`;
-  return [flash(read, 'ok', sentence, hint), effects];
+  return [flash(read, 'ok', sentence, hint), [...effects, ...discardEdit(dialog.keptIn)]];
 }
 
 function readAgain(state: State): Step<State> {

@@ -18,6 +18,7 @@ import type { AnswerTo, Effect, MessageOf, Outcome, Step } from '../messages.js'
 import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay, UndoOverlay } from '../overlays.js';
 import { completenessOf } from '../poll.js';
 import { paletteHint, placeOf, type State, withDialog, withView } from '../state.js';
+import { discardEdit, editFileOf } from './kept-edit.js';
 import { barredBy } from './offers.js';
 import { readForm } from './stage-form.js';
 
@@ -168,7 +169,15 @@ export function takeRolloutStarted(state: State, { number, outcome }: MessageOf<
   const dialog = dialogFor(state, number);
   if (!outcome.ok) return [refused(state, dialog, outcome), []];
   const [shown, effects] = dialog === null ? [state, []] : goTo(state, 'rollout');
-  return [shown, [...effects, { type: 'drive-rollout', rollout: outcome.value }]];
+  const keptIn = dialog && editFileOf(state);
+  return [shown, [...effects, { type: 'drive-rollout', rollout: outcome.value, ...(keptIn && { keptIn }) }]];
+}
+
+/** An edit counts as stored only when its rollout is complete. */
+export function takeRolloutDriven(state: State, { outcome, keptIn }: MessageOf<'rollout-driven'>): Step<State> {
+  if (outcome.ok && outcome.value.state === 'completed')
+    return [takeRolloutOutcome(state, outcome), discardEdit(keptIn)];
+  return [takeRolloutOutcome(state, outcome, keptIn), []];
 }
 
 export function takeRolloutEnded(state: State, { request, outcome }: AnswerTo<'rollout.end'>): State {
@@ -177,12 +186,14 @@ export function takeRolloutEnded(state: State, { request, outcome }: AnswerTo<'r
   return takeRolloutOutcome(dialog === null ? state : withView(state, { overlay: null }), outcome);
 }
 
-export function takeRolloutOutcome(state: State, outcome: Outcome<StagedRollout>): State {
+function takeRolloutOutcome(state: State, outcome: Outcome<StagedRollout>, keptIn?: string): State {
   if (!outcome.ok) return refused(state, null, outcome);
   const rollout = outcome.value;
   const what = `The rollout of ${rollout.title}`;
   if (rollout.state === 'completed') return flash(state, 'info', `${what} is complete.`);
-  return flash(state, 'warn', `${what} was ${undoneText(rollout)}; ${sparedText(rollout)}.`, causeText(rollout));
+  // The Rollout screen shows the cause too.
+  const hint = keptIn === undefined ? causeText(rollout) : `Your edit is kept in ${keptIn}. ${causeText(rollout)}`;
+  return flash(state, 'warn', `${what} was ${undoneText(rollout)}; ${sparedText(rollout)}.`, hint);
 }
 
 function refused(state: State, dialog: StagesOverlay | null, { error }: Extract<Outcome<never>, { ok: false }>): State {

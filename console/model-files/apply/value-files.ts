@@ -1,0 +1,80 @@
+/** The files that configs take as values with `!file`. No file outside the folders that `-f` has named is read. */
+import { isUtf8 } from 'node:buffer';
+import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { dirname, isAbsolute, join, resolve, sep } from 'node:path';
+import { readTextFile, reasonOf } from '../../../messaging/files/text-file.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { documentBytesMax } from '../../../messaging/wire/kinds/document.js';
+import { type FileReader, taggedPaths } from '../yaml/file-tag.js';
+
+const realPath = (path: string): string => tryOr(() => realpathSync.native(path), resolve(path));
+
+/** `join` would remove a `..` that follows a link, unlike the system. */
+const beside = (file: string, path: string): string => `${dirname(file)}${sep}${path}`;
+
+/** False for standard input under any of its names, and for a pipe. */
+function isInFolder(file: string): boolean {
+  const isDescriptor = file === '-' || /^\/(?:dev\/(?:stdin$|fd\/)|proc\/)/.test(resolve(file));
+  return !isDescriptor && tryOr(() => statSync(file).isFile(), false);
+}
+
+/** Returns the files that hold entities: all but those that one of them takes as a value. */
+export function withoutValueFiles(files: readonly string[]): readonly string[] {
+  let open = files.filter(isInFolder).map((file) => {
+    const paths = tryOr(() => taggedPaths(readTextFile(file)), []);
+    return { real: realPath(file), takes: paths.map((path) => realPath(beside(file, path))) };
+  });
+  const values = new Set<string>();
+  // A tag within a value is only text, so begin with the files that no other file takes.
+  for (;;) {
+    const taken = new Set(open.flatMap(({ takes }) => takes));
+    const certain = open.filter(({ real }) => !taken.has(real));
+    if (certain.length === 0) return files.filter((file) => !values.has(realPath(file)));
+    for (const path of certain.flatMap(({ takes }) => takes)) values.add(path);
+    open = open.filter(({ real }) => taken.has(real) && !values.has(real));
+  }
+}
+
+/** Takes the operands of `-f`, and returns a function that gives the reader for the tags of each file. */
+export function valueReaders(named: readonly string[]): (file: string) => FileReader | undefined {
+  const folders = named
+    .filter((path) => path !== '-')
+    .map((path) => join(realPath(isInFolder(path) ? dirname(path) : path), sep));
+  return (file) => (isInFolder(file) ? (path) => readValue(file, path, folders) : undefined);
+}
+
+function readValue(file: string, path: string, folders: readonly string[]): string {
+  const name = isAbsolute(path) ? path : join(dirname(file), path);
+  const refusal = (problem: string, remedy: string) => new QuorateError('invalid-config', `${name} ${problem}`, remedy);
+  const relative = 'Give the path of a readable text file, relative to the YAML file.';
+  const attempt = <Result>(look: () => Result): Result => {
+    try {
+      return look();
+    } catch (error) {
+      throw refusal(`cannot be read: ${reasonOf(error)}`, relative);
+    }
+  };
+  if (isAbsolute(path)) throw refusal('is an absolute path', relative);
+  const real = attempt(() => realpathSync.native(beside(file, path)));
+  if (!folders.some((folder) => join(real, sep).startsWith(folder)))
+    throw refusal(
+      `leads outside the folder that -f has named, to ${real}`,
+      'Move the file into that folder, or name a folder that contains both files.',
+    );
+  const stat = attempt(() => statSync(real));
+  if (!stat.isFile()) throw refusal('is not a regular file', relative);
+  const bytes = stat.size > documentBytesMax ? undefined : attempt(() => readFileSync(real));
+  if (bytes !== undefined && (bytes.includes(0) || !isUtf8(bytes)))
+    throw refusal(
+      'is binary, or is not saved as UTF-8',
+      "Save it as UTF-8. To deliver other bytes, encode the file with base64, and decode it in the agent's `render`.",
+    );
+  const text = bytes?.toString();
+  if (text === undefined || Buffer.byteLength(JSON.stringify(text)) > documentBytesMax)
+    throw refusal(
+      `is too large: the data of a config holds ${documentBytesMax / 1024} KiB as JSON, where a line break, tab or quote takes two bytes`,
+      'Split it into several files, each in a config of another type.',
+    );
+  return text;
+}

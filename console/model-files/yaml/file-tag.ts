@@ -1,0 +1,58 @@
+/** The tag `!file PATH`, which stands for the text of a file within the data of a config. */
+import { type Document, isScalar, parseAllDocuments, visit } from 'yaml';
+import { tryOr } from '../../../messaging/util/try-or.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import { YamlProblem } from './yaml-checks.js';
+import { keyOf } from './yaml-data.js';
+
+export const fileTag = '!file';
+
+/** Returns the text for a path as it was written. @throws QuorateError */
+export type FileReader = (path: string) => string;
+
+/** The paths that a text names with the tag, even if the text has errors. */
+export function taggedPaths(text: string): readonly string[] {
+  const paths: string[] = [];
+  const parse = () => parseAllDocuments(text, { schema: 'failsafe', uniqueKeys: false });
+  for (const document of text.includes(fileTag) ? tryOr(parse, []) : [])
+    visit(document, { Scalar: (_key, { tag, value }) => void (tag === fileTag && paths.push(String(value))) });
+  return paths;
+}
+
+/**
+ * Replaces each tagged path with the text of its file.
+ * @param readFile undefined if the document is in no folder
+ * @throws YamlProblem
+ */
+export function resolveFileTags(
+  document: Document.Parsed,
+  readFile: FileReader | undefined,
+  lineAt: (offset?: number) => number,
+): void {
+  visit(document, {
+    Node(key, node, ancestors) {
+      if (node.tag !== fileTag) return;
+      const problem = (message: string, remedy: string) => new YamlProblem(lineAt(node.range?.[0]), message, remedy);
+      if (readFile === undefined)
+        throw problem(
+          'the tag !file is not supported here',
+          'It works in a YAML file that is named with `quorate apply -f FILE`. Here, write the text itself.',
+        );
+      const keys = ancestors.map(keyOf).filter((each) => each !== undefined);
+      const [field, inner] = keys.includes('spec') ? keys.slice(keys.indexOf('spec') + 1) : [];
+      if (key === 'key' || field !== 'data' || inner === undefined || !isScalar(node) || node.value === '')
+        throw problem(
+          '!file needs a path, and works only for a value within the data of a config',
+          'Write it below `spec` and `data`, as in `conf: !file nginx.conf`.',
+        );
+      try {
+        const value = readFile(String(node.value));
+        // As a quoted scalar, the text is never read as a number.
+        Object.assign(node, { value, source: value, tag: undefined, type: 'QUOTE_DOUBLE' });
+      } catch (error) {
+        const { message, remedy } = toQuorateError(error);
+        throw problem(message, remedy);
+      }
+    },
+  });
+}
