@@ -8,7 +8,7 @@ import { replaceFileSync, syncFolder } from '../../messaging/files/atomic-file.j
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { withSettings } from '../local/config-edit.js';
+import { withSettings } from '../model-files/formats/config-edit.js';
 import { runsReplacedProgram } from './programs.js';
 import type { HostFile, Ownership, Service } from './services.js';
 import { idOf, outputOf, run, stopped, unitState } from './system.js';

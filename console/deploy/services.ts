@@ -6,7 +6,7 @@ import { laterAuthority } from '../../messaging/nats/authority-renewal.js';
 import { userClaimsOf } from '../../messaging/nats/creds.js';
 import { routerConfig } from '../auth/router-config.js';
 import type { EnrolmentToken } from '../auth/token.js';
-import { withSettings } from '../local/config-edit.js';
+import { withSettings } from '../model-files/formats/config-edit.js';
 import { packageRoot, program } from '../package-paths.js';
 import { type AgentInstallation, agentDropIn, agentFolders } from './agent-unit.js';
 import type { Bundle } from './bundle.js';

@@ -104,7 +104,7 @@ async function planRecovery(client: ApiClient, asked: Of<'recover'>): Promise<Be
   const { node } = chosen;
   const voters = view.survivors.filter(({ membership }) => membership === 'voter').length;
   const others = [...view.missing, ...view.survivors.map((each) => each.node).filter((id) => id !== node)];
-  const lost = `Only if ${listed(view.missing)} will never return. Otherwise start them: nothing is lost then.`;
+  const lost = `Start ${listed(view.missing)} instead if you can, which loses nothing.`;
   const findings = [
     ...(await runningElsewhere(client, statuses)).map((sentence) => warn('members-elsewhere', sentence, '')),
     view.obstacle === null
@@ -147,7 +147,7 @@ async function planSuccessor(client: ApiClient, parameters: Of<'new-cluster'>): 
   const findings = [
     warn(
       'what-is-lost',
-      `${lost}. Old controllers of ${cluster} that return still accept writes until they hear the new cluster, which they cannot on separate NATS servers.`,
+      `${lost}. If old controllers of ${cluster} return on other NATS servers, they still accept writes.`,
       'If one of them still has its data, start it instead. Otherwise keep the old hosts off, or stop their controllers.',
     ),
     (contents.cluster === cluster ? ok : warn)(

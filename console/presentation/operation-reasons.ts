@@ -4,8 +4,15 @@
  */
 
 import { worstFirst } from '../../messaging/rules/health/judge.js';
-import { awaitedRestart, restarterOf } from '../../messaging/rules/health/operator-wait.js';
+import {
+  awaitedRestart,
+  joinerOf,
+  restarterOf,
+  silentJoinerRemedy,
+} from '../../messaging/rules/health/operator-wait.js';
 import type { Reason } from '../../messaging/rules/health/reasons.js';
+import { routeLostCode } from '../../messaging/rules/health/route-reasons.js';
+import { shellOperands } from '../../messaging/util/shell-word.js';
 import { isResumable, type OperationView } from '../../messaging/wire/schemas/operations.js';
 import { capital } from './format.js';
 import { operationTitle } from './workflow-names.js';
@@ -19,13 +26,13 @@ export function withOperation(
   newest: OperationView | undefined,
   now: number,
 ): readonly Reason[] {
-  const own = newest === undefined ? null : reasonOf(newest, now);
+  const own = newest === undefined ? null : reasonOf(newest, now, reasons);
   if (newest === undefined || own === null) return reasons;
   const others = newest.finishedAt === null ? reasons.map((each) => during(newest, each)) : reasons;
   return worstFirst([...others, own]);
 }
 
-function reasonOf(operation: OperationView, now: number): Reason | null {
+function reasonOf(operation: OperationView, now: number, present: readonly Reason[]): Reason | null {
   const { id, requestedBy, finishedAt, error } = operation;
   const about = { node: null, operation: id };
   const title = capital(operationTitle(operation));
@@ -42,8 +49,18 @@ function reasonOf(operation: OperationView, now: number): Reason | null {
   }
   if (operation.state !== 'failed' || now - finishedAt > operationFailedMs) return null;
   const sentence = `${title} failed${error === null ? '.' : `: ${error.message}`}`;
-  const remedy = error?.remedy ?? 'See its record.';
+  const remedy = remedyAfterFailure(operation, present);
   return { ...about, code: 'operation-failed', level: 'warn', sentence, remedy, resumable: isResumable(operation) };
+}
+
+/** The remedy in the record was written at the time of the failure, and the cause may have been repaired since. */
+function remedyAfterFailure(operation: OperationView, present: readonly Reason[]): string {
+  if (!isResumable(operation))
+    return `Its record says which steps were done: \`quorate operations watch ${shellOperands(operation.id)}\`.`;
+  const resume = `\`quorate operations resume ${shellOperands(operation.id)}\` checks the present state, and continues it.`;
+  if (present.some(({ code }) => code === routeLostCode)) return `Repair the lost route first. Then ${resume}`;
+  const silent = present.find(({ code, node }) => code === 'member-silent' && controllersOf(operation).includes(node));
+  return silent === undefined ? resume : `${silent.node} still does not answer. ${resume}`;
 }
 
 /** Describes the running step; null between two steps. The text may begin with an id, so its case must not be changed. */
@@ -76,6 +93,11 @@ function during(operation: OperationView, reason: Reason): Reason {
     (concerns && passing.has(reason.code)) ||
     (aboutTheNumber.has(reason.code) && changesTheNumber.has(parameters.workflow));
   if (!isItsWork) return reason;
+  if (reason.code === 'member-silent' && reason.node === joinerOf(operation))
+    return {
+      ...reason,
+      remedy: `${capital(operationTitle(operation))} waits for it. ${silentJoinerRemedy(operation, reason.node)}`,
+    };
   return {
     ...reason,
     remedy: `${capital(operationTitle(operation))} is running: ${activityOf(operation) ?? 'watch it.'}`,

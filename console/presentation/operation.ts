@@ -222,12 +222,3 @@ function byWhom(name: string, origin: string | null | undefined, at: number): st
 export function isFinished(operation: OperationView): boolean {
   return operation.state === 'done' || operation.state === 'failed' || operation.state === 'cancelled';
 }
-
-/** An older leader does not say whether a step can be undone, and may still refuse. */
-export function isCancellable({ state, cancellation, cancellable, verifications }: OperationView): boolean {
-  return (
-    state === 'running' &&
-    cancellation === undefined &&
-    (cancellable ?? verifications.every((each) => each.state === 'pending'))
-  );
-}

@@ -8,6 +8,11 @@ const colorAnswer = /\u001b\]11;([^\u0007\u001b]*)(?:\u0007|\u001b\\)/u;
 const attributesAnswer = /\u001b\[\?[\d;]*c/u;
 const answerMaxMs = 200;
 
+let hasMissedAnswer = false;
+
+/** Whether the terminal has not answered in time, so that its answer may arrive among the keys. */
+export const isAnswerDue = (): boolean => hasMissedAnswer;
+
 export async function detectTheme(env: NodeJS.ProcessEnv, terminal: NodeJS.Process): Promise<ThemeName> {
   if (env['COLORFGBG']) return themeOfTerminal(env['COLORFGBG']);
   return (await hasLightBackground(terminal)) ? 'light' : 'dark';
@@ -29,6 +34,7 @@ async function hasLightBackground({ stdin, stdout }: NodeJS.Process): Promise<bo
   await answered;
   clearTimeout(timer);
   stdin.off('readable', read);
+  hasMissedAnswer = !attributesAnswer.test(input);
   stdin.unshift(input.replace(colorAnswer, '').replace(attributesAnswer, ''));
   return isLight(colorAnswer.exec(input)?.[1] ?? '');
 }
@@ -38,22 +44,4 @@ function isLight(color: string): boolean {
   const parts = color.split(/[:/]/u).slice(1);
   const [red = 0, green = 0, blue = 0] = parts.map((part) => Number.parseInt(part, 16) / (16 ** part.length - 1));
   return 0.299 * red + 0.587 * green + 0.114 * blue > 0.5;
-}
-
-/**
- * Returns a function that tells whether an input belongs to an answer that came too late, for example over a slow link.
- * Ink splits such an answer into Alt-], text and Alt-\, which must not act as keys.
- */
-export function lateAnswerDetector(): (input: string, isAlt: boolean) => boolean {
-  let answer: string | null = null;
-  return (input, isAlt) => {
-    const before = answer;
-    answer = null;
-    if (isAlt && input === ']') answer = '';
-    else if (before === null) return /^\[\?[\d;]*c$/u.test(input);
-    else if (isAlt) return input === '\\';
-    else if (!/^(?:11?|11;[\da-fgr:/]*\u0007?)$/iu.test(before + input)) return false;
-    else if (!input.endsWith('\u0007')) answer = before + input;
-    return true;
-  };
 }

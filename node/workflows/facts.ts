@@ -60,6 +60,7 @@ export interface Facts {
   readonly mode?: ModeFacts | null;
   /** Facts for an adoption of routers; null for every other workflow. */
   readonly adoption?: AdoptionFacts | null;
+  readonly offlineRouters?: readonly string[];
   /**
    * The routers that are online. `endpointsIndex` is the index of the list of controllers that the router holds, or
    * null if it holds none yet.
@@ -270,4 +271,8 @@ export function rivalRemedy(facts: Facts, rivalId: string | null = null): string
   const statuses = statusesNow(facts);
   const isRival = rivalId !== facts.clusterId && statuses.some(({ clusterId }) => clusterId === rivalId);
   return isRival ? remedyAmong(statuses, facts.clusterId, rivalId) : undefined;
+}
+
+export function unhealthyVoters(facts: Facts, except?: string): readonly string[] {
+  return votersOf(facts.configuration).filter((id) => id !== except && !isHealthy(facts, id));
 }

@@ -55,9 +55,13 @@ export function lossesOf({ restore, adoption, mode, configuration }: Facts): Rec
   }
   if (restore?.file.type !== 'whole')
     return mode?.standalone === false ? { 'members-removed': digestOf(membersOf(configuration).toSorted()) } : {};
-  const { comparedAt, routers } = restore.file;
+  const { comparedAt, differences, diffs, routers } = restore.file;
+  // The plan names a limited number of entities. Beyond that, any write may have changed which ones are lost.
+  const areAllNamed = differences.every(
+    ({ added, changed, removed, names }) => added + changed + removed === Object.values(names).flat().length,
+  );
   return {
-    'what-is-lost': digestOf(comparedAt),
+    'what-is-lost': digestOf(areAllNamed ? [differences, diffs] : comparedAt),
     'routers-affected': digestOf([routers?.stopped.toSorted(), routers?.changed.toSorted()]),
   };
 }

@@ -50,6 +50,7 @@ export const migrate: Workflow<ParametersOf<'migrate'>> = {
     mode.clusterIdFree,
     mode.natsAllows,
     mode.routersUnderstandRaft,
+    mode.routersOnline,
   ],
   steps: [
     backUp,

@@ -92,6 +92,7 @@ export const rollback: Workflow<ParametersOf<'rollback'>> = {
     mode.modelIntact,
     mode.diskSpace,
     mode.routersUnderstandLegacy,
+    mode.routersOnline,
   ],
   steps: [
     takeLead,

@@ -108,6 +108,7 @@ export const replace: Workflow<ParametersOf<'replace'>> = {
     cluster.oneCluster,
     cluster.oneTimeline,
     ...candidate.candidateChecks,
+    member.spareNotNeeded,
     member.quorumAfter,
     member.leaderTransferable,
     member.newestStateKept,

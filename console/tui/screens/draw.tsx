@@ -17,18 +17,18 @@ import {
   useEffect,
   useImperativeHandle,
   useLayoutEffect,
-  useState,
   useSyncExternalStore,
 } from 'react';
 import { withAsciiMarks } from '../ascii-marks.js';
 import { contextsOf } from '../state/input/keys.js';
 import type { KeyPress } from '../state/messages.js';
-import { lateAnswerDetector } from '../terminal-background.js';
+import { isAnswerDue } from '../terminal-background.js';
 import { Canvas, rowsOf } from './components/canvas.js';
 import { SpokenInAscii } from './components/line.js';
 import { Screens } from './index.js';
 import { keysOf, mouseOf } from './ink-keys.js';
 import { controlJob, type JobControl, type Suspend } from './job-control.js';
+import { keyboardOf } from './keyboard.js';
 import { RowWriter } from './row-writer.js';
 import type { Shell } from './shell.js';
 import { enterModes, leaveModes, renewInputModes, stopReading } from './terminal-modes.js';
@@ -69,6 +69,7 @@ export class Drawing {
     process.stdin.setRawMode(true);
     process.stdout.write('\r\u001b[K');
     this.#ink = render(this.#app, {
+      stdin: keyboardOf(process.stdin, isAnswerDue()),
       alternateScreen: true,
       // The console always runs on a terminal, even if an environment variable indicates CI.
       interactive: true,
@@ -164,9 +165,7 @@ function App({ shell, canvas, suspend, onKey, mouse, ascii }: AppProps) {
   const state = useSyncExternalStore(shell.subscribe, shell.state);
   const { columns, rows } = useWindowSize();
   useEffect(() => shell.act({ type: 'resize', columns, rows }), [shell, columns, rows]);
-  const [isLateAnswer] = useState(lateAnswerDetector);
   useInput((input, key) => {
-    if (isLateAnswer(input, key.meta)) return;
     const clicked = mouseOf(input);
     if (clicked !== null) {
       if (clicked !== 'ignored') shell.act({ type: 'mouse', ...clicked });

@@ -91,7 +91,8 @@ function footerBindings(state: State): readonly Binding[] {
 function worksNow(state: State, { action, keys }: Binding): boolean {
   if (action === 'enter' && state.view.overlay !== null && isWaiting(state.view.overlay)) return false;
   // In a dialog, some keys work only in certain phases, so try them on the present state.
-  if (state.view.overlay !== null) return !['again', 'edit'].includes(action) || doesSomething(state, keys[0] ?? '');
+  if (state.view.overlay !== null)
+    return !['again', 'edit', 'mend'].includes(action) || doesSomething(state, keys[0] ?? '');
   if (action === 'log') return controllerHere(state) !== undefined;
   if (action === 'undo' && isRolloutTab(state)) return rolloutHere(state) !== null;
   if (action === 'undo' && contextsOf(state).includes('history')) return undoableHere(state) !== null;

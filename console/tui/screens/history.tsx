@@ -73,7 +73,11 @@ function incidentLines(
     { name: 'Writes', value: writesDuring(incident) },
   ];
   return [
-    headingSpans({ title, info: infoOf({ level }, endedAt === null ? 'ongoing' : 'ended'), width }),
+    headingSpans({
+      title: incident.longTitle ?? title,
+      info: infoOf({ level }, endedAt === null ? 'ongoing' : 'ended'),
+      width,
+    }),
     ...sentenceLines(' ', `${cause}.`, width, 'plain'),
     [],
     ...fieldLines(fields, width),

@@ -8,7 +8,9 @@ import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatTime, listed, plural } from '../../presentation/format.js';
 import { laterWritesTexts, type ShownFinding, shownFindings, withRemediesOnce } from '../../presentation/operation.js';
 import { restoredEntities } from '../../presentation/restored-entities.js';
+import { wrap } from '../../presentation/text.js';
 import { glyphs } from '../../presentation/tones.js';
+import { effectOf } from '../../presentation/workflow-effect.js';
 import { commandHint } from '../key-bindings.js';
 import type { WorkflowOverlay } from '../state/overlays.js';
 import { dim, type Spans } from './components/line.js';
@@ -140,6 +142,11 @@ function summaryOf(
       ? []
       : [{ lines: sentenceLines(glyphs.bad, refusalOf(plan), width, 'bad') }, ...blocksOf(failures, 3)],
     [
+      {
+        lines: plan.mayRun
+          ? wrap(effectOf(plan), width - 2).map((text): Spans => [{ text: ` ${text}`, tone: 'strong' }])
+          : [],
+      },
       { lines: [...impactLines(plan.before, plan.after, width), ...snapshotLines(viewport, dialog, plan)] },
       ...blocksOf(losses, 1),
       { lines: [...laterWrites, ...entityLines(viewport, dialog, plan)] },

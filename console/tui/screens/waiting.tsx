@@ -6,7 +6,7 @@ import { dialogHeading, waitingSpan } from './components/heading.js';
 import { useViewport } from './components/viewport.js';
 import { keyLine, remedyLines, sentenceLines, TextScreen } from './text.js';
 
-export function Waiting({ dialog: { query, list, since, problem } }: { readonly dialog: WaitingOverlay }) {
+export function Waiting({ dialog: { query, list, since, problem, similar } }: { readonly dialog: WaitingOverlay }) {
   const { width, now, keyOf } = useViewport();
   const hint = (command: string): string => commandHint(keyOf('palette'), command);
   const title = dialogHeading(hint(query.trim()), width);
@@ -19,6 +19,7 @@ export function Waiting({ dialog: { query, list, since, problem } }: { readonly 
       width,
       'warn',
     ),
+    ...(similar ? sentenceLines(' ', similar, width, 'plain') : []),
     ...remedyLines(`${hint('attention')} says how to bring the controllers back.`, width),
     keyLine(keyOf('again'), 'try again'),
   ];

@@ -1,11 +1,11 @@
 import type { OperationView } from '../../../messaging/index.js';
+import { isCancellable } from '../../../messaging/rules/health/operator-wait.js';
 import { volatile } from '../../../messaging/util/phrase.js';
 import { isResumable } from '../../../messaging/wire/schemas/operations.js';
 import { outdatedHeading } from '../../presentation/confirmation.js';
 import { capital, formatAge, formatDuration, plural } from '../../presentation/format.js';
 import { nextStepOf } from '../../presentation/next-step.js';
 import {
-  isCancellable,
   knownUntil,
   operationState,
   resumptionSentences,

@@ -21,6 +21,7 @@ function remedyCommands(facts: Facts, paletteKey: string): RemedyCommands {
     recover: commandHint(paletteKey, 'recover'),
     restore: `${commandHint(paletteKey, 'backups')}, or ${commandHint(paletteKey, 'restore ./FILE')}`,
     start: (id) => (processOf(id)?.isRunning === false ? commandHint(paletteKey, `start ${id}`) : undefined),
+    kill: (id) => (processOf(id)?.isRunning === true ? commandHint(paletteKey, `kill ${id}`) : undefined),
     reset: (id) => processOf(id) && commandHint(paletteKey, `reset ${id}`),
     startRouter: router && commandHint(paletteKey, `start ${router}`),
   };

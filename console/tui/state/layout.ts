@@ -162,13 +162,13 @@ export function unprunedLines(state: State): readonly string[] {
 
 /** A reason on the overview, wrapped like the flash message. */
 export function reasonTexts(
-  { reason, hint }: QuickFix,
+  { reason, hint, waysOut }: QuickFix,
   columns: number,
 ): { readonly sentence: readonly Phrase[]; readonly remedy: readonly string[] } {
-  const { remedy } = reason;
+  const advice = waysOut?.lines ?? [reason.remedy === '' ? 'Nothing needs to be done.' : `→ ${reason.remedy}`];
   return {
-    sentence: wrapPhrase(phraseOf(reason), columns - flashIndent - hint.length - 2),
-    remedy: consoleLines(remedy === '' ? 'Nothing needs to be done.' : `→ ${remedy}`, columns - flashIndent - 1),
+    sentence: wrapPhrase(phraseOf(waysOut ?? reason), columns - flashIndent - hint.length - 2),
+    remedy: advice.flatMap((line) => consoleLines(line, columns - flashIndent - 1)),
   };
 }
 

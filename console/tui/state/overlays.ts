@@ -38,6 +38,7 @@ export interface WaitingOverlay {
   readonly since: number;
   /** Why the wait has ended without a target; null while it lasts. */
   readonly problem: string | null;
+  readonly similar?: string | undefined;
 }
 
 /** Purpose of a workflow dialog: starting, resuming or cancelling an operation. */

@@ -5,6 +5,7 @@ import type { Place } from '../../wire/schemas/hosts.js';
 import type { Cause, OperationParameters } from '../../wire/schemas/operations.js';
 import type { RemedyCommands } from './commands.js';
 import { type ClusterFacts, leaderOf, mayJoin, membersOf } from './members.js';
+import { joinerOf } from './operator-wait.js';
 import { placeOf, statusesOf } from './places.js';
 import { emptyVolume, forPod, ifNodeIsOff, isPod } from './pods.js';
 import { howTo, replaceCommand } from './remedies.js';
@@ -19,7 +20,10 @@ export interface RemedyContext {
 
 /** The commands that start these controllers, in parentheses. Empty if none is known. */
 export function howToStart(facts: ClusterFacts, ids: readonly string[], commands: RemedyCommands): string {
-  const own = ids.flatMap((id) => commands.start?.(id) ?? []);
+  const own = ids.flatMap((id) => {
+    const kill = commands.kill?.(id);
+    return commands.start?.(id) ?? (kill === undefined ? [] : `if ${id} hangs, first ${kill}`);
+  });
   const places = ids.map((id) => placeOf(facts, id));
   return own.length > 0 ? ` (${own.join(', ')})` : howTo(places, 'start');
 }
@@ -72,6 +76,9 @@ function unreachableRemedy(nodes: readonly string[], names: string, context: Rem
   const orElse = isLed(context)
     ? retirementOf(nodes, context).ifLost
     : 'It cannot be removed while there is no leader.';
+  const kill = nodes.length === 1 ? commands.kill?.(nodes[0] ?? '') : undefined;
+  if (kill !== undefined)
+    return `${nodes[0]} runs, but does not answer: resume its process, or end it (${kill}) and start it again. ${orElse}`;
   const pod = placeOf(facts, nodes[0] ?? '');
   if (isPod(pod))
     return `Find out why ${pod.name} does not run${howTo([pod], 'start')}, and read its log${howTo([pod], 'log')}. ${ifNodeIsOff(pod)} ${isLed(context) ? orElse : 'Keep its volume while there is no leader.'}`;
@@ -87,6 +94,10 @@ function retirementOf(
 ): { readonly ifLost: string; readonly ifDamaged: string } {
   const [id = ''] = nodes;
   const lost = `If ${nodes.length === 1 ? 'it' : id} will not return`;
+  if (during?.workflow === 'rollback') {
+    const way = during.node === id ? 'choose another voter to stay.' : 'continue: the rollback removes it.';
+    return { ifLost: `${lost}, ${way}`, ifDamaged: `${id} is damaged, so ${way}` };
+  }
   const place = placeOf(facts, id);
   // Removing only the member would leave the key of a deployed host valid, and the host in the plan.
   const deploy = replaceCommand(place, id);
@@ -99,14 +110,14 @@ function retirementOf(
   const blanks = membersOf(facts)
     .filter(mayJoin)
     .map((row) => row.id);
-  const joining = blanks.find((each) => during?.workflow === 'join' && during.node === each);
+  const joining = blanks.find((each) => during !== undefined && joinerOf({ parameters: during }) === each);
   const blank = joining ?? blanks[0];
   if (blank === undefined)
     return {
       ifLost: `${lost}: ${commands.remove(id)}`,
       ifDamaged: `${commands.remove(id)}, reset its data directory, and join it again.`,
     };
-  const instead = joining === undefined ? '' : ', instead of this join';
+  const instead = joining === undefined ? '' : `, instead of this ${during?.workflow === 'join' ? 'join' : 'change'}`;
   return {
     ifLost: `${lost}${instead}: ${commands.replace(id, blank)}`,
     ifDamaged: `Replace it${instead}: ${commands.replace(id, blank)}`,

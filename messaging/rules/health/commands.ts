@@ -14,6 +14,8 @@ export interface RemedyCommands {
   readonly restore: string;
   /** Commands for processes. They exist only for those that the caller itself can start. */
   readonly start?: (id: string) => string | undefined;
+  /** Undefined unless the process is known to run. */
+  readonly kill?: (id: string) => string | undefined;
   readonly reset?: (id: string) => string | undefined;
   readonly startRouter?: string | undefined;
 }

@@ -17,6 +17,7 @@ import type { Reason } from './reasons.js';
 /** For an observer that does not know the ids of the members. */
 const startMembers = 'Start the controllers that hold its data, or fix their network.';
 
+export const ifNeverRun = 'Only if the cluster has never run,';
 const restoreOffline = '`quorate restore --from FILE --id ID --data-dir DIR`';
 const restoreOnHost =
   '`systemctl stop quorate-controller` and `quorate restore --from FILE --config /etc/quorate/quorate.yaml`';
@@ -52,7 +53,7 @@ export function noMemberReason(facts: ClusterFacts, commands: RemedyCommands): R
   }
   const expected = Math.max(...blank.map(({ bootstrapExpect }) => bootstrapExpect ?? 0), 0);
   const waiting = blank.filter(({ bootstrapExpect }) => bootstrapExpect === expected).length;
-  const ifNew = `${startMembers} ${restoreIfLost} Only if the cluster has never run,`;
+  const ifNew = `${startMembers} ${restoreIfLost} ${ifNeverRun}`;
   // Among deployed hosts, one without --bootstrap-expect waits for a snapshot, and the others wait for that one.
   if ((host === undefined ? waiting : blank.length) >= expected)
     return {

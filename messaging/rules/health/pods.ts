@@ -47,15 +47,32 @@ const saveOf = (id: string): string => `quorate snapshot save FILE ${shellOption
 
 const onDirectory = /(?<=`)quorate [^`]*--data-dir\s[^`]*(?=`)/g;
 
+/** A pod is neither stopped nor started by hand, so those steps are taken out of the advice about its directory. */
+function withoutStops(remedy: string, pod: Pod, isRunning: boolean): string {
+  if (remedy.search(onDirectory) < 0) return remedy;
+  const inCaseOf = (initial: string, text: string): string =>
+    initial === 'S' ? text.charAt(0).toUpperCase() + text.slice(1) : text;
+  // A controller that finds damage at its start exits, and so frees the directory.
+  const restart = isRunning ? `restart the pod (\`${kubectl(pod, `delete pod ${shellWord(pod.name)}`)}\`), and ` : '';
+  return remedy
+    .replaceAll(/\b([Ss])top ([^,.`]+), (?:and )?make (?:it|them|its directory) blank/g, (_, s, whom) =>
+      inCaseOf(s, `make ${whom} blank`),
+    )
+    .replaceAll(/\b([Ss])top (?:it|the controller),? and (?:run|on its host:)(?= `)/g, (_, s) =>
+      inCaseOf(s, `${restart}run`),
+    )
+    .replaceAll(/stop it, then (?=`)|, (?:and )?start it(?: again| without --bootstrap)?(?=[,.])/g, '');
+}
+
 /**
- * Rewrites the commands of a remedy that need the directory of a stopped controller. Only commands are matched, so this
+ * Rewrites the commands of a remedy that need the directory of a stopped controller. Only the text is matched, so this
  * also serves the remedies of other versions.
  * @param isRunning whether the controller keeps running, and so keeps its directory locked
  */
 export function forPod(remedy: string, place: Place | null | undefined, isRunning: boolean): string {
   if (!isPod(place)) return remedy;
   let needsMaintenance = false;
-  const rewritten = remedy.replaceAll(onDirectory, (command) => {
+  const rewritten = withoutStops(remedy, place, isRunning).replaceAll(onDirectory, (command) => {
     if (command.startsWith('quorate restore ')) return 'quorate bootstrap --recover-from FILE';
     // A reset keeps a backup, and so must this.
     if (isRunning && command.startsWith('quorate reset '))

@@ -19,6 +19,8 @@ export interface Incident {
   readonly id: string;
   /** For example, `leader lost` or `ctrl2 away`. */
   readonly title: string;
+  /** Set if the incident lasted much longer than what its title names, as in `leader lost for 4 s, ctrl2 away`. */
+  readonly longTitle?: string;
   /** The chain of causes, in words. */
   readonly cause: string;
   /** Milliseconds since 1970. */
@@ -377,6 +379,12 @@ function readFailure(groups: Groups, event: ClusterEvent, at: number, what: stri
   groups.close(event, at, key);
 }
 
+function spanMs(troubles: readonly Trouble[]): number {
+  return (
+    Math.max(...troubles.map(({ endedAt }) => endedAt ?? 0)) - Math.min(...troubles.map(({ startedAt }) => startedAt))
+  );
+}
+
 function asIncident({ troubles, events, writesWaitedMs }: Group): Incident {
   const [first] = events;
   // An ongoing incident is named after a trouble that has not ended.
@@ -386,9 +394,19 @@ function asIncident({ troubles, events, writesWaitedMs }: Group): Incident {
   const gone = new Set(named.flatMap(({ key }) => (key.startsWith(away('')) ? [key] : [])));
   const title = gone.size > 1 && gone.has(heaviest.key) ? `${gone.size} controllers away` : heaviest.title;
   const ends = troubles.map(({ endedAt }) => endedAt);
+  const ofNats = ongoing.length > 0 ? undefined : natsTitle(troubles);
+  const titled = troubles.filter((each) =>
+    ofNats === undefined ? each.weight === heaviest.weight : isDisconnect(each),
+  );
+  const longest = troubles.filter((each) => !titled.includes(each)).sort((a, b) => spanMs([b]) - spanMs([a]))[0];
+  const isLonger = ongoing.length === 0 && spanMs(troubles) > 2 * spanMs(titled) + outageMs;
+  const titledMs =
+    ofNats === undefined && heaviest.key === noLeader ? (writesWaitedMs ?? spanMs(titled)) : spanMs(titled);
+  const lasted = titledMs === 0 ? '' : ` for ${inSeconds(titledMs)}`;
   return {
     id: first === undefined ? '' : eventKeyOf(first),
-    title: ongoing.length > 0 ? title : (natsTitle(troubles) ?? title),
+    title: ofNats ?? title,
+    ...(isLonger && { longTitle: `${ofNats ?? title}${lasted}, ${longest?.title}` }),
     cause: describeCause(
       troubles.flatMap(({ clauses }) => clauses),
       writesWaitedMs ?? 0,

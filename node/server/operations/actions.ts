@@ -174,6 +174,8 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
       routers: (routers?.routers() ?? [])
         .filter(({ online }) => online)
         .map(({ id, endpointsIndex, indexTypes }) => ({ id, endpointsIndex, indexTypes })),
+      offlineRouters:
+        workflow.needs === 'mode' ? routers?.routers().flatMap(({ id, online }) => (online ? [] : id)) : undefined,
       endpointsIndex: endpointsOf(storage.model, sources.cluster, nodeId)()?.position.index ?? 0,
     };
   }

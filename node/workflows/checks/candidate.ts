@@ -7,6 +7,8 @@ import { advertisedOf, advertiseRemedy, skippedInWords } from '../../../messagin
 import { maxPayloadNeededBytes, natsRoundTripFailMs, natsRoundTripWarnMs } from '../../../messaging/nats/needs.js';
 import { isPod, planAgain } from '../../../messaging/rules/health/pods.js';
 import { isLeftBehind, reuseRemedy } from '../../../messaging/rules/health/removed.js';
+import { membersAt } from '../../../messaging/rules/health/route-reasons.js';
+import { lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { gateRemedy } from '../../../messaging/wire/errors.js';
@@ -14,8 +16,8 @@ import { agreeVersion } from '../../../messaging/wire/protocol.js';
 import { controllersMax } from '../../../messaging/wire/schemas/router.js';
 import { gatesBeyond } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
-import { type Facts, heardOf, isMemberNow, type Probe, placeIn, rivalRemedy } from '../facts.js';
-import { type Answer, bytes, type Check, fail, milliseconds, ok, type Subject, warn } from './check.js';
+import { type Facts, heardOf, isMemberNow, type Probe, placeIn, rivalRemedy, statusesNow } from '../facts.js';
+import { type Answer, blaming, bytes, type Check, fail, milliseconds, ok, type Subject, warn } from './check.js';
 
 export const clockOffsetWarnMs = 250;
 export const clockOffsetFailMs = 10_000;
@@ -48,8 +50,13 @@ function ofCandidate(
     answer: (facts, subject) =>
       facts.probe.type === 'answered'
         ? judge(facts.probe, facts, subject)
-        : (notAsked(facts, subject) ?? fail('unknown: the candidate did not answer', unreachableRemedy)),
+        : (notAsked(facts, subject) ?? silent(facts, 'unknown: the candidate did not answer', unreachableRemedy)),
   };
+}
+
+/** While a route is lost, the candidate may be running behind it. */
+function silent(facts: Facts, sentence: string, remedy: string | undefined): Answer {
+  return blaming(membersAt(lostRoutesAmong(statusesNow(facts))), fail(sentence, remedy));
 }
 
 /** A member is not probed, so its silence is no cause of its own. */
@@ -70,7 +77,8 @@ export const candidateReachable: Check = {
     if (probe.type === 'answered') return ok(`${target} answers`);
     return (
       notAsked(facts, subject) ??
-      fail(
+      silent(
+        facts,
         `${target} does not answer${probe.type === 'unreachable' ? `: ${probe.reason}` : ''}`,
         isPod(placeIn(facts, target))
           ? `\`quorate status\` lists the pods that run. For a new pod, run ${planAgain('--replicas N')}.`

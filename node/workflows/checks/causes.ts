@@ -6,9 +6,8 @@ import { type ClusterFacts, heard } from '../../../messaging/rules/health/member
 import { membersAt } from '../../../messaging/rules/health/route-reasons.js';
 import { lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
 import type { Cause, Finding } from '../../../messaging/wire/schemas/operations.js';
-import { membersOf, votersOf } from '../../raft/index.js';
-import { type Facts, heardOf, inabilityIn, progressOf, statusesNow } from '../facts.js';
-import type { Check, Subject } from './check.js';
+import { type Facts, heardOf, inabilityIn, isMemberNow, progressOf, statusesNow } from '../facts.js';
+import type { Subject } from './check.js';
 
 /** Causes that need an operator come before those that pass by themselves. */
 const byUrgency: readonly Cause['type'][] = [
@@ -41,22 +40,16 @@ function causeAmong(facts: Facts, ids: readonly string[]): Cause | undefined {
     .find(({ nodes }) => nodes.length > 0);
 }
 
-function concerned({ configuration }: Facts, { dependsOn }: Check, { target, parameters }: Subject): readonly string[] {
-  if (dependsOn === undefined) return [];
-  const all = dependsOn === 'members' ? membersOf(configuration) : votersOf(configuration);
-  if (dependsOn === 'target') return all.filter((id) => id === target || target === '');
-  // These workflows are themselves the remedy for their target.
-  const isLeaving = parameters.workflow === 'remove' || parameters.workflow === 'replace';
-  return all.filter((id) => !(isLeaving && id === target));
-}
-
-/** Undefined if the members on which the check depends are healthy. */
+/** Undefined if the members that a check blames are healthy. */
 export function causeAndRemedy(
   facts: Facts,
-  check: Check,
+  blamed: readonly string[],
   subject: Subject,
 ): Pick<Finding, 'cause' | 'remedy'> | undefined {
-  const cause = causeAmong(facts, concerned(facts, check, subject));
+  const cause = causeAmong(
+    facts,
+    blamed.filter((id) => isMemberNow(facts, id)),
+  );
   if (cause === undefined) return undefined;
   const cluster: ClusterFacts = {
     now: 0,

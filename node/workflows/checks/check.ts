@@ -16,8 +16,6 @@ export interface Check {
 
   /** The default remedy. A finding can supply a more specific one. */
   readonly remedy: string | ((names: Names) => string);
-  /** Whose health decides the check. If one of them is in trouble, the remedy for that cause replaces any other. */
-  readonly dependsOn?: 'voters' | 'members' | 'target';
   /** Whether the check is about the new member, and not the target of the workflow. */
   readonly ofCandidate?: true;
   readonly answer: (facts: Facts, subject: Subject) => Answer;
@@ -42,11 +40,14 @@ export interface Answer {
   readonly outcome: Finding['outcome'];
   readonly sentence: string;
   readonly remedy?: string;
+  /** The members whose repair would end this finding. If one is in trouble, the remedy for that cause is given. */
+  readonly blames?: readonly string[];
 }
 
 export const ok = (sentence: string): Answer => ({ outcome: 'ok', sentence });
 export const warn = (sentence: string, remedy?: string): Answer => ({ outcome: 'warn', sentence, remedy });
 export const fail = (sentence: string, remedy?: string): Answer => ({ outcome: 'fail', sentence, remedy });
+export const blaming = (blames: readonly string[], answer: Answer): Answer => ({ ...answer, blames });
 
 export const joinCommand = ({ blank = 'ID' }: Names): string => `quorate members join ${shellOperands(blank)}`;
 

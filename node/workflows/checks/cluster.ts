@@ -1,15 +1,20 @@
 /** Checks of the cluster's current state, which run before every change of membership or leadership. */
 
-import { awaitedRestart, restarterOf } from '../../../messaging/rules/health/operator-wait.js';
+import {
+  awaitedRestart,
+  joinerOf,
+  restarterOf,
+  silentJoinerRemedy,
+} from '../../../messaging/rules/health/operator-wait.js';
 import { howTo } from '../../../messaging/rules/health/remedies.js';
-import { lostRoutesInWords } from '../../../messaging/rules/health/route-reasons.js';
+import { lostRoutesInWords, membersAt } from '../../../messaging/rules/health/route-reasons.js';
 import { lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { isDrivenByDeploy } from '../../../messaging/wire/identifiers.js';
-import { heardNow, isHealthy, placeIn, rivalRemedy, statusesNow, unableVoters } from '../facts.js';
+import { heardNow, isHealthy, placeIn, rivalRemedy, statusesNow, unableVoters, unhealthyVoters } from '../facts.js';
 import { impactNow } from '../impact.js';
-import { type Check, fail, ok, quorumInWords, warn } from './check.js';
+import { blaming, type Check, fail, ok, quorumInWords, warn } from './check.js';
 
 /** Recommended maximum number of voters. More voters slow every write down and hardly add safety. */
 export const votersSensibleMax = 7;
@@ -25,24 +30,26 @@ export const leaderCommittedInTerm: Check = {
 
 export const quorumHealthy: Check = {
   name: 'quorum-healthy',
-  dependsOn: 'voters',
   remedy: '`quorate status` says how to repair the voters.',
   answer: (facts, { parameters, target, after }) => {
     const now = impactNow(facts);
     const { voters, healthyVoters, quorum, failuresSurvived } = now;
     const said = `${quorumInWords(now)}${unableVoters(facts)}`;
-    if (healthyVoters < quorum) return fail(said);
+    // These workflows are themselves the remedy for their target.
+    const leaving = ['remove', 'replace'].includes(parameters.workflow) ? target : undefined;
+    if (healthyVoters < quorum) return blaming(unhealthyVoters(facts), fail(said));
     const lost = lostRoutesAmong(statusesNow(facts));
-    if (lost.length > 0) return warn(`${said}, and there is ${lostRoutesInWords(lost)}`);
+    if (lost.length > 0) return blaming(membersAt(lost), warn(`${said}, and there is ${lostRoutesInWords(lost)}`));
     // A single voter tolerates no failure by design, so a warning would tell its operator nothing new.
     if (failuresSurvived > 0 || voters === healthyVoters) return ok(said);
-    const leavesAnyway = ['remove', 'replace'].includes(parameters.workflow) && !isHealthy(facts, target);
-    return warn(
+    const leavesAnyway = leaving !== undefined && !isHealthy(facts, target);
+    const warning = warn(
       `${said}: one more failure stops all writes`,
       leavesAnyway && after.healthyVoters === after.voters
         ? `If ${target} can be repaired, keep it instead.`
         : undefined,
     );
+    return blaming(unhealthyVoters(facts, leaving), warning);
   },
 };
 
@@ -62,6 +69,9 @@ export const noOperationRunning: Check = {
     const { parameters, runner } = running;
     const name = `the operation ${running.id} (${parameters.workflow})`;
     const node = awaitedRestart(running);
+    const joiner = joinerOf(running);
+    if (joiner !== undefined && !heardNow(facts).some(({ status }) => status.node === joiner))
+      return fail(`${name} is waiting for ${joiner}, which does not answer`, silentJoinerRemedy(running, joiner));
     if (node === null)
       return fail(
         `${name} is running on ${runner}`,
@@ -142,7 +152,6 @@ export const oneTimeline: Check = {
 
 export const votersOddAfter: Check = {
   name: 'voters-odd-after',
-  dependsOn: 'voters',
   remedy: 'Plan for 3 or 5 voters: an even number survives no more failures than the odd number below it.',
   answer: (facts, { after: { voters } }) => {
     const before = impactNow(facts);

@@ -2,8 +2,8 @@
 import type { OperationParameters } from '../../../messaging/index.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { isVoter } from '../../raft/index.js';
-import { unableVoters } from '../facts.js';
-import { type Check, fail, gateCheck, ok, quorumInWords } from './check.js';
+import { unableVoters, unhealthyVoters } from '../facts.js';
+import { blaming, type Check, fail, gateCheck, ok, quorumInWords } from './check.js';
 
 /** Whether the operation leaves the controller without a valid key. */
 export function cutsOff(parameters: OperationParameters): boolean {
@@ -18,12 +18,11 @@ export const keyOperationsUnderstood = gateCheck(
 
 export const quorumRemains: Check = {
   name: 'quorum-remains',
-  dependsOn: 'voters',
   remedy: ({ target }) => `First remove this controller: \`quorate members remove ${shellOperands(target)}\`.`,
   answer: (facts, { target, parameters, after }) => {
     if (!cutsOff(parameters)) return ok(`${target} stays connected`);
     if (!isVoter(facts.configuration, target)) return ok(`${target} has no vote`);
     const said = `without ${target}, ${quorumInWords(after)}${unableVoters(facts, target)}`;
-    return after.healthyVoters < after.quorum ? fail(said) : ok(said);
+    return after.healthyVoters < after.quorum ? blaming(unhealthyVoters(facts, target), fail(said)) : ok(said);
   },
 };

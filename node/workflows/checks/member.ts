@@ -2,10 +2,10 @@
 
 import { replaceCommand } from '../../../messaging/rules/health/remedies.js';
 import { routeRemedy, splitQuorumWarning } from '../../../messaging/rules/health/route-reasons.js';
-import { extraVotersHeard } from '../../../messaging/rules/health/routes.js';
+import { endsAt, extraVotersHeard, lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
 import { inabilitiesInWords, spareVotersWithout } from '../../../messaging/rules/health/voters.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
-import { plural } from '../../../messaging/util/words.js';
+import { inOrder, plural } from '../../../messaging/util/words.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { isVoter } from '../../raft/index.js';
 import {
@@ -21,10 +21,12 @@ import {
   statusesNow,
   statusFreshMs,
   unableVoters,
+  unhealthyVoters,
 } from '../facts.js';
 import { impactNow, impactWithout } from '../impact.js';
 import {
   type Answer,
+  blaming,
   type Check,
   fail,
   joinCommand,
@@ -124,34 +126,36 @@ function splitWithout(facts: Facts, target: string, voters: number): Answer | nu
 
 export const quorumAfter: Check = {
   name: 'quorum-after',
-  dependsOn: 'voters',
   remedy: joinVoterFirst,
   answer: (facts, { after, target }) => {
     const said = `afterwards ${quorumInWords(after)}${unableVoters(facts, target)}`;
-    return after.healthyVoters < after.quorum ? fail(said) : (splitWithout(facts, target, after.voters) ?? ok(said));
+    return after.healthyVoters < after.quorum
+      ? blaming(unhealthyVoters(facts, target), fail(said))
+      : (splitWithout(facts, target, after.voters) ?? ok(said));
   },
 };
 
 export const quorumWithoutIt: Check = {
   name: 'quorum-without-it',
-  dependsOn: 'voters',
   remedy: joinVoterFirst,
   answer: (facts, { target }) => {
     const { healthyVoters: others, quorum, voters } = impactWithout(facts, target);
     const spare = spareVotersWithout(facts.configuration, target, (id) => isHealthy(facts, id), statusesNow(facts));
     const said = `${plural(others, 'other voter')} ${others === 1 ? 'is' : 'are'} healthy, ${quorum} ${quorum === 1 ? 'is' : 'are'} needed${unableVoters(facts, target)}`;
-    if (spare < 0) return fail(said);
+    if (spare < 0) return blaming(unhealthyVoters(facts, target), fail(said));
     const split = splitWithout(facts, target, voters);
     if (split !== null) return split;
     return spare === 0
-      ? warn(`${said}: while it is stopped, no other voter may fail`, 'Keep the interruption short.')
+      ? blaming(
+          unhealthyVoters(facts, target),
+          warn(`${said}: while it is stopped, no other voter may fail`, 'Keep the interruption short.'),
+        )
       : ok(said);
   },
 };
 
 export const failuresSurvived: Check = {
   name: 'failures-survived',
-  dependsOn: 'voters',
   remedy: (subject) => `Join another voter before or soon after: \`${joinCommand(subject)}\`.`,
   answer: (facts, { parameters, target, after: { failuresSurvived: after } }) => {
     const before = impactNow(facts).failuresSurvived;
@@ -160,6 +164,9 @@ export const failuresSurvived: Check = {
     const replace = parameters.workflow === 'remove' ? replaceCommand(placeIn(facts, target), target) : null;
     if (replace !== null) return warn(said, `Replace its host instead, which also revokes its key: \`${replace}\`.`);
     const blank = heardNow(facts).find(({ status }) => status.state === 'blank' && !isMemberNow(facts, status.node));
+    // Another voter that is away needs the blank controller more.
+    const isSpareNeeded = isHealthy(facts, target) && unhealthyVoters(facts).length > 0;
+    if (isSpareNeeded) return warn(said, `Keep ${target} until the other voters are healthy.`);
     if (parameters.workflow !== 'remove' || blank === undefined) return warn(said);
     const { node } = blank.status;
     return warn(
@@ -169,16 +176,28 @@ export const failuresSurvived: Check = {
   },
 };
 
+export const spareNotNeeded: Check = {
+  name: 'spare-not-needed',
+  remedy: 'Repair or replace that voter first.',
+  answer: (facts, { target }) => {
+    const away = unhealthyVoters(facts).filter((id) => inabilityIn(facts, id) === 'away');
+    const spares = statusesNow(facts).filter(({ state, node }) => state === 'blank' && !isMemberNow(facts, node));
+    return away.length === 0 || away.includes(target) || spares.length > away.length
+      ? ok('no other voter needs the blank controller more')
+      : blaming(away, warn(`no blank controller would be left to replace the unreachable ${inOrder(away)}`));
+  },
+};
+
 export const leaderTransferable: Check = {
   name: 'leader-transferable',
-  dependsOn: 'voters',
   remedy: 'Wait until another voter has caught up.',
   answer: (facts, subject) => {
     const { target, after } = subject;
     if (target !== facts.leader.id) return ok(`${target} does not lead`);
     if (after.voters === 0) return fail(`${target} leads, and there is no other voter`, joinVoterFirst(subject));
     const successor = bestSuccessor(facts);
-    if (successor === null) return fail(`${target} leads, and no other voter is healthy`);
+    if (successor === null)
+      return blaming(unhealthyVoters(facts, target), fail(`${target} leads, and no other voter is healthy`));
     const lag = progressOf(facts, successor)?.lag ?? 0;
     return lag > transferLagMax
       ? fail(`${target} leads, and ${successor} is ${plural(lag, 'entry')} behind`)
@@ -189,7 +208,6 @@ export const leaderTransferable: Check = {
 /** Checks that every committed entry is still held by a quorum when this member is gone. */
 export const newestStateKept: Check = {
   name: 'newest-state-kept',
-  dependsOn: 'voters',
   remedy: 'Wait until the other voters have caught up: `quorate members`.',
   answer: (facts, subject) => {
     const { target } = subject;
@@ -200,21 +218,26 @@ export const newestStateKept: Check = {
     );
     const quorum = Math.floor(others.length / 2) + 1;
     if (holders.length === 0)
-      return fail(
-        'no other healthy voter has all committed entries',
-        others.length === 0 ? joinVoterFirst(subject) : undefined,
+      return blaming(
+        unhealthyVoters(facts, target),
+        fail(
+          'no other healthy voter has all committed entries',
+          others.length === 0 ? joinVoterFirst(subject) : undefined,
+        ),
       );
     const said = `${holders.length} of ${plural(others.length, 'other voter')} ${holders.length === 1 ? 'has' : 'have'} all committed entries`;
-    return holders.length < quorum ? warn(`only ${said}`) : ok(said);
+    return holders.length < quorum ? blaming(unhealthyVoters(facts, target), warn(`only ${said}`)) : ok(said);
   },
 };
 
 export const targetReachable: Check = {
   name: 'target-reachable',
-  remedy: 'Once it is removed, the members refuse it with its old data, and tell it that it was removed.',
+  remedy: ({ target }) => `You can continue without ${target}. If it returns, it stays out of the cluster.`,
   answer: (facts, { target }) => {
     const heard = heardOf(facts, target);
     if (heard !== undefined && heard.ageMs <= statusFreshMs) return ok(`${target} is reachable`);
+    if (lostRoutesAmong(statusesNow(facts)).some((route) => endsAt(route, target)))
+      return blaming([target], warn(`${target} runs, but is unreachable behind a lost route`));
     return warn(
       heard === undefined ? `${target} is unreachable` : `${target} was last seen ${milliseconds(heard.ageMs)} ago`,
     );
@@ -244,14 +267,16 @@ export const routersKeepController: Check = {
 
 export const targetIsVoter: Check = {
   name: 'target-is-voter',
-  dependsOn: 'target',
   remedy: 'Name a voter: `quorate members` lists them.',
   answer: (facts, { target, parameters }) => {
     if (target === '')
-      return fail(
-        parameters.workflow === 'transfer' && parameters.to === null
-          ? 'no other voter is healthy'
-          : 'no voter is named',
+      return blaming(
+        unhealthyVoters(facts),
+        fail(
+          parameters.workflow === 'transfer' && parameters.to === null
+            ? 'no other voter is healthy'
+            : 'no voter is named',
+        ),
       );
     const { configuration } = facts;
     return configuration.voters.includes(target)
@@ -267,31 +292,36 @@ export const targetNotLeader: Check = {
     leader.id === target ? fail(`${target} leads already`) : ok(`${leader.id} leads now`),
 };
 
+const targetOrSuccessors = (facts: Facts, target: string) => (target === '' ? unhealthyVoters(facts) : [target]);
+
 export const targetHealthy: Check = {
   name: 'target-healthy',
-  dependsOn: 'target',
   remedy: 'Choose a healthy voter.',
   answer: (facts, { target }) => {
     const inability = inabilityIn(facts, target);
     if (inability === null) return ok(`the leader reaches ${target}`);
-    return inability === 'away'
-      ? fail(`the leader cannot reach ${target === '' ? 'any other voter' : target}`)
-      : fail(inabilitiesInWords(new Map([[target, inability]])));
+    const said =
+      inability === 'away'
+        ? `the leader cannot reach ${target === '' ? 'any other voter' : target}`
+        : inabilitiesInWords(new Map([[target, inability]]));
+    return blaming(targetOrSuccessors(facts, target), fail(said));
   },
 };
 
 export const targetCaughtUp: Check = {
   name: 'target-caught-up',
-  dependsOn: 'target',
   remedy: 'Wait until it has caught up, or choose another voter.',
   answer: (facts, { target }) => {
     const progress = progressOf(facts, target);
     if (progress === undefined)
       return target === facts.leader.id
         ? ok('it is the leader')
-        : fail(`the log of ${target === '' ? 'the other voters' : target} is unknown`);
+        : blaming(
+            targetOrSuccessors(facts, target),
+            fail(`the log of ${target === '' ? 'the other voters' : target} is unknown`),
+          );
     const said = `${target} is ${plural(progress.lag, 'entry')} behind`;
-    return progress.lag > transferLagMax || progress.state === 'snapshot' ? fail(said) : ok(said);
+    return progress.lag > transferLagMax || progress.state === 'snapshot' ? blaming([target], fail(said)) : ok(said);
   },
 };
 

@@ -1,7 +1,7 @@
 /** Checks that run before a migration from a standalone controller to a cluster, and before a rollback. */
 import type { IndexType, OperationParameters, WorkflowParameters } from '../../../messaging/index.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
-import { plural } from '../../../messaging/util/words.js';
+import { listed, plural } from '../../../messaging/util/words.js';
 import { type Facts, type ModeFacts, rivalRemedy, statusFreshMs } from '../facts.js';
 import { bytes, type Check, fail, gateCheck, joinCommand, milliseconds, ok, warn } from './check.js';
 
@@ -143,6 +143,15 @@ export function leftBehindBy(parameters: WorkflowParameters | OperationParameter
 export const routersUnderstandRaft = routersUnderstand('raft');
 export const routersUnderstandLegacy = routersUnderstand('legacy');
 
+export const routersOnline: Check = {
+  name: 'routers-online',
+  remedy: 'You can continue: they catch up when they return, unless they are too old and need an upgrade first.',
+  answer: ({ offlineRouters: ids = [] }) =>
+    ids.length === 0
+      ? ok('no router is offline')
+      : warn(`${plural(ids.length, 'offline router')} could not be checked: ${listed(ids)}`),
+};
+
 export const migrationRollbackUnderstood = gateCheck('rollback-understood', 'rollback');
 
 /**
@@ -151,8 +160,7 @@ export const migrationRollbackUnderstood = gateCheck('rollback-understood', 'rol
  */
 export const othersReachable: Check = {
   name: 'others-reachable',
-  dependsOn: 'members',
-  remedy: 'Start them first, or stop them permanently. If they return later, they learn that they were removed.',
+  remedy: 'You can continue: the rollback removes them too.',
   answer: (facts, { target }) => {
     const { voters, learners } = facts.configuration;
     const others = [...voters, ...learners].filter((id) => id !== target);

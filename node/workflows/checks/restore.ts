@@ -5,7 +5,7 @@ import { formatPosition, relateTimelines } from '../../../messaging/wire/positio
 import { votersOf } from '../../raft/index.js';
 import type { KindDifference } from '../../storage/types.js';
 import type { Facts, RestoreAnswer, RestoreFacts } from '../facts.js';
-import { bytes, type Check, fail, gateCheck, ok, warn } from './check.js';
+import { blaming, bytes, type Check, fail, gateCheck, ok, warn } from './check.js';
 
 /** Room is needed for the file itself, and for the copy of it that becomes the model. */
 const copiesOfFile = 2;
@@ -64,18 +64,21 @@ export const fileOfThisCluster: Check = {
 
 export const membersReachable: Check = {
   name: 'members-reachable',
-  dependsOn: 'members',
-  remedy: 'Check again in a moment. Members that stay unreachable receive the restored model later, as a snapshot.',
+  remedy: 'Check again in a moment.',
   answer: ({ restore, configuration }) => {
     const members = restore?.members ?? [];
     const away = members.filter(({ answer }) => answer === null);
     const voters = votersOf(configuration);
     const answering = voters.filter((id) => members.some((each) => each.id === id && each.answer !== null));
     const named = away.map(({ id, reason }) => `${id} (${reason})`).join(', ');
-    if (answering.length * 2 <= voters.length) return fail(`too few voters answer; unreachable: ${named}`);
+    if (answering.length * 2 <= voters.length)
+      return blaming(
+        away.map(({ id }) => id),
+        fail(`too few voters answer; unreachable: ${named}`),
+      );
     return away.length === 0
       ? ok(members.length === 1 ? 'the only member answers' : `all ${members.length} members answer`)
-      : warn(`unreachable: ${named}`);
+      : warn(`unreachable: ${named}`, 'You can continue: a member gets the restored model when it returns.');
   },
 };
 

@@ -32,7 +32,7 @@ export function evaluate(check: Check, facts: Facts, parameters: WorkflowParamet
   );
   const subject = { parameters, target, after: workflow.impact(parameters, facts), blank: blank?.status.node };
   const place = placeIn(facts, facts.leader.id);
-  const { outcome, sentence, remedy } = check.answer(facts, subject);
+  const { outcome, sentence, remedy, blames = [] } = check.answer(facts, subject);
   return {
     check: check.name,
     outcome,
@@ -45,7 +45,7 @@ export function evaluate(check: Check, facts: Facts, parameters: WorkflowParamet
             place && { ...place, name: check.ofCandidate ? target : 'POD' },
             true,
           ),
-    ...(outcome !== 'ok' && causeAndRemedy(facts, check, subject)),
+    ...(outcome !== 'ok' && causeAndRemedy(facts, blames, subject)),
   };
 }
 

@@ -93,7 +93,10 @@ test('the history of large configs comes in pages that fit into a message, and l
     t.true(JSON.stringify(page).length < 1_000_000);
     versions.push(...page.changes.map(({ entity }) => entity.version));
     if (before === undefined)
-      t.regex(changeText(page.changes[0] ?? t.fail()), /^updated config a: data\.text .{161} → .{161}$/);
+      t.regex(
+        changeText(page.changes[0] ?? t.fail()),
+        /^updated config a: data\.text .{161} \([\d,]+ more characters\) → .{161} \([\d,]+ more characters\)$/,
+      );
     before = page.next;
   }
   t.deepEqual(

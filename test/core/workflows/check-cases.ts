@@ -23,6 +23,7 @@ export const joinLearner: WorkflowParameters = { workflow: 'join', node: 'x', ro
 export const remove: WorkflowParameters = { workflow: 'remove', node: 'c' };
 export const removeLeader: WorkflowParameters = { workflow: 'remove', node: 'a' };
 export const transfer: WorkflowParameters = { workflow: 'transfer', to: 'c' };
+const replace: WorkflowParameters = { workflow: 'replace', node: 'c', with: 'x', role: 'voter' };
 const upgrade: WorkflowParameters = { workflow: 'upgrade', node: 'c', from: null };
 export const transferAny: WorkflowParameters = { workflow: 'transfer', to: null };
 
@@ -167,6 +168,11 @@ export type Case = readonly [
 ];
 
 const cases: Readonly<Record<string, readonly Case[]>> = {
+  'spare-not-needed': [
+    ['ok', replace, {}, /no other/],
+    ['ok', replace, cAway, /no other/],
+    ['warn', replace, bAway, /unreachable b/],
+  ],
   'leader-committed-in-term': [
     ['ok', join, {}, /a leads and has committed in term 1/],
     ['fail', join, leader({ committedInTerm: false }), /nothing in term 1 yet/],
@@ -550,6 +556,10 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
 
 /** Cases for a migration and its rollback. */
 const modeCases: typeof cases = {
+  'routers-online': [
+    ['ok', migrate, {}, /no router/],
+    ['warn', migrate, { offlineRouters: ['r7'] }, /r7/],
+  ],
   'is-standalone': [
     ['ok', migrate, mode({ standalone: true }), /a is standalone/],
     ['fail', migrate, mode({ standalone: false }), /member of a cluster already/],

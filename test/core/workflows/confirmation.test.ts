@@ -40,8 +40,16 @@ const loses = (count: number, check = 'what-is-lost'): ShownPlan => ({
   losses: { [check]: String(count) },
 });
 
-function restoring(comparedAt: string, ...changed: string[]): ShownPlan {
-  const file = { ...healthyFile(), comparedAt, routers: { changed, stopped: [] } };
+function restoring(lost: string, ...changed: string[]): ShownPlan {
+  return losing(lost, 1, lost, changed);
+}
+
+/** A restore that deletes `removed` services, of which the plan names one. */
+function losing(name: string, removed: number, comparedAt: string, changed: string[] = []): ShownPlan {
+  const differences = [
+    { kind: 'service', added: 0, changed: 0, removed, names: { added: [], changed: [], removed: [name] } },
+  ];
+  const file = { ...healthyFile(), differences, comparedAt, routers: { changed, stopped: [] } };
   return planFrom(parameters, { ...whole(parameters), restore: { file, members: [] } });
 }
 
@@ -90,6 +98,8 @@ const rows: readonly (readonly [string, ShownPlan, ShownPlan, string, string])[]
   ['a warning of a new check', base, loses(1, 'other'), 'asks', 'asks'],
   ['another file', base, { ...base, parameters: { ...parameters, sha256: 'b' } }, 'asks', 'asks'],
   ['fewer healthy voters', base, { ...base, after: impactOf(3, 2) }, 'asks', 'asks'],
+  ['the same loss after a write', losing('web', 1, '1'), losing('web', 1, '2'), 'starts', 'starts'],
+  ['a write, if not all of the loss is named', losing('web', 200, '1'), losing('web', 200, '2'), 'asks', 'starts'],
   ['another way to resume', { ...base, how: 'back' }, { ...base, how: 'anew' }, 'asks', 'asks'],
 ];
 for (const [title, shown, now, ...verdicts] of rows)

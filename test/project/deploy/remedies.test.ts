@@ -5,6 +5,7 @@ import { occupiedRemedy } from '../../../console/deploy/host-checks.js';
 import { needsBundle, stateFinding } from '../../../console/deploy/host-state.js';
 import { movedPlan, moveRefusal } from '../../../console/deploy/move.js';
 import { firstPlan, successorPlan, withHost, withoutHost } from '../../../console/deploy/plan.js';
+import { forPod } from '../../../messaging/rules/health/pods.js';
 import { mergeHosts } from '../../../messaging/rules/registers/host-register.js';
 
 test('no remedy for an occupied host deletes data, or stops a member', (t) => {
@@ -79,4 +80,19 @@ test('a plan with --ssh overwrites no other controller, and restarts only one th
     const action = needsBundle(state, host) ? 'install' : 'skip';
     t.is(stateFinding(state, host, isMove).outcome === 'fail' ? 'refuse' : action, expected);
   }
+});
+
+test('advice for a pod never says to stop or start its controller', (t) => {
+  for (const remedy of [
+    'To find the damage, stop the controller and run `quorate doctor --data-dir DIR`.',
+    'Stop it, and run `quorate doctor --data-dir DIR`: it shows what is undamaged.',
+    'Stop the controller, make it blank with `quorate reset --data-dir DIR`, and start it without --bootstrap.',
+    'Make it blank instead: stop it, then `quorate reset --data-dir DIR`.',
+    'Then stop n1, and make it blank: `quorate reset --data-dir DIR`.',
+  ])
+    for (const isRunning of [true, false]) {
+      const advice = forPod(remedy, { platform: 'kubernetes', name: 'n1' }, isRunning);
+      t.regex(advice, /kubectl/);
+      t.notRegex(advice, /\b(stop|start) /i);
+    }
 });

@@ -79,6 +79,8 @@ const incidentsSchema = z.object({
       title: z.string(),
       /** A description of the chain of causes. */
       cause: z.string(),
+      /** Set if the incident lasted much longer than what `title` names. It also names what lasted longest. */
+      longTitle: z.string().optional(),
       /** Start of the incident, in milliseconds since 1970. */
       startedAt: z.number(),
       /** End of the incident. Null while it is ongoing. */

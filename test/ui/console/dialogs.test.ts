@@ -33,14 +33,16 @@ for (const [cause, progress, remedy] of [
   ['catching-up', { state: 'snapshot' }, /^Wait until b has caught up/],
   ['not-acknowledging', { stalledMs: 60_000 }, /^Check the disk of b/],
 ] as const)
-  test(`all findings of a removal and a join have one remedy if a voter is ${cause}`, (t) => {
+  test(`the findings of a removal and a join that blame a voter have one remedy if it is ${cause}`, (t) => {
     for (const parameters of [remove, join]) {
       const plan = planWith(parameters, progress);
-      t.is(remediesOf(plan).length, 1);
-      t.regex(remediesOf(plan).join(), remedy);
+      const shared = remediesOf({ ...plan, findings: plan.findings.filter((finding) => finding.cause) });
+      t.is(shared.length, 1);
+      t.regex(shared.join(), remedy);
+      t.regex(plan.findings.find(({ check }) => check === 'voters-odd-after')?.remedy ?? '', /3 or 5 voters/);
       t.true(plan.findings.some((finding) => finding.cause?.type === cause));
       t.false(recorded(plan.findings).some((finding) => 'cause' in finding));
-      t.is(firstScreen(plan).match(/^ +→ /gm)?.length, 1);
+      t.is(firstScreen(plan).match(/^ +→ (?!Plan for 3 or 5)/gm)?.length, 1);
     }
   });
 

@@ -33,18 +33,19 @@ import {
   stateAfter,
   statusOf,
   tick,
+  typing,
 } from './fixtures.js';
 import { frameOf } from './frame.js';
 
 test('health problems are listed with numbered quick fixes, and a disconnected console offers none', (t) => {
   t.deepEqual(
     quickFixesOf(degradedState()).map(({ reason, command, number }) => `${reason.code}: m${number} ${command}`),
-    ['member-silent: m1 actions n3', 'routers-offline: m2 routers offline', 'waits-to-join: m3 join n4'],
+    ['member-silent: m1 member n3', 'routers-offline: m3 routers offline', 'waits-to-join: m4 join n4'],
   );
-  t.is(selectedRow(stateAfter(degradedState(), ...keys('m', '2')), 'routers')?.id, 'edge-fra-2');
+  t.is(selectedRow(stateAfter(degradedState(), ...keys('m', '3')), 'routers')?.id, 'edge-fra-2');
   t.deepEqual(
     quickFixesOf(noQuorumState()).map(({ reason, command, number }) => `${reason.code}: m${number} ${command}`),
-    ['no-quorum: m1 actions n1', 'member-silent: m1 actions n1', 'member-silent: m2 actions n3'],
+    ['no-quorum: m1 member n1', 'member-silent: m1 member n1', 'member-silent: m3 member n3'],
   );
   t.deepEqual(
     quickFixesOf(cutOffState()).map(({ command }) => command),
@@ -52,15 +53,14 @@ test('health problems are listed with numbered quick fixes, and a disconnected c
   );
 });
 
-test('a quick fix opens a plan or a menu, and starts no operation', (t) => {
-  const [state, effects] = reduceAll(degradedState(), keys('m', '3'));
+test('a quick fix opens a plan or a screen, and starts no operation', (t) => {
+  const [state, effects] = reduceAll(degradedState(), keys('m', '4'));
   t.deepEqual(dialogOf(state)?.parameters, { workflow: 'join', node: 'n4', role: 'voter' });
   t.deepEqual(
     effects.flatMap((effect) => (effect.type === 'request' ? [effect.request.verb] : [])),
     ['operation.plan'],
   );
-  const menu = stateAfter(degradedState(), ...keys('m', '1'));
-  t.is(menu.view.overlay?.kind === 'menu' ? menu.view.overlay.title : '', 'n3');
+  t.like(stateAfter(degradedState(), ...keys('m', '1')).view.places.at(-1), { screen: 'member', node: 'n3' });
   t.regex(stateAfter(healthyState(), ...keys('m')).view.flash?.sentence ?? '', /There is nothing to fix/);
 });
 
@@ -76,16 +76,20 @@ test('a running or recently failed operation is listed as needing attention', (t
 });
 
 test('the menu of a silent member shows how to start it, and offers no leadership transfer', (t) => {
-  const menu = frameOf(stateAfter(degradedState(), ...keys('m', '1')));
+  const menu = frameOf(stateAfter(degradedState(), ...keys(':'), ...typing('actions n3'), ...keys('enter')));
+  t.regex(
+    frameOf(stateAfter(degradedState(), ...keys('m'))),
+    /1▸ Show n3, and how to start it.*\n.*2 +Replace n3 with n4/u,
+  );
   t.regex(menu, /1▸ Show n3, and how to start it/u);
   t.notRegex(menu, /Transfer leadership to n3/u);
-  t.regex(frameOf(stateAfter(degradedState(), ...keys('m', '1', '1'))), /systemctl restart quorate-controller/u);
+  t.regex(frameOf(stateAfter(degradedState(), ...keys('m', '1'))), /systemctl restart quorate-controller/u);
 });
 
 test("a member that fell silent before the console started is shown with the leader's data about it", (t) => {
   const n3 = progressOf('n3', { active: false, state: 'probe', match: 17_950, lag: 254, lastContactMs: 50_000 });
   const n1 = statusOf('n1', { raft: { progress: [progressOf('n1'), progressOf('n2'), n3] } });
-  const frame = frameOf(stateAfter(healthyState(undefined, [n1, statusOf('n2')]), ...keys('m', '1', '1')));
+  const frame = frameOf(stateAfter(healthyState(undefined, [n1, statusOf('n2')]), ...keys('m', '1')));
   t.regex(frame, /n3 \(voter\) has not answered the leader for 50 s/u);
   t.regex(frame, /Member since/u);
   t.regex(frame, /match 17,950, 254 behind, last contact 50 s ago/u);

@@ -57,9 +57,14 @@ test('a step that begins with an id or a file name keeps its first letter', (t) 
     t.is(withOperation([], upgradeOf('n2', {}, detail), now)[0]?.remedy, `Current step: ${detail}`);
 });
 
-test('a failed operation is reported with its remedy for a limited time', (t) => {
+test('a failed operation is reported for a limited time, with advice for the present state', (t) => {
   const error = { code: 'operation-failed', message: 'n2 did not come back', remedy: 'Start it.' };
   const failed = upgradeOf('n2', { state: 'failed', finishedAt: now - 1_000, error });
-  t.like(withOperation([], failed, now), { 0: { code: 'operation-failed', level: 'warn', remedy: 'Start it.' } });
+  t.like(withOperation([], failed, now), { 0: { code: 'operation-failed', level: 'warn' } });
+  const adviceBeside = (...present: ReturnType<typeof silent>[]) =>
+    withOperation(present, failed, now).find(({ operation }) => operation)?.remedy ?? '';
+  t.regex(adviceBeside(), /^`quorate operations resume/);
+  t.regex(adviceBeside(silent('n2')), /^n2 still does not answer/);
+  t.regex(adviceBeside(silent('n2'), { ...silent('n3'), code: 'nats-route-lost' }), /^Repair the lost route/);
   t.deepEqual(withOperation([silent('n2')], failed, now + 10 * 86_400_000), [silent('n2')]);
 });

@@ -66,7 +66,7 @@ test('without a quorum, ":recover" opens its dialog', (t) => {
 
 test('the id of a controller does not select another controller whose id begins with it', (t) => {
   const state = stateAfter(healthyState(), { type: 'status', status: blankStatus('n10') });
-  t.is(paletteCommands(state, 'join n')[0]?.id, 'join n10');
+  t.is(paletteCommands(state, 'join n')[1]?.id, 'join n10');
   t.is(paletteCommands(state, 'join n1')[0]?.id, 'join');
 });
 

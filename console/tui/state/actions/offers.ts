@@ -80,7 +80,12 @@ function offersFor(row: MemberRow, rows: readonly MemberRow[]): readonly Offer[]
   ];
   for (const blank of rows.filter(mayJoin)) {
     const title = `Replace ${id} with ${blank.id}`;
-    const parameters = { workflow: 'replace', node: id, with: blank.id, role: 'voter' } as const;
+    const parameters = {
+      workflow: 'replace',
+      node: id,
+      with: blank.id,
+      role: membership === 'learner' ? 'learner' : 'voter',
+    } as const;
     offers.push(offer(id, `replace ${id} ${blank.id}`, title, 'exchange member dead damaged', parameters));
   }
   offers.push(

@@ -13,11 +13,17 @@ import { operationsOf } from '../lists/tables.js';
 import { findProcess, stoppedIds } from '../processes.js';
 import { withConsoleRemedy } from '../remedies.js';
 import type { State } from '../state.js';
+import { advisedIn } from './advised.js';
+import { type WaysOut, waysOutOf } from './ways-out.js';
 
 export interface QuickFix {
   readonly reason: Reason;
   /** Id of the command; null if the console has no command for this reason. */
   readonly command: string | null;
+  /** The further commands that the advice names. They follow `command` in the menu. */
+  readonly others: readonly string[];
+  /** The short form of a reason with several ways out, for the overview. */
+  readonly waysOut: WaysOut | undefined;
   /** The command's number in the menu that `m` opens. Several reasons may share one command. */
   readonly number: number | null;
   /** How to run the command, such as `press m then 1`; empty if it has no number. */
@@ -55,21 +61,26 @@ export function reasonsOf(state: State): readonly Reason[] {
 export function quickFixesOf(state: State): readonly QuickFix[] {
   const numbers = new Map<string, number>();
   return reasonsOf(state).map((reason) => {
-    const command = processCommandFor(state, reason) ?? commandFor(state, reason);
-    if (command !== null && !numbers.has(command) && numbers.size < quickFixesMax)
-      numbers.set(command, numbers.size + 1);
+    const all = commandsFor(state, reason);
+    const [command = null, ...others] = all;
+    for (const id of all) if (!numbers.has(id) && numbers.size < quickFixesMax) numbers.set(id, numbers.size + 1);
     const number = command === null ? null : (numbers.get(command) ?? null);
     const hint = number === null ? '' : `press ${keyFor(state.keymap, 'mend')} then ${number}`;
-    return { reason, command, number, hint };
+    return { reason, command, others, waysOut: waysOutOf(state, reason), number, hint };
   });
 }
 
 /** The commands in the menu that `m` opens, ordered by number. */
 export function quickFixCommands(state: State): readonly string[] {
-  const commands = quickFixesOf(state).flatMap(({ command, number }) =>
-    command === null || number === null ? [] : [command],
-  );
-  return [...new Set(commands)];
+  const commands = quickFixesOf(state).flatMap(({ command, others }) => (command === null ? [] : [command, ...others]));
+  return [...new Set(commands)].slice(0, quickFixesMax);
+}
+
+/** Follows the order of the advice. A later step, which may give something up, never comes first. */
+function commandsFor(state: State, reason: Reason): readonly string[] {
+  const [firstStep = ''] = reason.remedy.split('. ');
+  const first = processCommandFor(state, reason) ?? advisedIn(state, firstStep)[0] ?? commandFor(state, reason);
+  return first === null ? [] : [...new Set([first, ...advisedIn(state, reason.remedy)])];
 }
 
 /** The fix for a process that the console can start or reset. */
@@ -115,6 +126,11 @@ function commandFor(state: State, { code, node, operation, resumable, change, sh
     case 'certificate-expires':
     case 'authority-expires':
       return 'hosts';
+    case 'member-silent':
+    case 'no-quorum':
+      return node === null ? 'members' : `member ${node}`;
+    case 'no-cluster':
+      return 'attention';
     case 'joint':
       return 'operations';
     default:

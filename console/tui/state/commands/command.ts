@@ -15,6 +15,8 @@ export interface Command {
   readonly blocked: string | null;
   /** Set if the command only explains what is missing, such as `a snapshot`. */
   readonly needs?: string;
+  /** Set if the typed operand names nothing: a sentence with the names that resemble it, or empty. */
+  readonly similar?: string;
   readonly run: (state: State) => Step<State>;
 }
 

@@ -1,6 +1,7 @@
 /** Commands that cancel and resume operations. The leader decides whether that is still possible. */
+
+import { isCancellable } from '../../../../messaging/rules/health/operator-wait.js';
 import { isResumable, type OperationView } from '../../../../messaging/wire/schemas/operations.js';
-import { isCancellable } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
 import { barredBy } from '../actions/offers.js';
 import { beginCancel, beginResume } from '../actions/workflow.js';

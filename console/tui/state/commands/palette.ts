@@ -14,6 +14,7 @@ import { type Command, changing, verbOf } from './command.js';
 import { typedCommand } from './command-line.js';
 import { survivorCommand } from './controllers.js';
 import { commandsOf } from './index.js';
+import { literalFirst } from './literal.js';
 import { entityHere, undoableHere } from './model.js';
 import { prerequisiteCommand } from './prerequisites.js';
 import { snapshotsNamed } from './snapshots.js';
@@ -47,6 +48,11 @@ export function paletteCommands(state: State, query: string): readonly Command[]
   }
   const onSurvivor = survivorCommand(state, verb, path);
   if (onSurvivor !== undefined) return [onSurvivor];
+  return literalFirst(state, commands, searched(state, commands, verb, path), verb, path);
+}
+
+function searched(state: State, commands: readonly Command[], verb: string, path: string): readonly Command[] {
+  const operands = path.toLowerCase().split(/\s+/u).filter(Boolean);
   const fileVerb = verb.length < 3 ? undefined : fileVerbs.find((each) => each.startsWith(verb));
   const files = fileVerb && snapshotsNamed(state, path);
   if (fileVerb && files)

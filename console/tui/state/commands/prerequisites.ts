@@ -190,9 +190,10 @@ const controllerVerbs = [
 /** A sentence about the operand that names nothing, followed by a space. Empty if there is none. */
 function unknownIn(state: State, verb: string, operands: string): string {
   if (operands === '') return '';
+  if (verb === 'edit' || verb === 'delete') return `${operands} is not selected. `;
   if (verb === 'restore' || verb === 'verify') return `No controller lists ${operands}. `;
-  const known = membersOf(state).map(({ id }) => id.toLowerCase());
-  const unknown = operands.split(/\s+/u).find((word) => !known.includes(word.toLowerCase()));
+  const known = membersOf(state).map(({ id }) => id);
+  const unknown = operands.split(/\s+/u).find((word) => !known.includes(word));
   return unknown !== undefined && controllerVerbs.includes(verb) ? `${unknown} is unknown. ` : '';
 }
 

@@ -73,7 +73,9 @@ function proceed(state: State, { query, since }: Pick<WaitingOverlay, 'query' | 
   const source = sourceOf(state, query, best);
   if (source !== undefined && source.state !== 'complete') {
     const show = (problem: string | null): Step<State> => [
-      withView(state, { overlay: { kind: 'waiting', query, list: source.list, since, problem } }),
+      withView(state, {
+        overlay: { kind: 'waiting', query, list: source.list, since, problem, similar: best?.similar },
+      }),
       [],
     ];
     if (source.state === 'pending' && state.now - since < listWaitMaxMs) return show(null);

@@ -102,7 +102,7 @@ export function rowOfIncident(incident: Incident): IncidentRow {
   const { title, cause, startedAt, endedAt, events, id } = incident;
   const last = events.at(-1)?.timestamp;
   const took = endedAt === null ? 'ongoing' : inSeconds(endedAt - startedAt);
-  const sentence = `Incident: ${title}, ${took}: ${cause}`;
+  const sentence = `Incident: ${incident.longTitle ?? title}, ${took}: ${cause}`;
   return {
     key: `incident ${id}`,
     incident,
@@ -129,7 +129,11 @@ export function lastIncidentOf(state: State): LastIncident | null {
   return endedAt === null
     ? { ...volatile(ago, (age) => `Incident for ${age}: ${title}`), lasts: true }
     : {
-        ...volatile(ago, (age) => `Last incident: ${age} ago, ${title}, ${inSeconds(endedAt - startedAt)}, ended`),
+        ...volatile(
+          ago,
+          (age) =>
+            `Last incident: ${age} ago, ${incident.longTitle ?? title}, ${inSeconds(endedAt - startedAt)}, ended`,
+        ),
         lasts: false,
       };
 }

@@ -1,11 +1,14 @@
 /** Handles keys in overlays: help, palette, menus, and the dialogs of workflows and changes. */
 
 import { type Action, keyFor } from '../../key-bindings.js';
+import { advisedIn } from '../actions/advised.js';
 import { changeAgain, confirmChange, editAgain, overwriteConflicts } from '../actions/change.js';
+import { quickFixesMax } from '../actions/quick-fixes.js';
 import { formOf } from '../actions/stage-form.js';
 import { beginRolloutAction, beginStages, confirmStages, inStageForm } from '../actions/stages.js';
 import { inUndo } from '../actions/undo.js';
 import { askAgain, confirm } from '../actions/workflow.js';
+import { openMenu } from '../commands/command.js';
 import { findCommand, runCommand } from '../commands/index.js';
 import { openOperationActions } from '../commands/operations.js';
 import { paletteCommands } from '../commands/palette.js';
@@ -76,8 +79,10 @@ function inPalette(state: State, overlay: Palette, action: Action | null, text: 
         : put({ index: Math.min(overlay.index + 1, Math.max(0, found.length - 1)) });
     case 'up':
       return overlay.index > 0 ? put({ index: overlay.index - 1 }) : recall(overlay, state, overlay.recall + 1);
-    case 'next':
-      return chosen === undefined ? [state, []] : put({ input: inputOf(chosen.id), index: 0 });
+    case 'next': {
+      const offered = chosen?.similar === undefined ? chosen : found[1];
+      return offered === undefined ? [state, []] : put({ input: inputOf(offered.id), index: 0 });
+    }
     default: {
       const input = edited(overlay.input, action, text);
       return input === null ? [state, []] : put({ input, index: 0, recall: 0 });
@@ -125,8 +130,27 @@ function inWorkflow(state: State, overlay: WorkflowOverlay, action: Action | nul
   if (action === 'again') return workflowAgain(state, overlay);
   if (action === 'actions') return operationActions(state, overlay);
   if (action === 'enter') return confirm(state, overlay);
+  if (action === 'mend') return followAdvice(state, overlay);
   if (action === 'entities') return [withDialog(state, overlay, { lists: overlay.lists !== true, top: 0 }), []];
   return [inDialog(state, overlay, action, text, mayConfirm(overlay)), []];
+}
+
+/** Opens the dialog of the advised command. Several commands, or one that has no dialog, are offered in a menu. */
+function followAdvice(state: State, { phase }: WorkflowOverlay): Step<State> {
+  const findings = phase.step === 'planned' ? phase.plan.findings : [];
+  const failures = findings.filter(({ outcome }) => outcome === 'fail');
+  const advice = (failures.length > 0 ? failures : findings).map(({ remedy }) => remedy).join(' ');
+  const commands = advisedIn(state, phase.step === 'refused' ? phase.error.remedy : advice).flatMap(
+    (id) => findCommand(state, id) ?? [],
+  );
+  const [first, second] = commands;
+  if (first === undefined) return [state, []];
+  if (first.changes && second === undefined) return runCommand(state, first);
+  return openMenu(
+    state,
+    'Fixes',
+    commands.map(({ id }, at) => ({ command: id, digit: at < quickFixesMax ? at + 1 : null })),
+  );
 }
 
 /** Checks the workflow again. For a restore, a new leader may first have to fetch the file. */

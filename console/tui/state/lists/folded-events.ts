@@ -1,4 +1,4 @@
-/** Folds the events of an election, of enabled features, and of a burst of writes into one row that can be expanded. */
+/** Folds the events of an election, of enabled features, of many routers, and of a burst of writes into one row that can be expanded. */
 
 import { inSeconds } from '../../../../messaging/rules/history/incidents.js';
 import type { ClusterEvent } from '../../../../messaging/wire/schemas/events.js';
@@ -47,7 +47,11 @@ const isFirstStart = ({ event }: EventRow): boolean =>
 const foldOverview = lastResultOf((rows: readonly EventRow[], since: number, expanded: string | null, filter: string) =>
   foldWrites(
     folded(
-      rows.filter((row) => !isFirstStart(row)),
+      foldRouters(
+        rows.filter((row) => !isFirstStart(row)),
+        expanded,
+        filter,
+      ),
       expanded,
     ),
     since,
@@ -55,7 +59,50 @@ const foldOverview = lastResultOf((rows: readonly EventRow[], since: number, exp
     filter,
   ),
 );
-const foldHistory = lastResultOf(foldWrites<EventRow | IncidentRow>);
+const foldHistory = lastResultOf(
+  (rows: readonly (EventRow | IncidentRow)[], since: number, expanded: string | null, filter: string) =>
+    foldWrites(foldRouters(rows, expanded, filter), since, expanded, filter),
+);
+
+/** Routers notice the same cause within this time of one another. */
+const routersPauseMs = 15_000;
+const routersMin = 5;
+
+const isOfRouter = (row: EventRow | IncidentRow): row is EventRow =>
+  'event' in row &&
+  (row.event.namespace === 'router' || (row.event.namespace === 'alert' && row.event.alert_source_type === 'router'));
+
+/** Replaces the events that differ only in their router and in durations by one row. A filter lists them singly. */
+export function foldRouters<Row extends EventRow | IncidentRow>(
+  rows: readonly Row[],
+  expanded: string | null,
+  filter: string,
+): readonly (Row | FoldedRow)[] {
+  if (filter !== '') return rows;
+  const textOf = ({ sentence, source }: EventRow): string => sentence.replace(source, '').replace(/^:? /u, '');
+  const ofRouters = rows.flatMap((row): EventRow[] => (isOfRouter(row) ? [row] : []));
+  const replaced = new Map<string, readonly FoldedRow[]>();
+  for (const equal of Map.groupBy(
+    ofRouters,
+    (row) => `${row.type} ${textOf(row).replaceAll(/[\d.]+ m?s\b/gu, '')}`,
+  ).values()) {
+    const starts = equal.flatMap((row, at) => ((equal[at - 1]?.at ?? Infinity) - row.at > routersPauseMs ? at : []));
+    for (const parts of starts.map((from, at) => equal.slice(from, starts[at + 1]))) {
+      const [newest] = parts;
+      const { size } = new Set(parts.map(({ source }) => source));
+      if (newest === undefined || size < routersMin) continue;
+      const source = plural(size, 'router');
+      const summary = {
+        ...newest,
+        key: `routers ${parts.at(-1)?.key}`,
+        source,
+        sentence: `${source}: ${textOf(newest)}`,
+      };
+      for (const part of parts) replaced.set(part.key, part === newest ? foldRows(summary, parts, expanded) : []);
+    }
+  }
+  return rows.flatMap((row): readonly (Row | FoldedRow)[] => replaced.get(row.key) ?? [row]);
+}
 
 /** Replaces each burst of writes by one row. If a filter matches only single writes of a burst, those are listed. */
 export function foldWrites<Row extends { readonly key: string }>(

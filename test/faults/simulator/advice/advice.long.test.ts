@@ -1,7 +1,10 @@
 /** A seeded sample of the table, and the situations that have gone wrong. `npm run faults advice` runs all. */
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import test from 'ava';
+import { checkoutRoot } from '../../../support/checkout.js';
 import { runsAll } from '../../../support/sample.js';
 import { testSeed } from '../../../support/seed.js';
 
@@ -28,4 +31,10 @@ test.serial('obeying the advice ends with one healthy cluster in a sample of all
 test.serial('the first remedy of every dialog improves a degraded cluster', async (t) => {
   t.timeout(1_800_000);
   t.is(await obey('--dialogs'), '14 situations, 0 failed\n');
+});
+
+test.serial('the first screen of every workflow is the recorded one, in each state', async (t) => {
+  t.timeout(1_800_000);
+  const { stdout } = await promisify(execFile)(process.execPath, [join(import.meta.dirname, 'print-screens.js')]);
+  t.is(stdout, readFileSync(join(checkoutRoot, 'test/faults/simulator/advice/screens.txt'), 'utf8'));
 });

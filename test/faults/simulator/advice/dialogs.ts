@@ -81,15 +81,18 @@ async function firstRemedies({ clients }: Estate, operator: Operator): Promise<r
     for (const [, id = ''] of advice.matchAll(/:(?:remove|replace) (\w+)/g)) assert(troubled.includes(id), advice);
     const first = findings.find(({ outcome }) => outcome === 'fail') ?? findings.find(warnsOfMember);
     // Giving up the silent voter is itself the repair.
-    const isRepair = ['remove', 'replace'].includes(parameters.workflow) && troubled.includes(confirmation);
+    const isRepair =
+      parameters.workflow === 'rollback' ||
+      (['remove', 'replace'].includes(parameters.workflow) && troubled.includes(confirmation));
     if (first !== undefined && !(isRepair && first.outcome === 'warn')) remedies.add(first.remedy);
   }
   return [...remedies];
 }
 
 /** Other warnings describe the workflow itself, and ask for no repair. */
-const warnsOfMember = ({ outcome, cause, sentence }: Finding): boolean =>
-  outcome === 'warn' && (cause !== undefined || sentence.includes('unreachable'));
+const warnsOfMember = ({ outcome, cause, sentence, remedy }: Finding): boolean =>
+  outcome === 'warn' &&
+  (cause !== undefined || (sentence.includes('unreachable') && !remedy.startsWith('You can continue')));
 
 function votersOf(operator: Operator) {
   const { ableVoters, failuresSurvived } = judgeHealth(operator.console);

@@ -1,6 +1,7 @@
 /** A machine that runs a whole controller on real files: API, founding, router service, workflows and backups. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { softwareVersion } from '../../../../messaging/version.js';
 import { type QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
 import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { systemClock } from '../../../../node/member/clock.js';
@@ -208,7 +209,7 @@ export class Machine {
       lock,
       clusterName,
       nodeId: this.id,
-      softwareVersion: 'simulated',
+      softwareVersion,
       now: systemClock.now,
       background: {
         runJob: (job) => time.sleep(jobMs).then(() => perform(job)),
@@ -231,7 +232,7 @@ export class Machine {
     const connections = { control: control.asNats, bulk: bulk.asNats, service: service.asNats };
     const controller = new Controller({
       config,
-      version: 'simulated',
+      version: softwareVersion,
       storage,
       openBackupFolder,
       connections,

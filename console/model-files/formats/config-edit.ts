@@ -1,8 +1,8 @@
 /** Changes some settings of a config file that the operator may have edited. */
 import { parseDocument } from 'yaml';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import { documentText } from '../model-files/formats/serialize.js';
-import { spellingsIn, startsWith, valueAt, writtenKeys } from './config-keys.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { spellingsIn, startsWith, valueAt, writtenKeys } from '../../local/config-keys.js';
+import { documentText } from './serialize.js';
 
 /**
  * Returns the text of a config file with `settings` applied. Other settings and comments are kept, and the text is

@@ -1,0 +1,149 @@
+/** Enter takes exactly the typed name, in every command that changes something. */
+import assert from 'node:assert/strict';
+import test from 'ava';
+import * as fc from 'fast-check';
+import { dialogOf } from '../../../console/tui/state/actions/workflow.js';
+import { type Command, verbOf } from '../../../console/tui/state/commands/command.js';
+import { commandsOf } from '../../../console/tui/state/commands/index.js';
+import { paletteCommands } from '../../../console/tui/state/commands/palette.js';
+import { open } from '../../../console/tui/state/input/navigation.js';
+import type { State } from '../../../console/tui/state/state.js';
+import { drawn } from '../../support/texts.js';
+import {
+  answerOf,
+  at,
+  blankStatus,
+  degradedState,
+  entityOf,
+  failedJoin,
+  healthyState,
+  keys,
+  removePlanThatFails,
+  routerEvent,
+  runningJoin,
+  size,
+  startAt,
+  stateAfter,
+  statusOf,
+  tick,
+  typing,
+} from './fixtures.js';
+import { frameOf } from './frame.js';
+
+const name = fc.stringMatching(/^x[12]{1,2}(-[12])?$/);
+const entered = (text: string) => [...keys(':'), ...typing(text), ...keys('enter')];
+
+/** Each name is that of a controller, a process and a snapshot. The first also names an operation and the open entity. */
+function stateWith(names: readonly string[], role: 'voter' | 'learner' | 'blank'): State {
+  const [first = ''] = names;
+  const configuration = {
+    voters: ['n1', ...(role === 'voter' ? names : [])],
+    votersOutgoing: [],
+    learners: role === 'learner' ? [...names] : [],
+    removed: [],
+  };
+  const member = (id: string) =>
+    statusOf(id, { raft: { configuration: Object.assign({}, statusOf(id).raft?.configuration, configuration) } });
+  const snapshots = names.map((id) => ({
+    name: `${id}.snapshot`,
+    path: id,
+    sizeBytes: 1,
+    position: at(1),
+    createdAt: startAt,
+    createdBy: 'n1',
+    origin: 'manual' as const,
+    problem: null,
+  }));
+  const state = stateAfter(
+    healthyState(size, [member('n1'), ...names.map((id) => (role === 'blank' ? blankStatus(id) : member(id)))]),
+    {
+      type: 'processes',
+      processes: names.map((id) => ({ id, kind: 'controller', isRunning: role === 'voter', logFile: '' })),
+    },
+    { type: 'operation', operation: { ...(role === 'voter' ? runningJoin : failedJoin), id: first } },
+    ...keys('9'),
+    tick(startAt + 400),
+    answerOf('snapshot.list', { verb: 'snapshot.list', node: 'n1', params: {} }, { snapshots }),
+  );
+  const service = entityOf('service', first);
+  const opened = open(state, { screen: 'entity', kind: 'service', id: first })[0];
+  return stateAfter(
+    opened,
+    answerOf(
+      'model.get',
+      { verb: 'model.get', params: { kind: 'service', id: first } },
+      { entity: service, position: at(1) },
+    ),
+  );
+}
+
+test('a typed name selects the command with that name, or none', async (t) => {
+  const verbs = new Set<string>();
+  const roles = fc.constantFrom('voter', 'learner', 'blank');
+  const property = fc.property(
+    fc.uniqueArray(name, { minLength: 1, maxLength: 3 }),
+    name,
+    roles,
+    (names, other, role) => {
+      const state = stateWith(names, role);
+      const acts = ({ id, changes }: Command) => changes || /^(start|snapshot) /.test(id);
+      const nameIn = (id: string) => /\bx[\d-]+/.exec(id)?.[0];
+      for (const { id } of commandsOf(state).filter((each) => acts(each) && nameIn(each.id))) {
+        verbs.add(verbOf(id));
+        const short = id.replace(/n1\/|\.snapshot/g, '');
+        assert.equal(paletteCommands(state, short)[0]?.id, id);
+        const typed = short.replace(/\bx[\d-]+/, other);
+        for (const text of [typed, typed.replace(/^(\w{3})\w*/, '$1'), typed.replace(' ', ''), other]) {
+          const [first] = paletteCommands(state, text);
+          if (first !== undefined && acts(first)) assert.equal(nameIn(first.id), other, text);
+        }
+      }
+    },
+  );
+  await fc.assert(property, drawn(40));
+  t.is(
+    [...verbs].sort().join(' '),
+    'cancel delete demote edit join kill promote remove replace reset restore resume snapshot start transfer upgrade',
+  );
+});
+
+test('a similar name is reported by Enter, and chosen with Tab or an arrow key', (t) => {
+  const typed = stateAfter(stateWith(['x12'], 'voter'), ...keys(':'), ...typing('remove x1'));
+  const refused = stateAfter(typed, ...keys('enter'));
+  t.is(dialogOf(refused), null);
+  t.regex(frameOf(refused), /x1 is unknown.*Similar names: x12/s);
+  for (const key of ['tab', 'down'])
+    t.like(dialogOf(stateAfter(typed, ...keys(key, 'enter')))?.parameters, { node: 'x12' });
+});
+
+test('one key opens the dialog that the advice names', (t) => {
+  const asked = stateAfter(degradedState(), ...entered('remove n2'));
+  for (const [outcome, key] of [
+    ['fail', 'm'],
+    ['warn', 'ctrl-f'],
+  ] as const) {
+    const findings = [
+      { check: 'quorum-after', outcome, sentence: '', remedy: '', cause: { type: 'unreachable', nodes: ['n3'] } },
+    ];
+    const plan = { ...removePlanThatFails, findings, mayRun: outcome === 'warn' };
+    const answer = answerOf(
+      'operation.plan',
+      { verb: 'operation.plan', params: plan.parameters, number: asked.count },
+      plan,
+    );
+    t.like(dialogOf(stateAfter(asked, answer, ...keys(key)))?.parameters, {
+      workflow: 'replace',
+      node: 'n3',
+      with: 'n4',
+    });
+  }
+});
+
+test('equal events of many routers are one row with a count', (t) => {
+  const events = Array.from({ length: 40 }, (_, at) => routerEvent(`shop-${at}`, false, 100 - at));
+  for (const key of ['1', '0'])
+    t.regex(
+      frameOf(stateAfter(healthyState(), { type: 'events', events }, ...keys(key))),
+      /\[\+\] 4\d routers: offline/,
+    );
+});
