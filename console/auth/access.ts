@@ -3,7 +3,7 @@
 import type { ApiClient, ApiClientOptions } from '../../messaging/clients/api/client.js';
 import { addressOf } from '../../messaging/nats/address.js';
 import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
-import { isToLeafNode, openPastLeafNodes } from '../../messaging/nats/past-leaf-nodes.js';
+import { isToLeafNode, openPastLeafNodes } from '../../messaging/nats/search/past-leaf-nodes.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { sessionClientOf } from '../leader-search/session-client.js';

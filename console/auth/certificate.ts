@@ -14,7 +14,7 @@ import {
   type X509Certificate,
 } from 'node:crypto';
 import { isIP } from 'node:net';
-import { certificatesOf, expiryOf } from '../../messaging/nats/certificates.js';
+import { certificatesOf, expiryOf } from '../../messaging/nats/credentials/certificates.js';
 import { dateOf } from '../../messaging/rules/health/certificates.js';
 import { dayMs } from '../../messaging/util/time-units.js';
 import { QuorateError } from '../../messaging/wire/errors.js';

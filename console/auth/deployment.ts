@@ -4,7 +4,7 @@
  */
 
 import * as z from 'zod';
-import { operatorAccesses, type Principal } from '../../messaging/nats/permissions.js';
+import { operatorAccesses, type Principal } from '../../messaging/nats/credentials/permissions.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../messaging/wire/identifiers.js';

@@ -10,12 +10,12 @@ import {
   type NatsConnection,
   openConnection,
 } from '../../messaging/nats/connection.js';
-import { readSeed } from '../../messaging/nats/credential-files.js';
-import { formatCreds, parseCreds, writeSecretFile } from '../../messaging/nats/creds.js';
+import { readSeed } from '../../messaging/nats/credentials/credential-files.js';
+import { formatCreds, parseCreds, writeSecretFile } from '../../messaging/nats/credentials/creds.js';
+import { createKeyPair, publicKeyOf, signText } from '../../messaging/nats/credentials/nkeys.js';
+import { moveConnection, otherServersOf } from '../../messaging/nats/dial/move.js';
 import { isUnanswered } from '../../messaging/nats/failure.js';
-import { moveConnection, otherServersOf } from '../../messaging/nats/move.js';
-import { createKeyPair, publicKeyOf, signText } from '../../messaging/nats/nkeys.js';
-import { requestAnswer } from '../../messaging/nats/request.js';
+import { requestAnswer } from '../../messaging/nats/requests/request.js';
 import { retryWhile } from '../../messaging/util/poll.js';
 import { isRetryable, QuorateError, validate } from '../../messaging/wire/errors.js';
 import { protocolVersion } from '../../messaging/wire/protocol.js';

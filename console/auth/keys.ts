@@ -1,6 +1,6 @@
 /** Chooses the `KeyManager` of a deployment. */
 
-import type { KeyMode } from '../../messaging/nats/permissions.js';
+import type { KeyMode } from '../../messaging/nats/credentials/permissions.js';
 import { type Access, connectWith, keyFileOf, registrar } from './access.js';
 import type { KeyManager, Purpose, Revoked, Target } from './key-manager.js';
 import { withOutsideServers } from './kubernetes-access.js';

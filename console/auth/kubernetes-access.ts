@@ -1,7 +1,7 @@
 /** How commands with a key folder reach NATS servers that run in Kubernetes. */
 
 import { lookup } from 'node:dns/promises';
-import { isLoopback } from '../../messaging/nats/security.js';
+import { isLoopback } from '../../messaging/nats/credentials/security.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { Access } from './access.js';
 import { serversOf } from './deployment.js';

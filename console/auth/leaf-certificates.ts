@@ -1,6 +1,6 @@
 /** What the folder knows about the certificates on leaf nodes. A renewed one counts only when it is installed. */
 import { join } from 'node:path';
-import { expiriesOf } from '../../messaging/nats/expiry.js';
+import { expiriesOf } from '../../messaging/nats/credentials/expiry.js';
 import { mergeHosts } from '../../messaging/rules/registers/host-register.js';
 import { dayMs } from '../../messaging/util/time-units.js';
 import type { HostEntry } from '../../messaging/wire/schemas/hosts.js';

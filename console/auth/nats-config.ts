@@ -1,6 +1,6 @@
 /** Writes the configuration of nats-server from the record of a deployment with static keys. Pure. */
-import { permissionsOf, speakerOf } from '../../messaging/nats/permissions.js';
-import { isLoopback } from '../../messaging/nats/security.js';
+import { permissionsOf, speakerOf } from '../../messaging/nats/credentials/permissions.js';
+import { isLoopback } from '../../messaging/nats/credentials/security.js';
 import { type Deployment, principalsOf } from './deployment.js';
 import { hostAndPort } from './host.js';
 

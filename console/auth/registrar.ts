@@ -6,7 +6,7 @@
 
 import { createApiClient, parseJson } from '../../messaging/clients/api/client.js';
 import type { Msg } from '../../messaging/nats/connection.js';
-import { isPublicUserKey } from '../../messaging/nats/nkeys.js';
+import { isPublicUserKey } from '../../messaging/nats/credentials/nkeys.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { QuorateError, toQuorateError, validate } from '../../messaging/wire/errors.js';
 import { protocolVersion } from '../../messaging/wire/protocol.js';

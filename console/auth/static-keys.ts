@@ -1,4 +1,4 @@
-import { createKeyPair } from '../../messaging/nats/nkeys.js';
+import { createKeyPair } from '../../messaging/nats/credentials/nkeys.js';
 import { withControllers } from './access.js';
 import {
   type Deployment,

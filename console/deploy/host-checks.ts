@@ -6,7 +6,7 @@ import { networkInterfaces } from 'node:os';
 import * as z from 'zod';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { hostOf } from '../../messaging/nats/address.js';
-import { isLoopback } from '../../messaging/nats/security.js';
+import { isLoopback } from '../../messaging/nats/credentials/security.js';
 import { fail, ok } from '../../messaging/rules/operations/finding.js';
 import { serverVersionFindings } from '../../messaging/rules/operations/server-versions.js';
 import { shellOption } from '../../messaging/util/shell-word.js';

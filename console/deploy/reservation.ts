@@ -2,7 +2,7 @@
 import { decode, encode } from '@msgpack/msgpack';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import type { NatsConnection } from '../../messaging/nats/connection.js';
-import { requestPeer } from '../../messaging/nats/peer-request.js';
+import { requestPeer } from '../../messaging/nats/requests/peer-request.js';
 import { configurationOf } from '../../messaging/rules/health/members.js';
 import { majoritiesOf } from '../../messaging/rules/health/voters.js';
 import { pollLast, retryWhile } from '../../messaging/util/poll.js';

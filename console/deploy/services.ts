@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readTextFile } from '../../messaging/files/text-file.js';
-import { laterAuthority } from '../../messaging/nats/authority-renewal.js';
-import { userClaimsOf } from '../../messaging/nats/creds.js';
+import { laterAuthority } from '../../messaging/nats/credentials/authority-renewal.js';
+import { userClaimsOf } from '../../messaging/nats/credentials/creds.js';
 import { routerConfig } from '../auth/router-config.js';
 import type { EnrolmentToken } from '../auth/token.js';
 import { withSettings } from '../model-files/formats/config-edit.js';

@@ -1,7 +1,7 @@
 /** Finds out whether the machine at an old address still serves the cluster: yes, no, or unknown. */
 
 import * as z from 'zod';
-import { probeServer } from '../../messaging/nats/server-probe.js';
+import { probeServer } from '../../messaging/nats/probes/server-probe.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { serversOf } from '../auth/deployment.js';
 

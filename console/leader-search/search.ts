@@ -17,8 +17,8 @@ import type { OtherServers } from './other-servers.js';
 import { collectStatuses } from './statuses.js';
 
 export interface SessionClient extends ApiClient {
-  /** Absent if only one address is configured. */
-  readonly search?: Pick<LeaderSearch, 'moveToLeader' | 'membersElsewhere'>;
+  /** Absent if the only address leads to a server that is in no NATS cluster. */
+  readonly search?: Pick<LeaderTracker, 'moveToLeader' | 'membersElsewhere' | 'statusesElsewhere' | 'serversViewed'>;
 }
 
 /** Collects the statuses, and does so again if the client has then moved to the leader. */
@@ -30,14 +30,10 @@ export async function statusesNearLeader(
   return (await client.search?.moveToLeader(here)) === true ? collect(client) : here;
 }
 
-export interface LeaderSearchOptions {
+export interface LeaderTrackerOptions {
   readonly client: ApiClient;
   readonly timeoutMs: number;
-  /** The configured addresses, without the current one. */
-  readonly addresses: () => readonly string[];
-  readonly others: OtherServers;
-  /** Resolves when the connection has moved, or has failed to. */
-  readonly move: (server: string) => Promise<void>;
+  readonly others: Pick<OtherServers, keyof OtherServers>;
 }
 
 const lookEveryMs = 250;
@@ -46,9 +42,9 @@ const electionMaxMs = 3_000;
 /** While a leader answers, a host that is down delays the status by this much at most. */
 const connectBesideLeaderMs = 1_000;
 
-export class LeaderSearch {
+export class LeaderTracker {
   readonly client: SessionClient;
-  readonly #options: LeaderSearchOptions;
+  readonly #options: LeaderTrackerOptions;
   readonly #patienceMs: number;
   readonly #watchers = new Set<(status: NodeStatus) => void>();
   /** The statuses that the watchers have received through the command's own connection. */
@@ -62,7 +58,7 @@ export class LeaderSearch {
   #moving: Promise<boolean> | undefined;
   #isClosed = false;
 
-  constructor(options: LeaderSearchOptions) {
+  constructor(options: LeaderTrackerOptions) {
     this.#options = options;
     this.#patienceMs = Math.min(electionMaxMs, options.timeoutMs / 4);
     this.client = {
@@ -102,6 +98,14 @@ export class LeaderSearch {
     return missingAmong(here).length === 0 ? [] : missingIn(await this.#readOthers(here), here);
   }
 
+  async statusesElsewhere(here: readonly NodeStatus[]): Promise<readonly NodeStatus[]> {
+    return (await this.#readOthers(here)).flatMap(({ statuses }) => statuses);
+  }
+
+  get serversViewed(): readonly string[] {
+    return this.#options.others.viewed;
+  }
+
   async #move(here: readonly NodeStatus[]): Promise<boolean> {
     const elsewhere = await this.#readOthers(here);
     const server = serverWithLeader({
@@ -112,15 +116,15 @@ export class LeaderSearch {
     });
     this.#show(missingIn(elsewhere, here));
     if (server === undefined || this.#isClosed) return false;
-    await this.#options.move(server);
+    await this.#options.others.moveTo(server, this.#options.timeoutMs / 2);
     this.#waitsSinceMs = performance.now();
     return true;
   }
 
   async #readOthers(here: readonly NodeStatus[]): Promise<readonly ServerAnswer[]> {
-    const { others, addresses } = this.#options;
+    const { others } = this.#options;
     const connectMs = Math.min(this.#patienceMs, here.some(leads) ? connectBesideLeaderMs : Infinity);
-    return this.#isClosed ? [] : others.read(addresses(), connectMs);
+    return this.#isClosed || (others.hasOneAddress && here.some(leads)) ? [] : others.read(connectMs);
   }
 
   async #run(): Promise<void> {
@@ -194,11 +198,15 @@ export class LeaderSearch {
       count(wasUncertain);
       options.onRetry?.(failure);
     };
+    const onAttempt = (): void => {
+      count(true);
+      options.onAttempt?.();
+    };
     count(true);
     this.#beginWaiting();
     this.#requests += Number(needsLeader);
     try {
-      const result = await this.#options.client.request(verb, params, { ...options, onRetry });
+      const result = await this.#options.client.request(verb, params, { ...options, onRetry, onAttempt });
       if (to === 'leader' && this.#leaderSeen !== undefined) this.#waitsSinceMs = performance.now();
       count(true);
       return result;

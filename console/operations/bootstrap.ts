@@ -13,6 +13,7 @@ import type { ClientSettings, Session } from '../session/session.js';
 import { type ConfirmFlags, confirm, namedInScript, refuseUnnamed } from '../terminal/confirm.js';
 import { type CommandContext, followUp, inTarget } from '../terminal/context.js';
 import { findingLines } from '../terminal/operation-lines.js';
+import { elsewhereFindings, lookElsewhere, refuseBesideLeader } from './elsewhere.js';
 import { chooseFounders, replannedHosts, unseenFindings } from './founders.js';
 import { begin, blankAmong, collectMs, planBeginning } from './leaderless.js';
 import { bringFile, hashFile, takeFrom } from './stage-file.js';
@@ -50,7 +51,9 @@ export async function recoverFrom(
     return out.result({ ...report, clusterId: null }, () => `${preview}\nNothing was changed (--dry-run).`);
   out.note(`${preview}\n`);
   const purpose = `restore ${staged.name}${inTarget(context)} in place of the old cluster`;
-  await confirm(context, { action: 'restore', word, purpose, yes: given.yes, inScript: namedInScript(word) });
+  // The plan refuses if a leader has begun to answer meanwhile.
+  const recheck = () => planBeginning(client, parameters).then(() => []);
+  await confirm(context, { action: 'restore', word, purpose, yes: given.yes, inScript: namedInScript(word), recheck });
   await out.during(`Restoring on ${node}`, begin(client, parameters, newRequestId()));
   const { clusterId } = await client.request('status.get', {}, { node });
 
@@ -73,12 +76,17 @@ export async function beginEmpty(
   const { out, signal } = context;
   await refuseReadOnly(connection, given);
   const replanned = replannedHosts(given.tlsCa);
-  const choose = async () => chooseFounders(blankAmong(await client.collectStatus(roundTripMaxMs)), replanned);
-  const { founders, first } = await out.during('Asking the controllers', choose());
+  const choose = async () => {
+    const blanks = blankAmong(await client.collectStatus(roundTripMaxMs));
+    const elsewhere = await lookElsewhere(client, blanks);
+    refuseBesideLeader(elsewhere, 'cluster-exists');
+    return { ...chooseFounders(blanks, replanned), doubts: elsewhereFindings(elsewhere) };
+  };
+  const { founders, first, doubts } = await out.during('Asking the controllers', choose());
   const controllers = founders.map(({ node }) => node);
   const signs = signsOf(founders);
   const preview = [
-    ...findingLines(out, unseenFindings(founders)),
+    ...findingLines(out, [...doubts, ...unseenFindings(founders)]),
     ...signs.map((sign) => `${out.style('warn', '▲')} ${sign}`),
     `${listed(controllers)} would begin an empty cluster. It holds none of the earlier one's entities.`,
   ].join('\n');

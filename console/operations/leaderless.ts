@@ -5,8 +5,6 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { membersAt } from '../../messaging/rules/health/route-reasons.js';
-import { lostRoutesAmong } from '../../messaging/rules/health/routes.js';
 import { existingClusterRemedy } from '../../messaging/rules/health/two-clusters.js';
 import { planChanged } from '../../messaging/rules/operations/confirmed-plan.js';
 import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
@@ -21,11 +19,10 @@ import type {
   OperationView,
 } from '../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { leads } from '../leader-search/leader-choice.js';
-import type { SessionClient } from '../leader-search/search.js';
 import { allRouters } from '../model-files/cluster/read-routers.js';
 import { countsInWords, formatTime, listed, plural } from '../presentation/format.js';
 import { mayBeLost } from '../presentation/recovery.js';
+import { elsewhereFindings, lookElsewhere, refuseBesideLeader } from './elsewhere.js';
 import { unseenFindings } from './founders.js';
 
 /** How long to collect statuses. This is longer than a round trip needs, because an overlooked controller could have newer data. */
@@ -53,7 +50,8 @@ export async function begin(
   requestId: string,
   confirmed?: Pick<ConfirmedPlan, 'losses'>,
 ): Promise<OperationView> {
-  if (confirmed !== undefined && !isDeepStrictEqual(confirmed.losses, (await planBeginning(client, parameters)).losses))
+  const present = confirmed && (await planBeginning(client, parameters));
+  if (present !== undefined && !(present.mayRun && isDeepStrictEqual(confirmed?.losses, present.losses)))
     throw planChanged(['other controllers answer, or they hold other data']);
   const options = { node: parameters.node, requestId, timeoutMs: recoveryMaxMs };
   if (parameters.workflow === 'recover') await client.request('recovery.begin', { leaveBehind: [] }, options);
@@ -66,22 +64,6 @@ export async function begin(
 export async function lossesOf(client: ApiClient, view: RecoveryView, chosen: Survivor): Promise<readonly string[]> {
   const routers = await allRouters(client, {}, { node: chosen.node, timeoutMs: collectMs }).catch(() => null);
   return mayBeLost(view, chosen, Date.now(), routers);
-}
-
-/** The warning for members that a recovery would remove although they run; empty if none is found. */
-export async function runningElsewhere(
-  client: SessionClient,
-  statuses: readonly NodeStatus[],
-): Promise<readonly string[]> {
-  const elsewhere = (await client.search?.membersElsewhere(statuses)) ?? [];
-  const reported = membersAt(lostRoutesAmong(statuses)).filter((id) => !statuses.some(({ node }) => node === id));
-  const ids = [...new Set([...elsewhere.map(({ node }) => node), ...reported])].sort();
-  if (ids.length === 0) return [];
-  const leader = elsewhere.find(leads);
-  const writes = leader === undefined ? '' : `, where ${leader.node} leads and would keep accepting writes`;
-  return [
-    `${listed(ids)} ${ids.length === 1 ? 'answers' : 'answer'} through another NATS server${writes}. Fix the routes between the servers instead, which loses nothing: \`quorate check nats\`.`,
-  ];
 }
 
 function planOf(given: Omit<BeginningPlan, 'after' | 'mayRun' | 'steps'>, steps: readonly string[]): BeginningPlan {
@@ -106,7 +88,7 @@ async function planRecovery(client: ApiClient, asked: Of<'recover'>): Promise<Be
   const others = [...view.missing, ...view.survivors.map((each) => each.node).filter((id) => id !== node)];
   const lost = `Start ${listed(view.missing)} instead if you can, which loses nothing.`;
   const findings = [
-    ...(await runningElsewhere(client, statuses)).map((sentence) => warn('members-elsewhere', sentence, '')),
+    ...elsewhereFindings(await lookElsewhere(client, statuses)),
     view.obstacle === null
       ? warn(
           'quorum-is-lost',
@@ -144,7 +126,10 @@ async function planSuccessor(client: ApiClient, parameters: Of<'new-cluster'>): 
     contents.cluster === cluster
       ? `Every change since ${formatTime(contents.createdAt)} is lost`
       : `The file is from the cluster ${contents.cluster}, so all data of ${cluster} is lost`;
+  const elsewhere = await lookElsewhere(client, heard);
+  refuseBesideLeader(elsewhere, 'cluster-exists');
   const findings = [
+    ...elsewhereFindings(elsewhere),
     warn(
       'what-is-lost',
       `${lost}. If old controllers of ${cluster} return on other NATS servers, they still accept writes.`,

@@ -21,7 +21,8 @@ import { type ConfirmFlags, confirm, namedInScript, type Question, refuseUnnamed
 import { type CommandContext, followUp } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
 import { tableLines } from '../terminal/table.js';
-import { chooseSurvivor, collectMs, lossesOf, recoveryMaxMs, runningElsewhere, untilItLeads } from './leaderless.js';
+import { lookElsewhere, refuseBesideLeader } from './elsewhere.js';
+import { chooseSurvivor, collectMs, lossesOf, recoveryMaxMs, untilItLeads } from './leaderless.js';
 
 export interface RecoverOptions extends ConfirmFlags {
   readonly node: string | undefined;
@@ -49,9 +50,11 @@ export async function recoverOnline(context: CommandContext, given: RecoverOptio
   const view = viewOfRecovery(statuses);
   const chosen = chooseSurvivor(view, earlier ?? given.node);
   const behind = view.survivors.filter((each) => isMoreUpToDate(each, chosen));
-  const losses = (await Promise.all([runningElsewhere(client, statuses), lossesOf(client, view, chosen)])).flat();
+  const [elsewhere, mayBeLost] = await Promise.all([lookElsewhere(client, statuses), lossesOf(client, view, chosen)]);
+  const losses = [...elsewhere.warnings, ...mayBeLost];
   const leaveBehind = given.leaveBehind ?? [];
-  if (earlier === null) showSurvivors(out, given, view, chosen, losses);
+  if (earlier === null) showSurvivors(out, given, view, chosen, mayBeLost, elsewhere.warnings);
+  if (earlier === null) refuseBesideLeader(elsewhere, 'quorum-present');
   if (earlier === null && view.obstacle !== null) throw new QuorateError(view.obstacle.code, view.obstacle.message);
   const unnamed = behind.filter(({ node }) => !leaveBehind.includes(node));
   if (unnamed.length > 0) {
@@ -71,8 +74,11 @@ export async function recoverOnline(context: CommandContext, given: RecoverOptio
     throw new QuorateError('removed', `${chosen.node} was removed from the cluster; nothing was changed`, {
       remedy: `If all current members are permanently lost, or have older logs: \`${commandFor(chosen)}\`.`,
     });
-  const recheck = async () =>
-    survivorDifferences(view.survivors, viewOfRecovery(await client.collectStatus(collectMs)).survivors);
+  const recheck = async () => {
+    const present = await client.collectStatus(collectMs);
+    refuseBesideLeader(await lookElsewhere(client, present), 'quorum-present');
+    return survivorDifferences(view.survivors, viewOfRecovery(present).survivors);
+  };
   if (earlier === null) await confirmNode(context, given, chosen.node, recheck);
   const result = await out.during(
     `Recovering ${chosen.node} as the only voter`,
@@ -138,12 +144,15 @@ export function showSurvivors(
   view: RecoveryView,
   chosen: Survivor,
   losses: readonly string[],
+  doubts: readonly string[] = [],
 ): void {
   if (out.json) return;
+  const warning = (text: string): string => `${out.style('warn', '▲')} ${out.aimed(text)}`;
   const lines = [
+    ...doubts.flatMap((each) => [warning(each), '']),
     ...survivorLines(out, view, chosen),
     '',
-    ...losses.map((each) => `${out.style('warn', '▲')} ${out.aimed(each)}`),
+    ...losses.map(warning),
   ];
   if (dryRun) out.print(lines.join('\n'));
   else out.note(`${lines.join('\n')}\n`);

@@ -49,7 +49,14 @@ export async function readWholeCluster({ client, connection }: Session, cluster:
     all.sort((one, other) => (one.node < other.node ? -1 : 1)),
     cluster,
   );
-  return viewOf({ ...facts, connection: { ...facts.connection, maxPayloadBytes: connection.info?.max_payload } });
+  return viewOf({
+    ...facts,
+    connection: {
+      ...facts.connection,
+      serversViewed: client.search?.serversViewed,
+      maxPayloadBytes: connection.info?.max_payload,
+    },
+  });
 }
 
 /** Turns statuses that were collected just now into facts for judging the cluster's health. */

@@ -5,8 +5,8 @@ import { dirname, join } from 'node:path';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { sortOutAddresses } from '../../messaging/nats/address.js';
 import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
+import { lackSentence, lacksOf } from '../../messaging/nats/credentials/security.js';
 import { NoServerAnswers, natsFailureOf } from '../../messaging/nats/failure.js';
-import { lackSentence, lacksOf } from '../../messaging/nats/security.js';
 import { withClusterName } from '../../messaging/rules/remedy-placeholders.js';
 import { listed } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
@@ -55,7 +55,7 @@ export async function withSession<T>(
   refuseWrongName(given.overridePolicy, given.cluster);
   // Loaded on demand, so that `--help` and completion start faster.
   const [{ openPastLeafNodes }, { sessionClientOf }, { withRequestIds }, { withPatience }] = await Promise.all([
-    import('../../messaging/nats/past-leaf-nodes.js'),
+    import('../../messaging/nats/search/past-leaf-nodes.js'),
     import('../leader-search/session-client.js'),
     import('./request-ids.js'),
     import('./patience.js'),

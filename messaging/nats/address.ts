@@ -69,6 +69,8 @@ export function sortOutAddresses(given: readonly string[]): { readonly usable: s
 /** `HOST:PORT`, or the text itself if it is no address. */
 export const addressOf = (server: string): string => parseAddress(server)?.hostAndPort ?? server;
 
+export const withPort = (host: string, port: number): string => addressOf(`${withBrackets(host)}:${port}`);
+
 /** The host without brackets; empty if there is none. */
 export const hostOf = (server: string): string => parseAddress(server)?.host ?? '';
 

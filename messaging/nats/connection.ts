@@ -19,24 +19,26 @@ import {
 } from 'nats';
 import { QuorateError } from '../wire/errors.js';
 import { asksForTls, sortOutAddresses, urlOf } from './address.js';
-import { learnRenewals } from './authority-renewal.js';
-import { readCreds, readSecret, readSeed, renewable, tlsMaterial } from './credential-files.js';
-import { parseCreds } from './creds.js';
-import { expiriesOf } from './expiry.js';
+import { learnRenewals } from './credentials/authority-renewal.js';
+import { earlyClockRemedy, trustsIntermediates } from './credentials/certificates.js';
+import { readCreds, readSecret, readSeed, renewable, tlsMaterial } from './credentials/credential-files.js';
+import { parseCreds } from './credentials/creds.js';
+import { expiriesOf } from './credentials/expiry.js';
+import { publicKeyOf, signText } from './credentials/nkeys.js';
+import { withoutUserInfo } from './credentials/security.js';
+import { withLookupTime } from './dial/lookup-time.js';
+import { Course, type Pin } from './dial/move.js';
+import { withMonotonicDelay } from './dial/reconnect-delay.js';
+import { inOrder, ownFirst } from './dial/server-order.js';
+import { watchOver } from './dial/watchdog.js';
+import { connectWebSocket, usesWebSockets } from './dial/websocket.js';
 import { exceededLimitOf, isInboxRefused, NoServerAnswers, natsFailureOf, refusedInboxRemedy } from './failure.js';
-import { isHangUp, mayHideRefusal, refusalAfterGreeting } from './hang-up.js';
-import { leaveLameDucks } from './lame-duck.js';
-import { withLookupTime } from './lookup-time.js';
-import { withMoves } from './move.js';
-import { addMultiplexer } from './multiplexer.js';
-import { publicKeyOf, signText } from './nkeys.js';
 import type { ConnectionOptions } from './options.js';
-import { explainOutages } from './outage.js';
-import { withMonotonicDelay } from './reconnect-delay.js';
-import { withoutUserInfo } from './security.js';
-import { inOrder, ownFirst } from './server-order.js';
-import { watchOver } from './watchdog.js';
-import { connectWebSocket, usesWebSockets } from './websocket.js';
+import { isHangUp, mayHideRefusal, refusalAfterGreeting } from './probes/hang-up.js';
+import { explainOutages } from './probes/outage.js';
+import { addMultiplexer } from './requests/multiplexer.js';
+import { lameDucks, leaveServers } from './search/leave.js';
+import type { Candidate } from './search/trials.js';
 
 export type { Msg, NatsConnection, Subscription } from 'nats';
 export { headers as natsHeaders } from 'nats';
@@ -71,12 +73,17 @@ const refusalsMax = 2;
 const trialsMax = 12;
 
 /** @throws QuorateError `nats-unreachable`, `nats-refused` or `invalid-config`. */
-export async function openConnection(options: ConnectionOptions): Promise<NatsConnection> {
+export function openConnection(options: ConnectionOptions): Promise<NatsConnection> {
+  return openPinned(options);
+}
+
+/** Like `openConnection`. With a pin, it makes one attempt at that address of its only server. */
+export async function openPinned(options: ConnectionOptions, pin?: Pin): Promise<NatsConnection> {
   const { servers, onConnectFailure: report, explainsFailures: isWanted } = options;
   const failureAt = (server: string): Promise<QuorateError | null> => tryServer(server, options);
   await learnRenewals(options, Date.now());
   const beganAtMs = performance.now();
-  const connecting = connectAs(options);
+  const connecting = pin === undefined ? connectAs(options) : connect(toNatsOptions(options), pin);
   if (report !== undefined) void explainOutages(connecting, { servers, failureAt, isWanted, report });
   try {
     const connection = await connecting;
@@ -88,11 +95,7 @@ export async function openConnection(options: ConnectionOptions): Promise<NatsCo
       options.slowLink,
       performance.now() - beganAtMs,
     );
-    void leaveLameDucks(connection, async ({ listen, tlsName }) => {
-      // The library checks the certificate at an announced IP address against the name that it has dialled.
-      const tlsNamesOf = tlsName === '' ? options.tlsNamesOf : () => [tlsName];
-      return (await tryServer(listen, { ...options, tlsNamesOf })) === null;
-    });
+    void leaveServers(connection, trialsBeside(connection, options), lameDucks);
     return connection;
   } catch (error) {
     const found = mayHideRefusal(error) ? await Promise.all(servers.map(failureAt)) : [];
@@ -100,11 +103,25 @@ export async function openConnection(options: ConnectionOptions): Promise<NatsCo
   }
 }
 
-export async function connect(given: NatsOptions): Promise<NatsConnection> {
-  let connection: NatsConnection | undefined;
-  const options = withLookupTime(withMonotonicDelay(withMoves(given, () => connection)));
-  connection = await (usesWebSockets([options.servers ?? []].flat()) ? connectWebSocket(options) : connectTcp(options));
-  return connection;
+export async function connect(given: NatsOptions, pin?: Pin): Promise<NatsConnection> {
+  const course = new Course();
+  const options = withLookupTime(withMonotonicDelay(course.applyTo(given, pin)));
+  const isWebSocket = usesWebSockets([options.servers ?? []].flat());
+  return course.attach(await (isWebSocket ? connectWebSocket(options, () => course.webSocketIp) : connectTcp(options)));
+}
+
+/** Returns the function that opens trial connections like `connection`, which was opened with `options`. */
+export function trialsBeside(
+  connection: NatsConnection,
+  options: ConnectionOptions,
+): (candidate: Candidate) => Promise<NatsConnection> {
+  return async ({ server, pin }) => {
+    // The library checks the certificate at an announced IP address against the name that it has dialled.
+    const tlsName = connection.getServers().find(({ listen }) => listen === server)?.tlsName;
+    const tlsNamesOf = tlsName ? () => [tlsName] : options.tlsNamesOf;
+    const natsOptions = toNatsOptions({ ...options, name: `${options.name} trial`, inOrder: false, tlsNamesOf });
+    return connect({ ...natsOptions, servers: [urlOf(server, options.servers)], reconnect: false }, pin);
+  };
 }
 
 /** Makes a trial connection to one server, and returns its error; null if the server accepted it. */
@@ -260,6 +277,7 @@ function tlsOptions(
       : checkServerIdentity(host, certificate);
   return {
     ...(namesOf && { checkServerIdentity: check }),
+    ...trustsIntermediates,
     handshakeFirst: files.handshakeFirst,
     get ca() {
       return now().ca;
@@ -329,7 +347,8 @@ export function asConnectionError(
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   if (failure === 'unknown-credentials' || failure === 'not-permitted' || tlsRefusal.test(`${code} ${reason}`)) {
     // The server does not report that credentials have expired, so check their expiry here.
-    const expired = expiriesOf(files).find(({ expiresAt }) => expiresAt <= Date.now());
+    const own = { credsFile: files.credsFile, tls: { certFile: files.tls?.certFile } };
+    const expired = expiriesOf(own).find(({ expiresAt }) => expiresAt <= Date.now());
     const mayLackAccount = failure === 'unknown-credentials' && files.credsFile !== undefined;
     if (expired === undefined)
       return new QuorateError('nats-refused', refused, {
@@ -347,6 +366,10 @@ export function asConnectionError(
       remedy: 'Read the log of the NATS server: it may be at its limit of connections, or refuse the TLS settings.',
       cause: error,
     });
+  if (code === 'CERT_NOT_YET_VALID') {
+    const message = `the certificate of the NATS server at ${where} is not yet valid by this machine's clock`;
+    return new QuorateError('nats-unreachable', message, { remedy: earlyClockRemedy(Date.now()), cause: error });
+  }
   if (code === 'CERT_HAS_EXPIRED') return expiredCertificate(error, where, files.tls?.caFile);
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER' && files.tls?.handshakeFirst === true)
     return new QuorateError(
@@ -368,7 +391,8 @@ export function asConnectionError(
 
 /** TLS reports the expiry of the server's certificate and that of its authority with the same code. */
 function expiredCertificate(cause: unknown, where: string, caFile: string | undefined): QuorateError {
-  const authority = expiriesOf({ tls: { caFile } }).at(-1);
+  const authorities = expiriesOf({ tls: { caFile } });
+  const authority = authorities.at(-1);
   const install =
     'On deployed hosts, run `quorate deploy plan`, and install each bundle with `quorate deploy install`.';
   if (authority !== undefined && authority.expiresAt <= Date.now())
@@ -376,10 +400,16 @@ function expiredCertificate(cause: unknown, where: string, caFile: string | unde
       remedy: `Renew it with \`quorate auth certificate --authority\`, and copy the new ca.pem here. ${install}`,
       cause,
     });
-  return new QuorateError('nats-unreachable', `the certificate of the NATS server at ${where} has expired`, {
-    remedy: `Renew the certificate of the server (\`quorate auth certificate\`), and reload the server. ${install}`,
-    cause,
-  });
+  const expired = authorities.findLast(({ expiresAt }) => expiresAt <= Date.now());
+  const orAuthority = expired === undefined ? '' : `, or needs ${expired.subject}, which has`;
+  return new QuorateError(
+    'nats-unreachable',
+    `the certificate of the NATS server at ${where} has expired${orAuthority}`,
+    {
+      remedy: `Renew the certificate of the server (\`quorate auth certificate\`), and reload the server. ${install}`,
+      cause,
+    },
+  );
 }
 
 /**

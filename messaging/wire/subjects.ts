@@ -129,7 +129,8 @@ export function isOwnInbox(
   name: string,
 ): reply is string {
   if (reply === undefined || reply === '') return false;
-  if (reply.startsWith(publicInbox)) return true;
+  // A server gives a request from another account a reply subject below `_R_`. It refuses a client that names one itself.
+  if (reply.startsWith(publicInbox) || reply.startsWith('_R_.')) return true;
   return senders.some((role) => reply.startsWith(`${subjects.inbox(role, name)}.`));
 }
 

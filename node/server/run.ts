@@ -9,10 +9,10 @@ import {
   NatsEvents,
   openConnection,
 } from '../../messaging/nats/connection.js';
+import { lackSentence, lacksOf } from '../../messaging/nats/credentials/security.js';
+import { ownFirst } from '../../messaging/nats/dial/server-order.js';
 import { denialOf, exceededLimitOf } from '../../messaging/nats/failure.js';
 import { limitRemedies } from '../../messaging/nats/needs.js';
-import { lackSentence, lacksOf } from '../../messaging/nats/security.js';
-import { ownFirst } from '../../messaging/nats/server-order.js';
 import { LogOutput } from '../../messaging/util/log-output.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { type Deployment, withEnrolment, withIdentity } from '../../console/auth/deployment.js';
 import { AuthStore } from '../../console/auth/store.js';
 import { type ConnectionOptions, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
-import type { Principal } from '../../messaging/nats/permissions.js';
+import type { Principal } from '../../messaging/nats/credentials/permissions.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { toolPath } from './checkout.js';
 import { reservePort } from './ports.js';

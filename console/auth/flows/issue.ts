@@ -1,7 +1,7 @@
 /** Gives out a key, or a token with which a router enrols its own. */
 
 import { readFileSync } from 'node:fs';
-import type { OperatorAccess } from '../../../messaging/nats/permissions.js';
+import type { OperatorAccess } from '../../../messaging/nats/credentials/permissions.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { keyPathOf, withControllers } from '../access.js';

@@ -1,6 +1,6 @@
 /** Writes the configuration of a leaf node, or revokes its earlier links. */
 
-import { probeServer } from '../../../messaging/nats/server-probe.js';
+import { probeServer } from '../../../messaging/nats/probes/server-probe.js';
 import { serverVersionFindings } from '../../../messaging/rules/operations/server-versions.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { listed } from '../../../messaging/util/words.js';

@@ -2,8 +2,8 @@
 
 import { existsSync } from 'node:fs';
 import { readTextFile } from '../../../messaging/files/text-file.js';
-import { fileIdOf } from '../../../messaging/nats/credential-files.js';
-import { userClaimsOf } from '../../../messaging/nats/creds.js';
+import { fileIdOf } from '../../../messaging/nats/credentials/credential-files.js';
+import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
 import { ok } from '../../../messaging/rules/operations/finding.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';

@@ -2,8 +2,8 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Account, ClaimsData, SigningKey } from '@nats-io/jwt';
-import { publicKeyOf, signJwt } from '../../../messaging/nats/nkeys.js';
-import { type Speaker, templateOf } from '../../../messaging/nats/permissions.js';
+import { publicKeyOf, signJwt } from '../../../messaging/nats/credentials/nkeys.js';
+import { type Speaker, templateOf } from '../../../messaging/nats/credentials/permissions.js';
 import { mergeRevocations, type Revocations } from './revocations.js';
 import { speakers } from './signing-keys.js';
 

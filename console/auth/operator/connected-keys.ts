@@ -1,7 +1,7 @@
 /** Reads from the NATS servers which keys their clients and leaf nodes use. */
 import * as z from 'zod';
 import { parseJson } from '../../../messaging/clients/api/client.js';
-import { userClaimsOf } from '../../../messaging/nats/creds.js';
+import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
 import { entryOfJwt } from '../../../messaging/rules/registers/user-jwt.js';
 import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import type { Access } from '../access.js';

@@ -1,8 +1,8 @@
 /** Creates the folder of a deployment in operator mode, and changes its list of hosts. */
 import { join } from 'node:path';
 import { encodeOperator, encodeUser } from '@nats-io/jwt';
-import { formatCreds } from '../../../messaging/nats/creds.js';
-import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { formatCreds } from '../../../messaging/nats/credentials/creds.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { QuorateError, validate } from '../../../messaging/wire/errors.js';
 import {
   type Deployment,

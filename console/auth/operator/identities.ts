@@ -2,10 +2,10 @@
 
 import { existsSync } from 'node:fs';
 import { readTextFile } from '../../../messaging/files/text-file.js';
-import { readCreds } from '../../../messaging/nats/credential-files.js';
-import { formatCreds } from '../../../messaging/nats/creds.js';
-import { createKeyPair } from '../../../messaging/nats/nkeys.js';
-import { speakerOf } from '../../../messaging/nats/permissions.js';
+import { readCreds } from '../../../messaging/nats/credentials/credential-files.js';
+import { formatCreds } from '../../../messaging/nats/credentials/creds.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
+import { speakerOf } from '../../../messaging/nats/credentials/permissions.js';
 import { heldBy, isRevoked, isValidKey, nextOrder } from '../../../messaging/rules/registers/key-register.js';
 import { signScopedUser } from '../../../messaging/rules/registers/user-jwt.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';

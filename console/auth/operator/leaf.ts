@@ -1,7 +1,7 @@
 import { encodeUser } from '@nats-io/jwt';
-import { formatCreds } from '../../../messaging/nats/creds.js';
-import { createKeyPair } from '../../../messaging/nats/nkeys.js';
-import { linkPermissionsOf, type Permissions } from '../../../messaging/nats/permissions.js';
+import { formatCreds } from '../../../messaging/nats/credentials/creds.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
+import { linkPermissionsOf, type Permissions } from '../../../messaging/nats/credentials/permissions.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { leafServerName } from '../../../messaging/wire/schemas/hosts.js';
 import type { Access } from '../access.js';

@@ -1,6 +1,6 @@
 /** Keys in operator mode. Each key is recorded in the folder and in the register before it is handed out. */
 
-import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import {
   heldBy,
   isCurrent,

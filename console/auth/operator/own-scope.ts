@@ -1,6 +1,6 @@
 /** The role of routers whose keys have the scope `own`, in the account of a deployment. */
 import type { SigningKey } from '@nats-io/jwt';
-import { publicKeyOf } from '../../../messaging/nats/nkeys.js';
+import { publicKeyOf } from '../../../messaging/nats/credentials/nkeys.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { AuthStore } from '../store.js';
 import { type AccountState, scopeOf } from './account.js';

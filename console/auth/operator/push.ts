@@ -3,8 +3,8 @@
  * push is the union of the register, the folder and what the servers have, and is repeated until they all hold it.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatCreds } from '../../../messaging/nats/creds.js';
-import { createKeyPair, type KeyPair } from '../../../messaging/nats/nkeys.js';
+import { formatCreds } from '../../../messaging/nats/credentials/creds.js';
+import { createKeyPair, type KeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { isValidKey } from '../../../messaging/rules/registers/key-register.js';
 import { signScopedUser } from '../../../messaging/rules/registers/user-jwt.js';
 import type { QuorateError } from '../../../messaging/wire/errors.js';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { readTextFile } from '../../../messaging/files/text-file.js';
-import { userClaimsOf } from '../../../messaging/nats/creds.js';
+import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
 import {
   asRestored,
   changedEntries,

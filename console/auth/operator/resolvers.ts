@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
 import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { Msg, NatsConnection } from '../../../messaging/nats/connection.js';
-import { isJwtSignedBy } from '../../../messaging/nats/nkeys.js';
+import { isJwtSignedBy } from '../../../messaging/nats/credentials/nkeys.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
 import type { Access } from '../access.js';
 import { type Trust, trustOf } from '../deployment.js';

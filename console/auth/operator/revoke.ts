@@ -1,6 +1,6 @@
 /** Revokes an identity or a single key, and looks for signs of a key that the revocation has missed. */
 import { rmSync } from 'node:fs';
-import { isPublicUserKey } from '../../../messaging/nats/nkeys.js';
+import { isPublicUserKey } from '../../../messaging/nats/credentials/nkeys.js';
 import { heldBy, isValidKey } from '../../../messaging/rules/registers/key-register.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';

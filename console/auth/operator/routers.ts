@@ -1,6 +1,6 @@
 /** The tokens of routers, and the keys that routers have replaced. The controllers sign and record the keys themselves. */
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
-import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { heldBy, isRevoked, isValidKey, nextOrder } from '../../../messaging/rules/registers/key-register.js';
 import {
   formatTokenTag,

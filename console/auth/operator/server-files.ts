@@ -2,7 +2,7 @@
  * The files of one NATS server in operator mode. They list no users, and list the other hosts only as initial routes.
  */
 import { join } from 'node:path';
-import { isLoopback } from '../../../messaging/nats/security.js';
+import { isLoopback } from '../../../messaging/nats/credentials/security.js';
 import { isValidKey } from '../../../messaging/rules/registers/key-register.js';
 import { makeServerCertificate } from '../certificate.js';
 import { inOperatorMode, type OperatorDeployment, type Trust } from '../deployment.js';

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { addressOf } from '../../../messaging/nats/address.js';
-import { type TrialKeys, tryRevocation } from '../../../messaging/nats/revocation-trial.js';
-import { ServerInspector } from '../../../messaging/nats/server-inspector.js';
+import { type TrialKeys, tryRevocation } from '../../../messaging/nats/probes/revocation-trial.js';
+import { ServerInspector } from '../../../messaging/nats/probes/server-inspector.js';
 import { pollLast } from '../../../messaging/util/poll.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { leafServerName } from '../../../messaging/wire/schemas/hosts.js';

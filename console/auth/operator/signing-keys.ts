@@ -1,9 +1,9 @@
 /** The signing keys in the folder `signing/`. Each key can create users of its own role only. */
 import { join } from 'node:path';
 import { readTextFile } from '../../../messaging/files/text-file.js';
-import { createKeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
-import { ownScopeSigningSeed } from '../../../messaging/nats/own-scope.js';
-import type { Speaker } from '../../../messaging/nats/permissions.js';
+import { createKeyPair, publicKeyOf } from '../../../messaging/nats/credentials/nkeys.js';
+import { ownScopeSigningSeed } from '../../../messaging/nats/credentials/own-scope.js';
+import type { Speaker } from '../../../messaging/nats/credentials/permissions.js';
 import { witnessOf } from '../../../messaging/rules/registers/revocation-level.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { AuthStore } from '../store.js';

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { unescape as percentDecoded } from 'node:querystring';
 import * as z from 'zod';
 import { readTextFile } from '../../../messaging/files/text-file.js';
-import { userInfoPattern, withoutUserInfo } from '../../../messaging/nats/security.js';
+import { userInfoPattern, withoutUserInfo } from '../../../messaging/nats/credentials/security.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { userFolder } from '../../local/user-folders.js';

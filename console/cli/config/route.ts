@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { certificatePattern } from '../../../messaging/nats/certificates.js';
+import { certificatePattern } from '../../../messaging/nats/credentials/certificates.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import type { ConnectionSettings } from '../../session/session.js';
 import type { Target } from '../../terminal/context.js';

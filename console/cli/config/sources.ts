@@ -54,7 +54,7 @@ async function withFittingNatsTools(own: Sources, isClient: boolean): Promise<So
 async function withNameOfCreds(sources: Sources): Promise<Sources> {
   const { as, credsFile } = clientSettings;
   if (sourceOf(as, sources) !== undefined || sourceOf(credsFile, sources) === undefined) return sources;
-  const { holderOfCreds } = await import('../../../messaging/nats/creds.js');
+  const { holderOfCreds } = await import('../../../messaging/nats/credentials/creds.js');
   const holder = holderOfCreds(resolveSettings({ credsFile }, sources).credsFile);
   if (holder?.speaker !== 'admin' && holder?.speaker !== 'read-only') return sources;
   const name = { raw: holder.name, source: 'the creds file' };

@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { isWebSocket } from '../../../messaging/nats/address.js';
-import { holderOfCreds } from '../../../messaging/nats/creds.js';
+import { holderOfCreds } from '../../../messaging/nats/credentials/creds.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../messaging/wire/identifiers.js';
 import { isOfService, startService } from '../../deploy/own-place.js';

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { basename, relative } from 'node:path';
 import { refuseUnwritable } from '../../../messaging/files/new-folder.js';
-import { isLoopback } from '../../../messaging/nats/security.js';
+import { isLoopback } from '../../../messaging/nats/credentials/security.js';
 import { shellOperands, shellOption, shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { type Access, accessTo, isDetour } from '../../auth/access.js';

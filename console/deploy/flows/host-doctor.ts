@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostOf } from '../../../messaging/nats/address.js';
-import { ServerInspector } from '../../../messaging/nats/server-inspector.js';
+import { ServerInspector } from '../../../messaging/nats/probes/server-inspector.js';
 import { expiryInWords, isExpiring } from '../../../messaging/rules/health/certificates.js';
 import type { Level } from '../../../messaging/rules/health/level.js';
 import { serverProblemOf } from '../../../messaging/rules/health/nats-servers.js';

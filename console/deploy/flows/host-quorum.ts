@@ -1,7 +1,7 @@
 /** Protects the quorum while a command on a host stops its services. */
 
 import { addressOf } from '../../../messaging/nats/address.js';
-import { requestPeer } from '../../../messaging/nats/peer-request.js';
+import { requestPeer } from '../../../messaging/nats/requests/peer-request.js';
 import { natsServersOf } from '../../../messaging/rules/health/nats-servers.js';
 import { fail } from '../../../messaging/rules/operations/finding.js';
 import { pollLast } from '../../../messaging/util/poll.js';

@@ -1,7 +1,7 @@
 /** Checks the locked hosts of an upgrade or a renewal, and changes them one at a time. */
 
 import { readTextFile } from '../../../messaging/files/text-file.js';
-import { withRenewalIn } from '../../../messaging/nats/authority-renewal.js';
+import { withRenewalIn } from '../../../messaging/nats/credentials/authority-renewal.js';
 import { fail, fromLeader, warn, withVariant } from '../../../messaging/rules/operations/finding.js';
 import { inOrder, plural } from '../../../messaging/util/words.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';

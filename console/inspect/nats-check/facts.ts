@@ -1,5 +1,5 @@
 /** The facts that `quorate check nats` gathers. Its findings are derived from these facts alone. */
-import type { Certificate, ServerProbe } from '../../../messaging/nats/server-probe.js';
+import type { Certificate, ServerProbe } from '../../../messaging/nats/probes/server-probe.js';
 
 export type Role = (typeof checkedRoles)[number];
 export const checkedRoles = ['controller', 'router', 'operator', 'read-only'] as const;
@@ -59,6 +59,8 @@ export interface NatsFacts {
   readonly servers: readonly ServerFacts[];
   /** The results of the route test, or null if the credentials allow no subject for that test. */
   readonly routes: readonly RouteFacts[] | null;
+  /** True if NATS has a receiver for a request to the leader, but no answer has returned. */
+  readonly isUnanswered?: boolean;
   /** Certificates and credentials that the operator gave, with their expiry. */
   readonly ownCertificates: readonly Certificate[];
 }

@@ -5,6 +5,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as z from 'zod';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import {
   type ConnectionOptions,
@@ -12,12 +13,12 @@ import {
   NatsEvents,
   openConnection,
 } from '../../../messaging/nats/connection.js';
-import { isOwnScopeKey } from '../../../messaging/nats/creds.js';
-import { expiriesOf } from '../../../messaging/nats/expiry.js';
-import { denialOf, hasTimedOut } from '../../../messaging/nats/failure.js';
-import { isToLeafNode } from '../../../messaging/nats/past-leaf-nodes.js';
-import { isLoopback } from '../../../messaging/nats/security.js';
-import { type Certificate, probeServer, type TlsGiven } from '../../../messaging/nats/server-probe.js';
+import { isOwnScopeKey } from '../../../messaging/nats/credentials/creds.js';
+import { expiriesOf } from '../../../messaging/nats/credentials/expiry.js';
+import { isLoopback } from '../../../messaging/nats/credentials/security.js';
+import { denialOf, hasTimedOut, natsFailureOf } from '../../../messaging/nats/failure.js';
+import { type Certificate, probeServer, type TlsGiven } from '../../../messaging/nats/probes/server-probe.js';
+import { isToLeafNode } from '../../../messaging/nats/search/past-leaf-nodes.js';
 import { hasLeafPortFault } from '../../../messaging/rules/operations/server-versions.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
@@ -53,12 +54,13 @@ export async function gatherNats(options: GatherOptions): Promise<NatsFacts> {
   try {
     const logins = await Promise.all(options.connection.servers.map((url) => logIn(url, options, given.tls, entered)));
     const routes = await tryRoutes(entered, options);
+    const isUnanswered = await isNeverAnswered(entered[0]?.connection, options);
     await Promise.allSettled(entered.map(({ connection }) => connection.close()));
     // Test one server at a time, with no other connection open, because an account's connection limit applies to all
     // servers together.
     const servers: ServerFacts[] = [];
     for (const login of logins) servers.push(login.isAccepted ? await tryServer(login.facts, options) : login.facts);
-    return { now: Date.now(), role, name, servers, routes, ownCertificates: given.certificates };
+    return { now: Date.now(), role, name, servers, routes, isUnanswered, ownCertificates: given.certificates };
   } finally {
     await Promise.allSettled(entered.map(({ connection }) => connection.close()));
   }
@@ -238,6 +240,19 @@ async function exchange(
   return isRefused ? null : pairs.map(({ from, to }) => ({ from, to, ms: heard.get(`${from} ${to}`) ?? null }));
 }
 
+/** Whether NATS delivers a harmless request to a controller, but no answer returns. */
+async function isNeverAnswered(
+  connection: NatsConnection | undefined,
+  { cluster, role, name, timeoutMs }: GatherOptions,
+): Promise<boolean> {
+  if (connection === undefined || role === 'controller' || role === 'router') return false;
+  const client = createApiClient({ connection, cluster, from: name, timeoutMs: Math.min(timeoutMs, routeWaitMaxMs) });
+  return client.request('status.get', {}, { node: 'leader', retry: false }).then(
+    () => false,
+    (error) => natsFailureOf(error) === 'timeout',
+  );
+}
+
 const routeMessageSchema = z.object({ from: z.string(), at: z.number() });
 const routeAgainMs = 200;
 const routeWaitMaxMs = 3_000;
@@ -259,7 +274,8 @@ function readGiven({ tls, credsFile }: GatherOptions['connection']): Given {
       key: fileGiven(tls.keyFile),
       handshakeFirst: tls.handshakeFirst,
     },
-    certificates: expiriesOf({ credsFile, tls }),
+    // An authority matters only if a server's chain has it.
+    certificates: expiriesOf({ credsFile, tls: { certFile: tls?.certFile } }),
   };
 }
 

@@ -3,13 +3,14 @@
  * checks. This module is pure.
  */
 
+import { earlyClockRemedy } from '../../../messaging/nats/credentials/certificates.js';
 import {
   connectionsPerController,
   maxPayloadNeededBytes,
   natsRoundTripFailMs,
   natsRoundTripWarnMs,
 } from '../../../messaging/nats/needs.js';
-import type { ServerProbe } from '../../../messaging/nats/server-probe.js';
+import type { ServerProbe } from '../../../messaging/nats/probes/server-probe.js';
 import { dateOf } from '../../../messaging/rules/health/certificates.js';
 import { certificateWarnDays } from '../../../messaging/rules/health/limits.js';
 import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
@@ -33,15 +34,22 @@ export function judgeNats(facts: NatsFacts): readonly Finding[] {
     ...servers.flatMap(payloadFinding),
     ...servers.flatMap((server) => limitFindings(server, facts)),
     ...servers.flatMap((server) => permissionFinding(server, facts)),
+    ...(facts.isUnanswered ? [unanswered] : []),
     ...streamFindings(servers),
     ...servers.flatMap((server) => roundTripFinding(server, facts)),
-    ...servers.flatMap(tlsFinding),
+    ...servers.flatMap((server) => tlsFinding(server, facts)),
     ...certificateFindings(facts),
   ];
 }
 
 const heard = (servers: readonly ServerFacts[]): readonly { readonly url: string; readonly probe: ServerProbe }[] =>
   servers.flatMap(({ url, probe }) => (probe.ok ? [{ url, probe: probe.value }] : []));
+
+const unanswered = warn(
+  'nats-answers',
+  'a request to the leader got no answer, so a write may be carried out without one',
+  "If this account imports Quorate's subjects, upgrade the controllers to 0.10.0, and let their keys publish on `_R_.>`. Otherwise see `quorate status`.",
+);
 
 function connectionFinding({ url, probe, connection }: ServerFacts): Finding {
   const check = 'nats-connection';
@@ -86,6 +94,12 @@ function countFinding(servers: readonly ServerFacts[]): Finding {
   const check = 'nats-servers';
   const given = servers.length;
   const known = new Set(heard(servers).flatMap(({ probe }) => probe.info.connect_urls));
+  if (given === 1 && known.size < 2 && heard(servers).some(({ probe }) => probe.info.cluster !== ''))
+    return warn(
+      check,
+      'only one NATS server of a cluster is visible: it has lost its routes, hides its peers, or has none',
+      'Name all servers with --nats, so that their routes are tested.',
+    );
   if (given === 1 && known.size < 2)
     return warn(
       check,
@@ -223,7 +237,7 @@ function roundTripFinding({ url, connection }: ServerFacts, { role }: NatsFacts)
   return [ok('nats-round-trip', said)];
 }
 
-function tlsFinding({ url, probe, isLoopback }: ServerFacts): readonly Finding[] {
+function tlsFinding({ url, probe, isLoopback }: ServerFacts, { now }: NatsFacts): readonly Finding[] {
   if (!probe.ok) return [];
   const { tls } = probe.value;
   if (tls === null)
@@ -242,7 +256,9 @@ function tlsFinding({ url, probe, isLoopback }: ServerFacts): readonly Finding[]
       : fail(
           'nats-tls',
           `the certificate of ${url} is not trusted: ${tls.problem}`,
-          'Give the certificate of its authority with --tls-ca, and check that the certificate is for this host name.',
+          tls.problem === 'CERT_NOT_YET_VALID'
+            ? earlyClockRemedy(now)
+            : 'Give the certificate of its authority with --tls-ca, and check that the certificate is for this host name.',
         ),
   ];
 }
@@ -250,7 +266,10 @@ function tlsFinding({ url, probe, isLoopback }: ServerFacts): readonly Finding[]
 function certificateFindings({ servers, ownCertificates, now }: NatsFacts): readonly Finding[] {
   const check = 'nats-certificates';
   const ofServers = heard(servers).flatMap(({ url, probe }) =>
-    (probe.tls?.certificates ?? []).map(({ subject, expiresAt }) => ({ subject: `${subject} (of ${url})`, expiresAt })),
+    // An expired authority in a chain that is trusted was not needed.
+    (probe.tls?.certificates ?? [])
+      .filter(({ expiresAt }, at) => at === 0 || expiresAt > now || probe.tls?.problem !== null)
+      .map(({ subject, expiresAt }) => ({ subject: `${subject} (of ${url})`, expiresAt })),
   );
   const all = [...ownCertificates, ...ofServers];
   const [first] = all.toSorted((one, other) => one.expiresAt - other.expiresAt);

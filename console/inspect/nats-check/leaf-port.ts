@@ -2,7 +2,7 @@
 
 import { dirname, resolve } from 'node:path';
 import { parseAddress } from '../../../messaging/nats/address.js';
-import { readGreeting } from '../../../messaging/nats/server-probe.js';
+import { readGreeting } from '../../../messaging/nats/probes/server-probe.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { hostAndPort } from '../../auth/host.js';
 import { AuthStore } from '../../auth/store.js';

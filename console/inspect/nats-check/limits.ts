@@ -7,12 +7,12 @@ import {
   openConnection,
 } from '../../../messaging/nats/connection.js';
 import { exceededLimitOf } from '../../../messaging/nats/failure.js';
-import { isHangUp } from '../../../messaging/nats/hang-up.js';
 import {
   connectionsPerController,
   controllerSubscriptionsNeeded,
   routerSubscriptionsNeeded,
 } from '../../../messaging/nats/needs.js';
+import { isHangUp } from '../../../messaging/nats/probes/hang-up.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Limits, Role } from './facts.js';
 

@@ -1,6 +1,6 @@
 /** Finds the JetStream streams that record requests, by their acknowledgements. This needs no access to JetStream's API. */
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import { acknowledgingStream } from '../../../messaging/nats/request.js';
+import { acknowledgingStream } from '../../../messaging/nats/requests/request.js';
 import { subjectToken } from '../../../messaging/wire/subjects.js';
 
 /** The groups of subjects that carry requests. A stream of events or statuses does no harm. */

@@ -4,7 +4,7 @@
  * a single subject, another client may be subscribed to it and misread an empty message, so such subjects are reported
  * as not tested.
  */
-import { type Permissions, type Principal, permissionsOf } from '../../../messaging/nats/permissions.js';
+import { type Permissions, type Principal, permissionsOf } from '../../../messaging/nats/credentials/permissions.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import type { Role } from './facts.js';
 

@@ -9,6 +9,7 @@ import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connect
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
+import type { SessionClient } from '../../leader-search/search.js';
 import { homeFolder } from '../../local/user-folders.js';
 import { readLocal, upload } from '../../operations/snapshot-upload.js';
 import { checkWrite, prepareEdit } from '../../rollout/check-write.js';
@@ -44,7 +45,7 @@ export interface ShellOptions {
   readonly processControl?: ProcessControl | undefined;
   readonly own?: OwnCluster | undefined;
   readonly initial: State;
-  readonly client: ApiClient;
+  readonly client: SessionClient;
   readonly connection: NatsConnection;
   readonly quit: () => void;
   readonly copy: (text: string) => void;
@@ -192,7 +193,12 @@ function listen(options: ShellOptions, stepper: Stepper): () => void {
   options.processControl?.setup?.catch((error) =>
     stepper.hear({ type: 'problem', error: toQuorateError(error).toWire() }),
   );
-  const ticking = setInterval(() => stepper.tick(), tickMs);
+  const ticking = setInterval(() => {
+    const names = client.search?.serversViewed ?? [];
+    if (names.join() !== (stepper.state.connection.serversViewed ?? []).join())
+      stepper.hear({ type: 'servers-viewed', names });
+    stepper.tick();
+  }, tickMs);
   // Load the names of the contexts now, so that they can be typed in the palette. Their health is checked only when
   // they are shown.
   if (clusters !== null) stepper.hear({ type: 'contexts', views: clusters.list() });

@@ -138,6 +138,7 @@ export type Message =
   | { readonly type: 'processes'; readonly processes: readonly ManagedProcess[] }
   | ({ readonly type: 'process-controlled'; readonly outcome: Outcome<void> } & ProcessRequest)
   | { readonly type: 'connection'; readonly up: boolean; readonly server?: string }
+  | { readonly type: 'servers-viewed'; readonly names: readonly string[] }
   | { readonly type: 'login-refused'; readonly cause: LoginRefusal }
   /** Whether NATS refuses the operator's changes. */
   | { readonly type: 'access'; readonly readOnly: boolean }

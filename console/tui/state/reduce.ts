@@ -61,6 +61,8 @@ export function reduce(state: State, message: Message): Step<State> {
       return connection(state, message.up, message.server);
     case 'login-refused':
       return [{ ...state, connection: { ...state.connection, refusal: { cause: message.cause, at: state.now } } }, []];
+    case 'servers-viewed':
+      return [{ ...state, connection: { ...state.connection, serversViewed: message.names } }, []];
     case 'access':
       return [{ ...state, readOnly: message.readOnly }, []];
     case 'status':

@@ -6,10 +6,10 @@
 import { randomUUID } from 'node:crypto';
 import type { z } from 'zod';
 import { asRequestError } from '../../nats/connection.js';
+import { inboxOfKey } from '../../nats/credentials/private-inbox.js';
 import { isInboxRefused } from '../../nats/failure.js';
 import type { Msg, NatsConnection } from '../../nats/legacy-v2-connection.js';
-import { inboxOfKey } from '../../nats/private-inbox.js';
-import { collectAnswers, requestAnswer } from '../../nats/request.js';
+import { collectAnswers, requestAnswer } from '../../nats/requests/request.js';
 import { backoffMs } from '../../util/backoff.js';
 import { tryOr } from '../../util/try-or.js';
 import { isRetryable, QuorateError, toQuorateError, validate } from '../../wire/errors.js';
@@ -84,6 +84,8 @@ export interface RequestOptions {
   readonly overridePolicy?: string;
   /** Aborting stops further attempts; an attempt under way still finishes. */
   readonly signal?: AbortSignal;
+  /** Called before each attempt. */
+  readonly onAttempt?: () => void;
   /** Called with the failure of each attempt that may be repeated. */
   readonly onRetry?: (failure: QuorateError) => void;
 }
@@ -207,6 +209,7 @@ export function createApiClient(
     let timeouts = 0;
     let cause: unknown;
     for (let attempt = 0; ; attempt += 1) {
+      given.onAttempt?.();
       const movesBefore = leader.moves;
       const leftMs = deadline - performance.now();
       try {

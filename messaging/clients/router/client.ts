@@ -1,6 +1,5 @@
 /** The router client: runs the pure state machine of `router-state.ts` with a NATS connection, files and a clock. */
 
-import { openConnection } from '../../nats/connection.js';
 import { toQuorateError } from '../../wire/errors.js';
 import { configOf } from '../../wire/kinds/config.js';
 import { isSamePosition, type Position } from '../../wire/position.js';
@@ -28,6 +27,8 @@ import { AuthorityKeeper } from './connection/authority-keeper.js';
 import { ContactWatch } from './connection/contact.js';
 import { KnownServers } from './connection/known-servers.js';
 import { RouterLink } from './connection/link.js';
+import type { Opener } from './connection/link-options.js';
+import { systemOpener } from './connection/link-options.js';
 import { emptyCounters } from './counters.js';
 import type { EndpointFinding } from './disk/endpoint-file.js';
 import type { ModelFinding } from './disk/model-file.js';
@@ -69,11 +70,11 @@ export type { RouterClient, RouterOptions };
 export function connectRouter(options: RouterOptions): Promise<ConnectedRouter>;
 export function connectRouter(options: RouterOptions): Promise<RouterClient>;
 export function connectRouter(options: RouterOptions): Promise<ConnectedRouter> {
-  return connectRouterWith(openConnection, options);
+  return connectRouterWith(systemOpener, options);
 }
 
 /** Like {@link connectRouter}, but opens connections with `open`. The simulator passes its own function. */
-export async function connectRouterWith(open: typeof openConnection, given: RouterOptions): Promise<ConnectedRouter> {
+export async function connectRouterWith(open: Opener, given: RouterOptions): Promise<ConnectedRouter> {
   const options = withScopeOfKey(given);
   checkOptions(options);
   const { endpoints, saved, origin, lastServer } = await readSavedState(options);
@@ -112,7 +113,7 @@ class NatsRouterClient implements RouterClient {
   #state: RouterState;
   #closing: Promise<void> | null = null;
 
-  constructor(options: RouterOptions, open: typeof openConnection, saved: ModelFinding | null, lastServer?: string) {
+  constructor(options: RouterOptions, open: Opener, saved: ModelFinding | null, lastServer?: string) {
     this.id = options.id;
     this.#clock = options.clock ?? realClock;
     this.#wantedKeepaliveMs = options.keepaliveMs ?? 0;
@@ -222,7 +223,7 @@ class NatsRouterClient implements RouterClient {
   #noteContact(before: RouterState): void {
     const { session, follow } = this.#state;
     if (session === null) return;
-    if (session !== before.session) this.#servers.hadContact(this.#link.server);
+    if (session !== before.session) this.#servers.hadContact(this.#link.dialer.server);
     if (session !== before.session || follow.held !== before.follow.held) this.#heard();
   }
 
@@ -271,7 +272,7 @@ class NatsRouterClient implements RouterClient {
     else this.#log(severity === 'info' ? 'info' : 'warn', message, { code, details });
   }
 
-  #makeLink(options: RouterOptions, open: typeof openConnection): RouterLink {
+  #makeLink(options: RouterOptions, open: Opener): RouterLink {
     return new RouterLink({
       cluster: options.cluster,
       router: options.id,

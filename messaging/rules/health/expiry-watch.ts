@@ -1,6 +1,6 @@
 /** Warns before the credentials of a controller or router expire, and notices when their files were renewed. */
 import { stat } from 'node:fs/promises';
-import { type Expiry, expiriesOf } from '../../nats/expiry.js';
+import { type Expiry, expiriesOf } from '../../nats/credentials/expiry.js';
 
 export interface ExpiryWatchOptions {
   readonly files: Parameters<typeof expiriesOf>[0];

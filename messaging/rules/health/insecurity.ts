@@ -1,5 +1,5 @@
 /** The warning, shown on every screen, that others on the network could read or impersonate the cluster's traffic. */
-import { type Lack, lackSentence, lacks } from '../../nats/security.js';
+import { type Lack, lackSentence, lacks } from '../../nats/credentials/security.js';
 import type { ClusterFacts } from './members.js';
 import type { Reason } from './reasons.js';
 

@@ -27,6 +27,7 @@ import {
 } from './members.js';
 import { missingServerReasons, payloadReasons, spareNatsServers } from './nats-servers.js';
 import { noMemberReason } from './no-member.js';
+import { withPartialView } from './partial-view.js';
 import { statementOf } from './reason.js';
 import {
   alarmReasons,
@@ -37,7 +38,7 @@ import {
   routerReasons,
 } from './reasons.js';
 import { type Health, noWrites, result, weight, worstFirst } from './result.js';
-import { adviceForAbsent, routeReasons, spareOverRoutes } from './route-reasons.js';
+import { adviceForAbsent, emptyServerRouteReasons, routeReasons, spareOverRoutes } from './route-reasons.js';
 import { surroundingReasons } from './surroundings.js';
 import {
   type Inability,
@@ -53,6 +54,11 @@ import { electionTakes, followerAmong, withoutLeader } from './without-leader.js
 export { type Health, worstFirst };
 
 export function judgeHealth(remembered: ClusterFacts, commands = shellCommands): Health {
+  const health = judgeView(remembered, commands);
+  return { ...health, reasons: withPartialView(remembered, health.reasons) };
+}
+
+function judgeView(remembered: ClusterFacts, commands: RemedyCommands): Health {
   if (!remembered.connection.up) return cutOff(remembered);
   if (remembered.nodes.size === 0) return nobodyHeard(remembered);
   const facts = withoutSilent(remembered);
@@ -68,6 +74,7 @@ export function judgeHealth(remembered: ClusterFacts, commands = shellCommands):
   const level: Level = leader?.raft.hasQuorum === true || followerAmong(facts, rows) !== undefined ? 'warn' : 'bad';
   const routes = [
     ...routeReasons(facts, level),
+    ...emptyServerRouteReasons(facts),
     ...missingServerReasons(facts, true).map((each) => ({ ...each, level })),
   ];
   const reasons = [

@@ -33,6 +33,8 @@ export interface Connection {
   readonly lastHeardAt: number | null;
   /** The NATS server whose connection was lost, as HOST:PORT. */
   readonly server?: string | undefined;
+  /** The names of the servers through which this process looks, its own first. Empty outside a NATS cluster. */
+  readonly serversViewed?: readonly string[] | undefined;
   /** The size limit of messages, as the server has just told this process. */
   readonly maxPayloadBytes?: number | undefined;
   /** The latest refusal by a NATS server since the connection was last established. */

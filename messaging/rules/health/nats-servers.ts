@@ -1,7 +1,7 @@
 /** Combines what the controllers report about the NATS servers: which are missing, and how many more may fail. */
 
+import { isLoopback } from '../../nats/credentials/security.js';
 import { limitRemedies, maxPayloadNeededBytes, payloadProblem } from '../../nats/needs.js';
-import { isLoopback } from '../../nats/security.js';
 import { byText } from '../../util/words.js';
 import type { NatsServerStatus, Place } from '../../wire/schemas/hosts.js';
 import { type ClusterFacts, configurationOf, withoutSilent } from './members.js';
@@ -31,9 +31,12 @@ export function natsServersOf(facts: ClusterFacts): readonly NatsServerStatus[] 
   const reports = serverReportsOf(facts).toSorted(
     (a, b) => Number(isUp(b)) - Number(isUp(a)) || Number(a.discovered ?? false) - Number(b.discovered ?? false),
   );
-  const isFirst = ({ key, name }: (typeof reports)[number], index: number): boolean =>
-    reports.findIndex((other) => other.key === key || (name !== undefined && other.name === name)) === index;
-  return reports.filter(isFirst).sort((a, b) => byText(a.address, b.address));
+  const servers: typeof reports = [];
+  // A balancer shows each controller another server, so a report that is left out must not hide that server's own address.
+  for (const report of reports)
+    if (!servers.some(({ key, name }) => key === report.key || (name !== undefined && name === report.name)))
+      servers.push(report);
+  return servers.sort((a, b) => byText(a.address, b.address));
 }
 
 /**

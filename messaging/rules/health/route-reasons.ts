@@ -7,7 +7,15 @@ import { natsServersOf } from './nats-servers.js';
 import { placeAmong, statusesOf } from './places.js';
 import type { Reason } from './reason.js';
 import { howTo } from './remedies.js';
-import { endsAt, type LostRoute, lostRoutesAmong, type RouteEnd, serverOfMember, spareVotersOver } from './routes.js';
+import {
+  endsAt,
+  type LostRoute,
+  lostRoutesAmong,
+  otherMembersOf,
+  type RouteEnd,
+  serverOfMember,
+  spareVotersOver,
+} from './routes.js';
 import { majoritiesOf } from './voters.js';
 
 export const routeLostCode = 'nats-route-lost';
@@ -48,13 +56,40 @@ export function routeReasons(facts: ClusterFacts, level: Reason['level']): reado
   ];
 }
 
+/** The members that others hear, but that the observer misses through a server on which no member runs. */
+function hiddenFromObserver(facts: ClusterFacts): readonly string[] {
+  const statuses = statusesOf(withoutSilent(facts));
+  const [own] = facts.connection.serversViewed ?? [];
+  if (own === undefined || statuses.some(({ node }) => serverOfMember(statuses, node) === own)) return [];
+  const heard = statuses.flatMap(({ peers = [] }) => peers.filter(({ heard, server }) => heard && server !== own));
+  return [...new Set(heard.map(({ node }) => node))].filter((id) => !statuses.some(({ node }) => node === id));
+}
+
+/** Reports the lost routes of servers on which no member runs. The members all hear each other then, but clients do not. */
+export function emptyServerRouteReasons(facts: ClusterFacts): readonly Reason[] {
+  const statuses = statusesOf(withoutSilent(facts)).filter(({ state }) => state === 'member');
+  const used = statuses.flatMap(({ members }) => members.map(({ id }) => serverOfMember(statuses, id)));
+  return natsServersOf(facts).flatMap(({ name, address, state }): Reason[] => {
+    const reporters = statuses.filter(({ natsServers }) =>
+      natsServers?.some((each) => each.name === name && each.state === 'isolated'),
+    );
+    const ids = [
+      ...reporters.map(({ node }) => node),
+      ...(name === facts.connection.serversViewed?.[0] ? hiddenFromObserver(facts) : []),
+    ];
+    if (state !== 'up' || used.includes(name) || ids.length === 0) return [];
+    const sentence = `NATS server ${address} has no route to the server of ${inOrder(ids)}, so its clients do not reach all controllers.`;
+    return [{ code: routeLostCode, level: 'warn', sentence, remedy: routeRemedy(statuses, ids), node: null }];
+  });
+}
+
 /**
  * Whether a lost route explains why a member is not heard.
  * - `runs`: the member is known to run behind one.
  * - `may-run`: its NATS server is isolated, so its silence says nothing.
  */
 export function behindLostRoute(facts: ClusterFacts, id: string): 'runs' | 'may-run' | null {
-  if (lostRoutesOf(facts).some((route) => endsAt(route, id))) return 'runs';
+  if (lostRoutesOf(facts).some((route) => endsAt(route, id)) || hiddenFromObserver(facts).includes(id)) return 'runs';
   if (withoutSilent(facts).nodes.has(id)) return null;
   const server = serverOfMember(statusesOf(facts), id);
   const isolated = natsServersOf(facts).filter(({ state }) => state === 'isolated');
@@ -104,6 +139,23 @@ export function spareOverRoutes(
   configuration: ConfigurationView,
   isAble: (id: string) => boolean,
 ): number {
-  const lost = lostRoutesOf(facts);
+  const known = lostRoutesOf(facts);
+  // While routes are lost, two voters of which neither has reported may not hear each other either.
+  const unheard = known.length === 0 ? [] : configuration.voters.filter((id) => !withoutSilent(facts).nodes.has(id));
+  const ends = unheard.map((node) => ({ node, server: undefined }));
+  const lost = [...known, ...ends.flatMap((one, at) => ends.slice(at + 1).map((other) => [one, other] as const))];
   return Math.min(...majoritiesOf(configuration).map((ids) => spareVotersOver(lost, ids.filter(isAble), ids.length)));
+}
+
+/** The members and NATS servers that the member `id` has lost on other servers. Routers there may be about to move. */
+export function lostElsewhere(facts: ClusterFacts, id: string): readonly string[] {
+  const own = facts.nodes.get(id)?.status;
+  if (own === undefined) return [];
+  const statuses = statusesOf(facts);
+  const { nodes } = withoutSilent(facts);
+  const heardOn = [id, ...nodes.keys()].map((each) => serverOfMember(statuses, each));
+  return [
+    ...otherMembersOf(own).filter((each) => ![undefined, ...heardOn].includes(serverOfMember(statuses, each))),
+    ...(own.natsServers ?? []).flatMap(({ address, state }) => (state === 'up' ? [] : address)),
+  ];
 }

@@ -89,3 +89,21 @@ export function extraVotersHeard(candidate: NodeStatus, leader: NodeStatus): num
   const surely = voters.filter((id) => id === candidate.node || hears(candidate, id) === true);
   return Math.max(0, surely.length - voters.filter((id) => hears(leader, id) !== false).length);
 }
+
+/**
+ * Whether some voter can win an election: a majority must hear it, and have no newer log. A voter that only the others hear
+ * may have any log.
+ */
+export function canElect(statuses: readonly NodeStatus[], voters: readonly string[]): boolean {
+  const lost = lostRoutesAmong(statuses);
+  const logOf = (id: string) => statuses.find(({ node }) => node === id)?.raft;
+  const running = voters.filter((id) => logOf(id) != null || statuses.some((each) => hears(each, id)));
+  const votesFor = (candidate: string, voter: string): boolean => {
+    const [offered, own] = [candidate, voter].map(logOf);
+    if (voter !== candidate && lost.some((route) => endsAt(route, candidate) && endsAt(route, voter))) return false;
+    return !offered || !own || (offered.lastTerm - own.lastTerm || offered.lastIndex - own.lastIndex) >= 0;
+  };
+  return running.some(
+    (candidate) => running.filter((voter) => votesFor(candidate, voter)).length >= majority(voters.length),
+  );
+}

@@ -10,6 +10,7 @@ import { type ClusterFacts, isFresh, type MemberRow } from './members.js';
 import type { Reason } from './reasons.js';
 import { type Health, noWrites, result } from './result.js';
 import { adviceForAbsent, behindLostRoute, fixRoutesFirst, lostRoutesOf, spareOverRoutes } from './route-reasons.js';
+import { canElect } from './routes.js';
 import { awaitedMembers, isFullBy, isRecovering, majoritiesOf, majority, spareVoters } from './voters.js';
 
 export const electionTakes = 'An election takes up to two election timeouts.';
@@ -103,8 +104,11 @@ export function withoutLeader(
     return result('bad', sentence, [reason, ...reasons], null, noWrites);
   }
   const lost = lostRoutesOf(facts);
-  if (spareOverRoutes(facts, configuration, (id) => heard.has(id)) < 0) {
-    const sentence = 'No writes until a voter hears a majority of the voters.';
+  const hearsMajority = spareOverRoutes(facts, configuration, (id) => heard.has(id)) >= 0;
+  if (!hearsMajority || (lost.length > 0 && !majoritiesOf(configuration).every((ids) => canElect(running, ids)))) {
+    const sentence = hearsMajority
+      ? 'Nobody can be elected: each voter that hears a majority lacks entries that others have.'
+      : 'No writes until a voter hears a majority of the voters.';
     const reason: Reason = { code: 'no-quorum', level: 'bad', sentence, remedy: fixRoutesFirst, node: null };
     const cause = `${plural(lost.length, 'NATS route')} between them ${lost.length === 1 ? 'is' : 'are'} lost`;
     return result(

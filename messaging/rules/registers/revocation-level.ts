@@ -6,8 +6,8 @@
  * a level below N. The witness is derived from the routers' signing key, which the controllers already hold.
  */
 
-import { formatCreds } from '../../nats/creds.js';
-import { deriveUserKey, type KeyPair, publicKeyOf, signJwt } from '../../nats/nkeys.js';
+import { formatCreds } from '../../nats/credentials/creds.js';
+import { deriveUserKey, type KeyPair, publicKeyOf, signJwt } from '../../nats/credentials/nkeys.js';
 import type { KeyEntry } from '../../wire/schemas/keys.js';
 import { isRevoked } from './key-register.js';
 

@@ -1,8 +1,8 @@
 /** Signs the JWTs of users for NATS's operator mode. The signing key's scope in the account decides what a user may do. */
 import { encodeUser } from '@nats-io/jwt';
-import { speakerTag, userClaimsOf } from '../../nats/creds.js';
-import { isJwtSignedBy, signerOf } from '../../nats/nkeys.js';
-import type { Speaker } from '../../nats/permissions.js';
+import { speakerTag, userClaimsOf } from '../../nats/credentials/creds.js';
+import { isJwtSignedBy, signerOf } from '../../nats/credentials/nkeys.js';
+import type { Speaker } from '../../nats/credentials/permissions.js';
 import { isIdentifier } from '../../wire/identifiers.js';
 import { type KeyEntry, keyEntrySchema } from '../../wire/schemas/keys.js';
 import { firstOrder, type KeyOrder } from './key-register.js';

@@ -4,7 +4,7 @@
  */
 
 import type { Msg, NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
-import { answerOk, answerRefused, requestPeer } from '../../../messaging/nats/peer-request.js';
+import { answerOk, answerRefused, requestPeer } from '../../../messaging/nats/requests/peer-request.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Timeline } from '../../../messaging/wire/position.js';
 import { supportedVersions, type VersionRange } from '../../../messaging/wire/protocol.js';

@@ -5,7 +5,7 @@
 
 import { join } from 'node:path';
 import { silentAfterMs } from '../../../messaging/rules/health/limits.js';
-import { isRouteLostAt } from '../../../messaging/rules/health/route-reasons.js';
+import { isRouteLostAt, lostElsewhere } from '../../../messaging/rules/health/route-reasons.js';
 import { compareModels } from '../../../messaging/rules/model/comparison.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { AppliedEntry, Replica } from '../../member/replica.js';
@@ -155,6 +155,7 @@ export class Services {
       isCurrent: () => this.#catchUp.leads,
       endpoints: endpointsOf(storage.model, cluster, nodeId),
       isSilent: (id) => clock.monotonicMs() - (board.get(id)?.heardAtMs ?? Number.NEGATIVE_INFINITY) > silentAfterMs,
+      lostElsewhere: () => lostElsewhere(board.facts(cluster, true), nodeId),
       isRouteLost: () => isRouteLostAt(board.facts(cluster, true), nodeId),
       contentsOf: (claim) => (this.#catchUp.leads ? lostHistory.contentsOf(claim) : undefined),
       publishEvent: (event) => events.routerService(event),

@@ -1,10 +1,10 @@
 /** Reads the registers and contacts the servers for the `ServerAudit`. */
 import { isIPv6 } from 'node:net';
 import { hostOf } from '../../../messaging/nats/address.js';
-import { readSigningSeed } from '../../../messaging/nats/credential-files.js';
-import { tryLogin } from '../../../messaging/nats/login-trial.js';
-import { ServerInspector } from '../../../messaging/nats/server-inspector.js';
-import { readGreeting } from '../../../messaging/nats/server-probe.js';
+import { readSigningSeed } from '../../../messaging/nats/credentials/credential-files.js';
+import { tryLogin } from '../../../messaging/nats/probes/login-trial.js';
+import { ServerInspector } from '../../../messaging/nats/probes/server-inspector.js';
+import { readGreeting } from '../../../messaging/nats/probes/server-probe.js';
 import { entryIdOf, isInAccount, isValidKey } from '../../../messaging/rules/registers/key-register.js';
 import { levelOfEntries, witnessCreds } from '../../../messaging/rules/registers/revocation-level.js';
 import { leafServerName } from '../../../messaging/wire/schemas/hosts.js';

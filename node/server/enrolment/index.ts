@@ -6,9 +6,9 @@
 
 import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
-import { readSigningSeed } from '../../../messaging/nats/credential-files.js';
-import { isPublicUserKey, isSignedBy, publicKeyOf } from '../../../messaging/nats/nkeys.js';
-import { ownScopeSigningSeed } from '../../../messaging/nats/own-scope.js';
+import { readSigningSeed } from '../../../messaging/nats/credentials/credential-files.js';
+import { isPublicUserKey, isSignedBy, publicKeyOf } from '../../../messaging/nats/credentials/nkeys.js';
+import { ownScopeSigningSeed } from '../../../messaging/nats/credentials/own-scope.js';
 import { entryIdOf, isUnconfirmed, mergeEntries } from '../../../messaging/rules/registers/key-register.js';
 import { entriesInTags } from '../../../messaging/rules/registers/revocation.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';

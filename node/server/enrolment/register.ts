@@ -1,7 +1,7 @@
 /** A controller's access to the registers of keys and hosts. */
 
-import { readCreds } from '../../../messaging/nats/credential-files.js';
-import { userClaimsOf } from '../../../messaging/nats/creds.js';
+import { readCreds } from '../../../messaging/nats/credentials/credential-files.js';
+import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
 import { changedHosts, noHosts } from '../../../messaging/rules/registers/host-register.js';
 import { isInAccount, isValidKey } from '../../../messaging/rules/registers/key-register.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';

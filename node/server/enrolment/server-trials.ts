@@ -4,7 +4,7 @@
  */
 
 import { addressOf } from '../../../messaging/nats/address.js';
-import { type TrialKeys, tryRevocation } from '../../../messaging/nats/revocation-trial.js';
+import { type TrialKeys, tryRevocation } from '../../../messaging/nats/probes/revocation-trial.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
 import type { Context } from '../context/index.js';

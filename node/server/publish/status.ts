@@ -2,7 +2,7 @@
 
 import { addressOf } from '../../../messaging/nats/address.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import { lacksOf } from '../../../messaging/nats/security.js';
+import { lacksOf } from '../../../messaging/nats/credentials/security.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import type { Timeline } from '../../../messaging/wire/position.js';
 import { protocolVersion, supportedVersions } from '../../../messaging/wire/protocol.js';

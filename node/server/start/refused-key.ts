@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/connection.js';
-import { openPastLeafNodes } from '../../../messaging/nats/past-leaf-nodes.js';
+import { openPastLeafNodes } from '../../../messaging/nats/search/past-leaf-nodes.js';
 import { saveFromDisk } from '../../../messaging/rules/health/copies.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 

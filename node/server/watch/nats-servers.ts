@@ -1,7 +1,7 @@
 /** Keeps the list of the NATS servers that the cluster should have, and the state of each. */
 
 import { addressOf } from '../../../messaging/nats/address.js';
-import type { Inspection } from '../../../messaging/nats/server-inspector.js';
+import type { Inspection } from '../../../messaging/nats/probes/server-inspector.js';
 import { dayMs } from '../../../messaging/util/time-units.js';
 import type { NatsServerStatus } from '../../../messaging/wire/schemas/hosts.js';
 
@@ -23,6 +23,9 @@ export class NatsServerList {
   /** The last answer from each address. */
   readonly #answers = new Map<string, { readonly name: string | undefined; readonly atMs: number }>();
 
+  /** The addresses that have led to several running servers. */
+  readonly #balancers = new Set<string>();
+
   constructor(inspect: (server: string) => Promise<Inspection>) {
     this.#inspect = inspect;
   }
@@ -35,13 +38,31 @@ export class NatsServerList {
     // A connection that was opened while its server was starting may never learn of the routes, so prefer the probe.
     const probed = found.find(({ status }) => status.state === 'up' && status.name === connected?.status.name);
     const current = connected && { ...connected, peers: probed?.peers ?? connected.peers };
-    const all = found.map((each) =>
+    const all = this.#withoutBalancers(found).map((each) =>
       this.#remember(each.isMisnamed && announced === null ? misnamed(each) : judged(each, current), nowMs),
     );
     const kept = all.filter((each) => required.has(each.address) || this.#isFurtherServer(each, all, required, nowMs));
     for (const address of this.#answers.keys())
       if (!kept.some((each) => each.address === address)) this.#answers.delete(address);
     return kept.map((each) => (required.has(each.address) ? each : { ...each, discovered: true }));
+  }
+
+  /** A balancer is no server of its own, and is left out if its server also answers at another address. */
+  #withoutBalancers(found: readonly Inspection[]): readonly Inspection[] {
+    return found.filter(({ status: { address, name, state } }) => {
+      const answersElsewhere = (wanted: string | undefined): boolean =>
+        found.some(
+          ({ status }) =>
+            status.state === 'up' &&
+            status.name === wanted &&
+            status.address !== address &&
+            !this.#balancers.has(status.address),
+        );
+      const before = this.#answers.get(address)?.name;
+      if (state !== 'up' || !answersElsewhere(name)) return true;
+      if (before !== name && answersElsewhere(before)) this.#balancers.add(address);
+      return !this.#balancers.has(address);
+    });
   }
 
   #remember(status: NatsServerStatus, atMs: number): NatsServerStatus {

@@ -5,7 +5,7 @@
 
 import { addressOf } from '../../../messaging/nats/address.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import type { Inspection } from '../../../messaging/nats/server-inspector.js';
+import type { Inspection } from '../../../messaging/nats/probes/server-inspector.js';
 import { isExpiring } from '../../../messaging/rules/health/certificates.js';
 import type { Clock } from '../../member/clock.js';
 

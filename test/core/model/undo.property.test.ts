@@ -1,6 +1,6 @@
 /** Property tests for writes and their undo, with seeded random changes that use arbitrary valid keys and values. */
 import test from 'ava';
-import { changeOf } from '../../../messaging/clients/router/connection/link.js';
+import { changeOf } from '../../../messaging/clients/router/connection/subscriptions.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { type Entity, entitySchema } from '../../../messaging/wire/schemas/model.js';
 import {

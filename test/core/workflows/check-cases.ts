@@ -170,7 +170,7 @@ export type Case = readonly [
 const cases: Readonly<Record<string, readonly Case[]>> = {
   'spare-not-needed': [
     ['ok', replace, {}, /no other/],
-    ['ok', replace, cAway, /no other/],
+    ['ok', replace, cAway, /blank controller more/],
     ['warn', replace, bAway, /unreachable b/],
   ],
   'leader-committed-in-term': [

@@ -5,7 +5,7 @@
 import test from 'ava';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { permissionsOf } from '../../../messaging/nats/permissions.js';
+import { permissionsOf } from '../../../messaging/nats/credentials/permissions.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { testSeed } from '../../support/seed.js';
 import { eventually } from '../../support/wait.js';

@@ -12,7 +12,7 @@ import { reachFindings } from '../../../console/deploy/programs.js';
 import { controllerConfig, unitWord } from '../../../console/deploy/services.js';
 import { installThroughSsh } from '../../../console/deploy/ssh.js';
 import { controllerFinding } from '../../../console/deploy/started.js';
-import { userClaimsOf } from '../../../messaging/nats/creds.js';
+import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
 import { callQuorate } from '../../support/cli.js';
 import { reservePort } from '../../support/ports.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

@@ -26,7 +26,7 @@ import { probationProblem } from '../../../console/deploy/rolling/finalize.js';
 import { recordRenewed, renewedHosts } from '../../../console/deploy/rolling/renewal.js';
 import { type Members, recoveryProblem } from '../../../console/deploy/rolling/restart.js';
 import { installThroughSsh, runSsh } from '../../../console/deploy/ssh.js';
-import { withRenewalIn } from '../../../messaging/nats/authority-renewal.js';
+import { withRenewalIn } from '../../../messaging/nats/credentials/authority-renewal.js';
 import { worseFindings } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { gateToRaise } from '../../../node/server/leader/gate-keeper.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

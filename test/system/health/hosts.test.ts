@@ -3,7 +3,7 @@ import test from 'ava';
 import { judgeHost } from '../../../console/deploy/flows/host-doctor.js';
 import { credsFile } from '../../../console/deploy/layout.js';
 import { deployedPlace } from '../../../console/deploy/own-place.js';
-import type { Inspection } from '../../../messaging/nats/server-inspector.js';
+import type { Inspection } from '../../../messaging/nats/probes/server-inspector.js';
 import { hostsOf } from '../../../messaging/rules/health/hosts.js';
 import { judgeHealth } from '../../../messaging/rules/health/judge.js';
 import { type ClusterFacts, heard, membersOf } from '../../../messaging/rules/health/members.js';

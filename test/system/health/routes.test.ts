@@ -3,15 +3,20 @@
 import test from 'ava';
 import { quorumFinding } from '../../../console/deploy/quorum-check.js';
 import { type MoveFacts, serverWithLeader } from '../../../console/leader-search/leader-choice.js';
+import { LeaderTracker } from '../../../console/leader-search/search.js';
+import { judgeElsewhere } from '../../../console/operations/elsewhere.js';
 import { factsOf } from '../../../console/session/cluster-view.js';
+import type { ApiClient, RequestOptions } from '../../../messaging/clients/api/client.js';
 import { hostsOf } from '../../../messaging/rules/health/hosts.js';
 import { judgeHealth } from '../../../messaging/rules/health/judge.js';
-import { type LostRoute, lostRoutesAmong, spareVotersOver } from '../../../messaging/rules/health/routes.js';
+import { natsServersOf } from '../../../messaging/rules/health/nats-servers.js';
+import { canElect, type LostRoute, lostRoutesAmong, spareVotersOver } from '../../../messaging/rules/health/routes.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { prioritiesOf } from '../../../node/server/leader/preference.js';
 import { NatsServerList } from '../../../node/server/watch/nats-servers.js';
 import { PeerWatch } from '../../../node/server/watch/peers.js';
-import { progressOf, statusOf } from '../../ui/console/fixtures.js';
+import { at, blankStatus, progressOf, statusOf } from '../../ui/console/fixtures.js';
 
 type More = Parameters<typeof statusOf>[1];
 
@@ -178,4 +183,118 @@ test('a server is isolated if it shares only a third peer with the own one', asy
       )
     )[0]?.state;
   t.deepEqual([await stateOf(at('c', 'b')), await stateOf(at('b', 'a', 'c'))], ['isolated', 'up']);
+});
+
+const survivor = member('n3 -n1 -n2', leaderless);
+const isolated = [{ address: 'a:4222', name: 's-n1', state: 'isolated' }] satisfies NodeStatus['natsServers'];
+for (const [title, here, there, serversViewed, leader, warning] of [
+  ['the leader answers elsewhere', survivor, members('n1, n2'), ['s-n3', 's-n1'], 'n1', /where n1 leads/],
+  ['only blank controllers answer here', blankStatus('n4'), members('n1'), [], 'n1', /where n1 leads/],
+  ['only a follower answers elsewhere', survivor, members('n2'), [], undefined, /^n2 answers/],
+  ['that leader was left behind', { ...survivor, position: at(1, 2) }, members('n1'), [], undefined, /^n1 answers/],
+  ['that leader is of another cluster', survivor, [member('n1', { clusterId: 'other' })], [], undefined, /^$/],
+  [
+    'the survivor reports an isolated server',
+    { ...survivor, natsServers: isolated },
+    [],
+    [],
+    undefined,
+    /^n1 may be.*is lost/,
+  ],
+  ['one server of several was asked', survivor, [], ['s-n3'], undefined, /^n1 and n2 may be.*only one/],
+  ['all servers were asked', survivor, [], ['s-n3', 's-n1', 's-n2'], undefined, /^$/],
+] as const)
+  test(`a second leader is judged if ${title}`, (t) => {
+    const found = judgeElsewhere({ here: [here], there, serversViewed });
+    t.is(found.leader?.node, leader);
+    t.regex(found.warnings.join(), warning);
+  });
+
+function healthThrough(server: string, ...statuses: NodeStatus[]) {
+  const facts = factsOf(statuses, 'demo');
+  return judgeHealth({ ...facts, connection: { ...facts.connection, serversViewed: [server] } });
+}
+
+test('a view through one server says so before it advises a start', (t) => {
+  t.regex(healthThrough('s-n3', survivor).reasons[0]?.remedy ?? '', /^This view is through one NATS server.*Start/);
+  t.regex(healthOf(survivor).reasons[0]?.remedy ?? '', /^Start/);
+});
+
+test('a lost route to a server without a controller is named from both sides', (t) => {
+  const sees = (text: string, state: 'up' | 'isolated') =>
+    member(text, { natsServers: [{ address: 'd:4222', name: 'd', state }] });
+  const followers = [sees('n2 +n1 +n3', 'up'), sees('n3 +n1 +n2', 'up')];
+  for (const { reasons } of [
+    healthOf(sees('n1 +n2 +n3', 'isolated'), ...followers),
+    healthThrough('d', ...followers),
+  ]) {
+    t.regex(reasons[0]?.sentence ?? '', /d:4222 has no route to the server of n1/);
+    t.notRegex(JSON.stringify(reasons), /Start /);
+  }
+  t.is(
+    healthThrough('d', sees('n1 +n2 +n3', 'up'), ...followers).reasons.find(({ code }) => code === 'nats-route-lost'),
+    undefined,
+  );
+});
+
+test('a voter that hears a majority cannot be elected with a stale log', (t) => {
+  const reports = [
+    'n1 -n2 -n3 -n4 -n5',
+    'n2 -n1 +n3 -n4 -n5',
+    'n3 -n1 +n2 +n4 -n5',
+    'n4 -n1 -n2 +n3 +n5',
+    'n5 -n1 -n2 -n3 +n4',
+  ];
+  const withLogs = (...ends: number[]) =>
+    canElect(
+      reports.map((text, place) => member(text, { raft: { lastIndex: ends[place] } })),
+      ['n1', 'n2', 'n3', 'n4', 'n5'],
+    );
+  t.false(withLogs(9, 9, 5, 5, 9));
+  t.true(withLogs(9, 9, 9, 5, 9));
+});
+
+test('a balancer does not count as a server, and hides none', async (t) => {
+  let behind = 'a';
+  const list = new NatsServerList(async (address) => ({
+    status: { address, name: address === 'lb:1' ? behind : address[0], state: 'up' },
+    peers: [],
+  }));
+  const look = () => list.look({ expected: ['lb:1'], announced: ['a:1', 'b:1'], connected: null }, 0);
+  const first = await look();
+  behind = 'b';
+  const second = await look();
+  t.deepEqual(
+    second.map(({ address }) => address),
+    ['a:1', 'b:1'],
+  );
+  const other = first.map((each) =>
+    each.discovered ? { ...each, address: 'a:1', name: 'a' } : { ...each, name: 'b' },
+  );
+  t.is(
+    natsServersOf(factsOf([member('n1', { natsServers: first }), member('n2', { natsServers: other })], 'demo')).length,
+    2,
+  );
+});
+
+test('a command does not move to an unknown cluster while a repeated write is in flight', async (t) => {
+  const attempt = Promise.withResolvers<RequestOptions>();
+  const client = {
+    request: (_verb: string, _params: unknown, options: RequestOptions) => new Promise(() => attempt.resolve(options)),
+  } as ApiClient;
+  const others = {
+    hasOneAddress: false,
+    viewed: [],
+    read: async () => [{ server: 'b', statuses: members('n1') }],
+    moveTo: async () => {},
+    close() {},
+  };
+  const tracker = new LeaderTracker({ client, others, timeoutMs: 10_000 });
+  t.teardown(() => tracker.close());
+  void tracker.client.request('model.create', { kind: 'service', name: 'web' });
+  const { onRetry, onAttempt } = await attempt.promise;
+  onRetry?.(new QuorateError('no-responders'));
+  t.true(await tracker.moveToLeader([]));
+  onAttempt?.();
+  t.false(await tracker.moveToLeader([]));
 });

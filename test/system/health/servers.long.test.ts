@@ -12,10 +12,10 @@ import {
 } from '../../../console/auth/certificate.js';
 import { AuthStore } from '../../../console/auth/store.js';
 import { connectRouter } from '../../../messaging/clients/router/client.js';
-import { isRenewalOf } from '../../../messaging/nats/authority-renewal.js';
-import { expiryOf } from '../../../messaging/nats/certificates.js';
 import { connect, openConnection } from '../../../messaging/nats/connection.js';
-import { ServerInspector } from '../../../messaging/nats/server-inspector.js';
+import { isRenewalOf } from '../../../messaging/nats/credentials/authority-renewal.js';
+import { expiryOf } from '../../../messaging/nats/credentials/certificates.js';
+import { ServerInspector } from '../../../messaging/nats/probes/server-inspector.js';
 import { dayMs } from '../../../messaging/util/time-units.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';

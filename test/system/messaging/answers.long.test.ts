@@ -11,8 +11,8 @@ import {
   openConnection,
   type QuorateError,
 } from '../../../messaging/index.js';
-import { createKeyPair } from '../../../messaging/nats/nkeys.js';
-import { type Permissions, permissionsOf } from '../../../messaging/nats/permissions.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
+import { type Permissions, permissionsOf } from '../../../messaging/nats/credentials/permissions.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';

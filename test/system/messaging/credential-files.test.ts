@@ -2,8 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { readCreds, tlsMaterial } from '../../../messaging/nats/credential-files.js';
-import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { readCreds, tlsMaterial } from '../../../messaging/nats/credentials/credential-files.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

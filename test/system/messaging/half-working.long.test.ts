@@ -5,7 +5,7 @@ import test from 'ava';
 import { addIdentity } from '../../../console/auth/operator/index.js';
 import { resolverOptions } from '../../../console/session/name-lookups.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { ServerInspector } from '../../../messaging/nats/server-inspector.js';
+import { ServerInspector } from '../../../messaging/nats/probes/server-inspector.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { untilHealth } from '../../support/health.js';

@@ -8,6 +8,6 @@ test('servers are ordered even where the network interfaces cannot be listed', a
     throw new Error('uv_interface_addresses returned Unknown system error 97');
   };
   syncBuiltinESMExports();
-  const { ownFirst } = await import('../../../messaging/nats/server-order.js');
+  const { ownFirst } = await import('../../../messaging/nats/dial/server-order.js');
   t.deepEqual(ownFirst(['nats://192.0.2.1', 'nats://127.0.0.1']), ['nats://127.0.0.1', 'nats://192.0.2.1']);
 });

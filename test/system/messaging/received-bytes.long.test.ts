@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificate.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { arrivalsOn } from '../../../messaging/nats/received-bytes.js';
+import { arrivalsOn } from '../../../messaging/nats/dial/received-bytes.js';
 import { startNatsServer } from '../../support/nats.js';
 import { reservePort } from '../../support/ports.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

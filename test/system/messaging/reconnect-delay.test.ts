@@ -2,7 +2,7 @@
 import test from 'ava';
 import type { Server } from 'nats';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { withMonotonicDelay } from '../../../messaging/nats/reconnect-delay.js';
+import { withMonotonicDelay } from '../../../messaging/nats/dial/reconnect-delay.js';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually } from '../../support/wait.js';
 

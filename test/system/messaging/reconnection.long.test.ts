@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { type ConnectionOptions, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
-import { expiriesOf } from '../../../messaging/nats/expiry.js';
+import { expiriesOf } from '../../../messaging/nats/credentials/expiry.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { startNatsServer } from '../../support/nats.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

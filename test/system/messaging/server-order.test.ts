@@ -2,7 +2,7 @@
 import test from 'ava';
 import type { Server } from 'nats';
 import { addressOf } from '../../../messaging/nats/address.js';
-import { inOrder, ownFirst } from '../../../messaging/nats/server-order.js';
+import { inOrder, ownFirst } from '../../../messaging/nats/dial/server-order.js';
 
 const serverAt = (listen: string): Server => ({
   listen,

@@ -1,7 +1,7 @@
 /** The watchdog distinguishes an answer that is queued behind a flood of messages from one that will never come. */
 import test from 'ava';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import { watchOver } from '../../../messaging/nats/watchdog.js';
+import { watchOver } from '../../../messaging/nats/dial/watchdog.js';
 import { eventually } from '../../support/wait.js';
 
 /** The answer arrives after the watchdog has read the statistics 20 times, which is twice its timeout. */

@@ -1,13 +1,13 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import test from 'ava';
 import { LeaderSearch } from '../../../messaging/clients/router/connection/leader-search.js';
-import type { Route } from '../../../messaging/clients/router/connection/servers.js';
+import type { Trial } from '../../../messaging/nats/search/trials.js';
 
-const elsewhere = {} as Route;
+const elsewhere = {} as Trial;
 
 const rows: readonly (readonly [
   title: string,
-  withLeader: readonly Route[],
+  withLeader: readonly Trial[],
   'end' | 'leaderHeard',
   warnings: number,
 ])[] = [
@@ -26,7 +26,9 @@ for (const [title, withLeader, between, expected] of rows)
     const search = new LeaderSearch({
       clock: { now: () => 0, after: atOnce },
       spread: { untilTurnMs: () => 0 },
-      routes: () => withLeader,
+      search: async (isDone) => {
+        for (const trial of withLeader) await isDone(trial, false);
+      },
       here: async () => 'none',
       there: async () => ({ leader: 'n1' }),
       onLeaderless: () => {

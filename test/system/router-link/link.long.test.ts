@@ -9,7 +9,8 @@ import {
   ReconnectSchedule,
   SearchSchedule,
 } from '../../../messaging/clients/router/connection/backoff.js';
-import { type LinkOptions, RouterLink } from '../../../messaging/clients/router/connection/link.js';
+import { RouterLink } from '../../../messaging/clients/router/connection/link.js';
+import type { LinkOptions } from '../../../messaging/clients/router/connection/link-options.js';
 import { routesOf } from '../../../messaging/clients/router/connection/servers.js';
 import { contactIn, isWorthMoving, obeys } from '../../../messaging/clients/router/connection/trials.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
@@ -142,7 +143,7 @@ test.serial(
     });
     const isAnswered = async (): Promise<boolean> => {
       nowMs += 60_000;
-      await link.searchIfDue({});
+      await link.search.afterHello({});
       return (await link.request('hello', {}, answerSchema, 1_000)) !== null;
     };
     await eventually(async () => !(await isAnswered()) && opened.length > 2, { what: 'two searches' });
@@ -237,7 +238,7 @@ for (const place of ['its own server', 'another server'] as const)
       },
     });
     t.teardown(async () => void (await Promise.all([link.close(), foreign.close()])));
-    for (; nowMs < 240_000; nowMs += 5_000) await link.searchIfDue({});
+    for (; nowMs < 240_000; nowMs += 5_000) await link.search.afterHello({});
     t.is(opened, 1 + 5 * servers.length);
     // On its own server, the regular hellos reach that cluster.
     t.is(hellos, place === 'its own server' ? 5 : 45);
@@ -253,10 +254,13 @@ test('short-lived connections back off, until one lasts or carries a load', (t) 
 });
 
 test('a search requires TLS wherever the usual connection does', (t) => {
-  t.deepEqual(routesOf([['tls://a', 'nats://b']], 'a:4222', undefined), [
-    { servers: ['nats://b'], tls: {} },
-    { servers: ['tls://a'], tls: {} },
-  ]);
+  t.deepEqual(
+    [...routesOf([['nats://b', 'tls://a']], undefined).values()],
+    [
+      { servers: ['nats://b'], tls: {} },
+      { servers: ['tls://a'], tls: {} },
+    ],
+  );
 });
 
 /** Each reading of this clock is a minute after the one before. */
@@ -279,7 +283,9 @@ test.serial('a router leaves a server to which its only address no longer leads'
   t.teardown(async () => void (await Promise.all([link.close(), controller.close()])));
   t.is(await link.contact(), 'none');
   target = own.url;
-  await eventually(() => link.searchIfDue({}).then(async () => (await link.contact()) === 'own'), { what: 'the move' });
+  await eventually(() => link.search.afterHello({}).then(async () => (await link.contact()) === 'own'), {
+    what: 'the move',
+  });
 });
 
 test.serial('the last page of a slow load waits for what was sent after it', async (t) => {

@@ -2,8 +2,8 @@
 import test, { type ExecutionContext } from 'ava';
 import { connectRouterWith, type RouterClient } from '../../../messaging/clients/router/client.js';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
-import { formatCreds } from '../../../messaging/nats/creds.js';
-import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { formatCreds } from '../../../messaging/nats/credentials/creds.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { signScopedUser } from '../../../messaging/rules/registers/user-jwt.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';

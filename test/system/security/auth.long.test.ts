@@ -6,7 +6,7 @@ import test from 'ava';
 import { makeAuthority, makeServerCertificate, serverDays } from '../../../console/auth/certificate.js';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { newRequestId } from '../../../messaging/wire/identifiers.js';
 import type { EntityChangeEvent } from '../../../messaging/wire/schemas/events.js';

@@ -6,7 +6,7 @@ import { certificateFiles, writeFiles } from '../../../console/auth/operator/ser
 import { readHostsPlan } from '../../../console/auth/plan-file.js';
 import { firstPlan, withHost } from '../../../console/deploy/plan.js';
 import { adoptPlan, ensureKey, writeBundle } from '../../../console/deploy/write-bundles.js';
-import { readGreeting } from '../../../messaging/nats/server-probe.js';
+import { readGreeting } from '../../../messaging/nats/probes/server-probe.js';
 import { dayMs } from '../../../messaging/util/time-units.js';
 import { openWhenAccepted } from '../../../node/server/start/refused-key.js';
 import { callQuorate } from '../../support/cli.js';

@@ -14,8 +14,8 @@ import {
   untilExpiry,
 } from '../../../console/auth/operator/revocations.js';
 import { routerConfig } from '../../../console/auth/router-config.js';
-import { createKeyPair, isSignedBy, publicKeyOf, signText } from '../../../messaging/nats/nkeys.js';
-import { permissionsOf, templateOf } from '../../../messaging/nats/permissions.js';
+import { createKeyPair, isSignedBy, publicKeyOf, signText } from '../../../messaging/nats/credentials/nkeys.js';
+import { permissionsOf, templateOf } from '../../../messaging/nats/credentials/permissions.js';
 import {
   entriesInTags,
   formatTokenTag,

@@ -4,7 +4,7 @@ import path from 'node:path';
 import ava from 'ava';
 import { makeAuthority } from '../../../console/auth/certificate.js';
 import { decodeToken, encodeToken } from '../../../console/auth/token.js';
-import { laterAuthority } from '../../../messaging/nats/authority-renewal.js';
+import { laterAuthority } from '../../../messaging/nats/credentials/authority-renewal.js';
 import { replacedKeysIn } from '../../../messaging/rules/registers/key-register.js';
 import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import { callQuorate } from '../../support/cli.js';

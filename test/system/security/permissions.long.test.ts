@@ -5,9 +5,8 @@
 import test from 'ava';
 import { signingSeed } from '../../../console/auth/operator/signing-keys.js';
 import { type NatsConnection, NatsEvents, openConnection } from '../../../messaging/nats/connection.js';
-import { formatCreds } from '../../../messaging/nats/creds.js';
-import { denialOf } from '../../../messaging/nats/failure.js';
-import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { formatCreds } from '../../../messaging/nats/credentials/creds.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import {
   type KeyMode,
   keyModes,
@@ -15,7 +14,8 @@ import {
   readOnlyVerbs,
   rules,
   speakerOf,
-} from '../../../messaging/nats/permissions.js';
+} from '../../../messaging/nats/credentials/permissions.js';
+import { denialOf } from '../../../messaging/nats/failure.js';
 import { signScopedUser } from '../../../messaging/rules/registers/user-jwt.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { apiVerbs } from '../../../messaging/wire/schemas/api.js';

@@ -3,7 +3,7 @@ import { cpSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { addIdentity } from '../../../console/auth/operator/index.js';
 import { AuthStore } from '../../../console/auth/store.js';
-import { tryLogin } from '../../../messaging/nats/login-trial.js';
+import { tryLogin } from '../../../messaging/nats/probes/login-trial.js';
 import { callQuorate } from '../../support/cli.js';
 import { startOperatorServers } from '../../support/operator-mode.js';
 import { startQuorate } from '../../support/process.js';

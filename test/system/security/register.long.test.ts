@@ -10,7 +10,7 @@ import { push } from '../../../console/auth/operator/push.js';
 import { withResolvers } from '../../../console/auth/operator/resolvers.js';
 import { natsHostFiles } from '../../../console/auth/operator/server-files.js';
 import { signingSeed } from '../../../console/auth/operator/signing-keys.js';
-import { userClaimsOf } from '../../../messaging/nats/creds.js';
+import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
 import { callQuorate } from '../../support/cli.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';

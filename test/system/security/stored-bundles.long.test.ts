@@ -4,7 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import { readAccount } from '../../../console/auth/operator/account.js';
 import { decodeBundle } from '../../../console/deploy/bundle.js';
-import { userClaimsOf } from '../../../messaging/nats/creds.js';
+import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
 import { callQuorate } from '../../support/cli.js';
 import { reservePort } from '../../support/ports.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

@@ -4,7 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import { encodeToken } from '../../../console/auth/token.js';
 import { withoutSecrets } from '../../../console/inspect/support-bundle.js';
-import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { logText } from '../../../messaging/util/log-line.js';
 import { callQuorate } from '../../support/cli.js';
 import { once } from '../../support/shared-setup.js';

@@ -86,7 +86,8 @@ test('a typed name selects the command with that name, or none', async (t) => {
     roles,
     (names, other, role) => {
       const state = stateWith(names, role);
-      const acts = ({ id, changes }: Command) => changes || /^(start|snapshot) /.test(id);
+      const acts = ({ id, changes, needs }: Command) =>
+        changes || (needs === undefined && /^(start|snapshot) /.test(id));
       const nameIn = (id: string) => /\bx[\d-]+/.exec(id)?.[0];
       for (const { id } of commandsOf(state).filter((each) => acts(each) && nameIn(each.id))) {
         verbs.add(verbOf(id));

@@ -1,6 +1,6 @@
 /** `quorate auth init`, `set` and `certificate`: create a deployment, and maintain the files of its NATS servers. */
 
-import { keyModes } from '../../../../messaging/nats/permissions.js';
+import { keyModes } from '../../../../messaging/nats/credentials/permissions.js';
 import { shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';

@@ -1,8 +1,8 @@
 /** The commands of `quorate auth` that add, replace and revoke keys. */
 
 import * as z from 'zod';
-import { isPublicUserKey } from '../../../../messaging/nats/nkeys.js';
-import { operatorAccesses } from '../../../../messaging/nats/permissions.js';
+import { isPublicUserKey } from '../../../../messaging/nats/credentials/nkeys.js';
+import { operatorAccesses } from '../../../../messaging/nats/credentials/permissions.js';
 import { escapedLine } from '../../../../messaging/util/escapes.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { managedRoles } from '../../../auth/deployment.js';

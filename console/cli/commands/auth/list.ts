@@ -1,6 +1,6 @@
 /** `quorate auth list`: the identities that may connect. */
 
-import { operatorAccesses } from '../../../../messaging/nats/permissions.js';
+import { operatorAccesses } from '../../../../messaging/nats/credentials/permissions.js';
 import { heldBy, isValidKey } from '../../../../messaging/rules/registers/key-register.js';
 import type { KeyEntry } from '../../../../messaging/wire/schemas/keys.js';
 import type { Identity } from '../../../auth/deployment.js';

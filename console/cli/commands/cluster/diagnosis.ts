@@ -1,6 +1,6 @@
 /** `quorate check nats` and `quorate support-bundle`: gather what a diagnosis needs. */
 
-import { holderOfCreds } from '../../../../messaging/nats/creds.js';
+import { holderOfCreds } from '../../../../messaging/nats/credentials/creds.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { checkedRoles, type Role } from '../../../inspect/nats-check/facts.js';
 import { plural } from '../../../presentation/format.js';

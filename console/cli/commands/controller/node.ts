@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
-import { withoutUserInfo } from '../../../../messaging/nats/security.js';
+import { withoutUserInfo } from '../../../../messaging/nats/credentials/security.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { spokenVersions } from '../../../../messaging/wire/protocol.js';
@@ -283,6 +283,6 @@ async function checkSigningKey(file: string | undefined, credsFile: string | und
     throw new QuorateError('invalid-config', 'a signing key for routers is given without a creds file', {
       remedy: 'Give --creds-file too, or leave out --router-signing-key-file: only operator mode uses it.',
     });
-  const { readSigningSeed } = await import('../../../../messaging/nats/credential-files.js');
+  const { readSigningSeed } = await import('../../../../messaging/nats/credentials/credential-files.js');
   readSigningSeed(file);
 }

@@ -2,8 +2,8 @@
 
 import { dirname, resolve } from 'node:path';
 import { openConnection } from '../../../../messaging/nats/connection.js';
-import { readCreds } from '../../../../messaging/nats/credential-files.js';
-import { parseCreds, userClaimsOf } from '../../../../messaging/nats/creds.js';
+import { readCreds } from '../../../../messaging/nats/credentials/credential-files.js';
+import { parseCreds, userClaimsOf } from '../../../../messaging/nats/credentials/creds.js';
 import { shellWord } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { toIdentifier } from '../../../../messaging/wire/identifiers.js';

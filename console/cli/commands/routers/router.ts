@@ -2,7 +2,7 @@
 
 import type { RouterOptions } from '../../../../messaging/clients/router/index.js';
 import { makeDirectory } from '../../../../messaging/files/make-directory.js';
-import { isOwnScopeKey } from '../../../../messaging/nats/creds.js';
+import { isOwnScopeKey } from '../../../../messaging/nats/credentials/creds.js';
 import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../../messaging/rules/health/expiry-watch.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';

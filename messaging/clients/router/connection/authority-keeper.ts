@@ -4,7 +4,7 @@ import { realpath, stat } from 'node:fs/promises';
 import { replaceFile } from '../../../files/atomic-file.js';
 import { readTextFile } from '../../../files/text-file.js';
 import { urlOf } from '../../../nats/address.js';
-import { learnRenewals, withRenewals } from '../../../nats/authority-renewal.js';
+import { learnRenewals, withRenewals } from '../../../nats/credentials/authority-renewal.js';
 import { dayMs } from '../../../util/time-units.js';
 import { toQuorateError } from '../../../wire/errors.js';
 import type { RouterLog, RouterOptions } from '../client-api.js';

@@ -6,7 +6,7 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { hostOf, sortOutAddresses } from '../../../nats/address.js';
 import { skippedInWords } from '../../../nats/advertised.js';
-import { withoutUserInfo } from '../../../nats/security.js';
+import { withoutUserInfo } from '../../../nats/credentials/security.js';
 import type { EndpointList } from '../../../wire/schemas/router.js';
 import type { NewAlarm } from '../alerts.js';
 import type { RouterOptions } from '../client-api.js';

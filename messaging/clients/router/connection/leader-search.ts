@@ -2,23 +2,24 @@
  * Looks for the leader on the router's other NATS servers while controllers answer through its own, but the leader does not.
  * That happens if the route between two servers is lost. The router keeps its session meanwhile.
  */
+
+import type { Trial } from '../../../nats/search/trials.js';
 import type { RouterClock } from '../clock.js';
 import { type FleetSpread, SearchSchedule } from './backoff.js';
 import type { LeaderContact } from './leader-trial.js';
-import type { Route } from './servers.js';
 
 export interface LeaderSearchOptions {
   readonly clock: Pick<RouterClock, 'now' | 'after'>;
   readonly keepaliveMs?: number | undefined;
   readonly spread: Pick<FleetSpread, 'untilTurnMs'>;
-  readonly routes: () => readonly Route[];
+  readonly search: (isDone: (trial: Trial, isKnown: boolean) => Promise<boolean>) => Promise<void>;
   /** Asks over the router's own connection. */
   readonly here: () => Promise<LeaderContact>;
   /** Asks over a trial connection. */
-  readonly there: (route: Route) => Promise<LeaderContact>;
+  readonly there: (trial: Trial) => Promise<LeaderContact>;
   /** Called once in each outage. */
   readonly onLeaderless: () => void;
-  readonly move: (route: Route, leader: string) => void;
+  readonly move: (trial: Trial, leader: string) => void;
 }
 
 /** An ordinary election ends within this time, and so causes no trial connections. */
@@ -78,7 +79,7 @@ export class LeaderSearch {
   }
 
   async #search(outage: Outage): Promise<void> {
-    const { here, there, routes, onLeaderless, move } = this.#options;
+    const { here, there, search, onLeaderless, move } = this.#options;
     const isLeaderless = async (): Promise<boolean> => {
       const contact = await here();
       if (outage === this.#outage && typeof contact === 'object') this.leaderHeard();
@@ -87,14 +88,15 @@ export class LeaderSearch {
     if (!(await isLeaderless())) return;
     if (!this.#isReported) onLeaderless();
     this.#isReported = true;
-    for (const route of routes()) {
-      const contact = await there(route);
-      if (outage !== this.#outage) return;
-      if (typeof contact !== 'object') continue;
+    await search(async (trial, isKnown) => {
+      const contact = isKnown ? 'none' : await there(trial);
+      if (outage !== this.#outage) return true;
+      if (typeof contact !== 'object') return false;
       // The leader may have been elected just now, and answer through every server.
-      if (!(await isLeaderless())) return;
+      if (!(await isLeaderless())) return true;
       this.leaderHeard();
-      return move(route, contact.leader);
-    }
+      move(trial, contact.leader);
+      return true;
+    });
   }
 }

@@ -1,8 +1,7 @@
-/** Looks for the router's cluster on its other NATS servers, while its hellos lead to no session. */
-import type { NatsConnection } from '../../../nats/connection.js';
+import { hangUp, type Trial } from '../../../nats/search/trials.js';
 import type { RouterClock } from '../clock.js';
 import { SearchSchedule } from './backoff.js';
-import type { Route } from './servers.js';
+import type { Dialer } from './dialer.js';
 import { askOver, type Contact, isWorthMoving, type TrialOptions } from './trials.js';
 
 export interface SearchOptions extends TrialOptions {
@@ -10,13 +9,7 @@ export interface SearchOptions extends TrialOptions {
   readonly keepaliveMs?: number | undefined;
   /** Who answers over the router's own connection. */
   readonly here: () => Promise<Contact>;
-  /** The id of the server of that connection. */
-  readonly serverId: () => string | undefined;
-}
-
-interface Visit {
-  readonly route: Route;
-  readonly connection: NatsConnection;
+  readonly dialer: Pick<Dialer, 'isUp' | 'quality' | 'trialTimeoutMs' | 'search' | 'adopt'>;
 }
 
 /** Limits the connections that a router keeps to foreign clusters. */
@@ -29,7 +22,7 @@ export class Search {
    * Connections to servers on which a foreign cluster answers. That cluster can adopt the router only while it hears
    * from it, and searches are too rare for that.
    */
-  readonly #visits: Visit[] = [];
+  readonly #visits: Trial[] = [];
   #isRunning = false;
   #endings = 0;
 
@@ -42,39 +35,37 @@ export class Search {
   end(): void {
     this.#schedule.accepted();
     this.#endings += 1;
-    if (this.#visits.length > 0) for (const visit of this.#visits.splice(0)) leave(visit);
+    if (this.#visits.length > 0) for (const visit of this.#visits.splice(0)) hangUp(visit.connection);
   }
 
-  /** Call this after a hello that has led to no session. Resolves to the route to which the router should move, if any. */
-  async afterHello(hello: object, routes: () => readonly Route[], timeoutMs: number): Promise<Route | undefined> {
-    if (this.#isRunning) return undefined;
+  /** Call this after a hello that has led to no session. Moves to another server if the router's cluster is only there. */
+  async afterHello(hello: object): Promise<void> {
+    const { dialer, clock } = this.#options;
+    if (this.#isRunning || !dialer.isUp || dialer.quality.state === 'congested') return;
     this.#isRunning = true;
-    const earlier = this.#visits.splice(0);
+    const earlier = new Set(this.#visits.splice(0));
     const endings = this.#endings;
-    try {
-      const isDue = this.#schedule.failed(this.#options.clock.now());
-      for (const route of isDue ? routes() : earlier.map((visit) => visit.route)) {
-        // A search opens a new connection, because the address may lead to another server by now.
-        const kept = isDue ? undefined : earlier.shift()?.connection;
-        const connection = kept ?? (await this.#options.open(route, timeoutMs).catch(() => null));
-        const there = connection === null ? 'unreachable' : await askOver(connection, this.#options, timeoutMs, hello);
-        const here = await this.#options.here();
-        const isOver = here === 'own' || endings !== this.#endings;
-        const isElsewhere = there === 'foreign' && connection?.info?.server_id !== this.#options.serverId();
-        if (connection !== null && !isOver && isElsewhere && this.#visits.length < visitsMax)
-          this.#visits.push({ route, connection });
-        else if (connection !== null) leave({ route, connection });
-        if (isOver) return undefined;
-        if (isWorthMoving(here, there)) return route;
+    const asked = new Set<string | undefined>();
+    const isDone = async (trial: Trial, isKnown: boolean): Promise<boolean> => {
+      if (asked.has(trial.connection.info?.server_id)) return false;
+      asked.add(trial.connection.info?.server_id);
+      const there = await askOver(trial.connection, this.#options, dialer.trialTimeoutMs, hello);
+      const here = await this.#options.here();
+      if (here === 'own' || endings !== this.#endings) return true;
+      if (isWorthMoving(here, there)) dialer.adopt(trial);
+      else if (there === 'foreign' && !isKnown && this.#visits.length < visitsMax) {
+        trial.keep();
+        this.#visits.push(trial);
       }
-      return undefined;
+      return isWorthMoving(here, there);
+    };
+    try {
+      // A search opens new connections, because an address may lead to another server by now.
+      if (this.#schedule.failed(clock.now())) await dialer.search(isDone, true);
+      else for (const visit of earlier) if (await isDone({ ...visit, keep: () => earlier.delete(visit) }, false)) break;
     } finally {
-      for (const visit of earlier) leave(visit);
+      for (const { connection } of earlier) hangUp(connection);
       this.#isRunning = false;
     }
   }
-}
-
-function leave({ connection }: Visit): void {
-  connection.close().catch(() => {});
 }

@@ -64,15 +64,11 @@ function listsOfKind(sources: ServerSources, usesWebSockets: boolean, random: ()
 
 export type Route = Pick<ConnectionOptions, 'servers' | 'tls'>;
 
-/**
- * One route for each server, which keeps the need for TLS of its list. The current address comes last: behind a load
- * balancer or a name, it may lead elsewhere by now.
- */
-export function routesOf(lists: readonly (readonly string[])[], current: string, tls: Route['tls']): readonly Route[] {
-  const rank = ({ servers: [server = ''] }: Route): number => Number(addressOf(server) === addressOf(current));
-  return lists
-    .flatMap((list) =>
-      list.map((server) => ({ servers: [server], tls: tls ?? (list.some(asksForTls) ? {} : undefined) })),
-    )
-    .sort((one, other) => rank(one) - rank(other));
+/** One route for each server, which keeps the need for TLS of its list. */
+export function routesOf(lists: readonly (readonly string[])[], tls: Route['tls']): ReadonlyMap<string, Route> {
+  return new Map(
+    lists.flatMap((list) =>
+      list.map((server) => [server, { servers: [server], tls: tls ?? (list.some(asksForTls) ? {} : undefined) }]),
+    ),
+  );
 }

@@ -1,7 +1,7 @@
 /** Finds out over trial connections whether, and through which NATS server, the router reaches its own cluster. */
 
 import type { NatsConnection } from '../../../nats/connection.js';
-import { requestAnswer } from '../../../nats/request.js';
+import { requestAnswer } from '../../../nats/requests/request.js';
 import { parseOrUndefined } from '../../../util/try-or.js';
 import type { WireError } from '../../../wire/errors.js';
 import { protocolVersion } from '../../../wire/protocol.js';

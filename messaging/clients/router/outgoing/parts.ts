@@ -33,9 +33,9 @@ export interface ClientParts {
 export function deliveryOf({ state, link }: ClientParts): Pick<HelloRequest, 'directed' | 'broadcasts'> {
   const { follow, session, settings } = state();
   const directed = wantsDirected(settings) ? follow.mode.name === 'directed' : undefined;
-  if (link.hasOwnKey) return { directed };
+  if (link.subscriptions.hasOwnKey) return { directed };
   const unheard = directed !== undefined && (session === null || !directed) ? 'untested' : undefined;
-  return { directed, broadcasts: link.hearsBroadcasts ? 'heard' : unheard };
+  return { directed, broadcasts: link.subscriptions.broadcasts.areHeard ? 'heard' : unheard };
 }
 
 export function provenanceOf({ state, saver }: ClientParts): Pick<HelloRequest, 'history' | 'kept'> {

@@ -43,7 +43,7 @@ export class Requests {
       limits.helloTimeoutMs,
       controller ?? undefined,
     );
-    let reply = this.#parts.link.hasOwnKey ? requiringDirected(answer) : answer;
+    let reply = this.#parts.link.subscriptions.hasOwnKey ? requiringDirected(answer) : answer;
     // A router that is disabled already needs no further proof.
     const trial = async () => (refusedAsDisabled(this.#parts.state()) ? 'refused' : this.#parts.link.contact());
     if (reply?.ok === false && !(await obeys(reply.error, this.#parts.origin(), trial))) reply = null;
@@ -55,9 +55,10 @@ export class Requests {
       return this.greet(request, hello, reply.controller);
     }
     if (reply?.ok && request === newest.request) this.#parts.model.extendReach(reply.position, reply.reachIndex);
-    if (reply?.ok) this.#parts.link.spread.agree(reply.reconnectSpreadMs);
+    if (reply?.ok) this.#parts.link.dialer.spread.agree(reply.reconnectSpreadMs);
     this.#parts.dispatch({ input: 'hello-answered', request, reply });
-    if (reply === null || this.#parts.state().session === null) this.#parts.link.searchIfDue(body).catch(() => {});
+    if (reply === null || this.#parts.state().session === null)
+      this.#parts.link.search.afterHello(body).catch(() => {});
     if (!this.#parts.isClosing() && (this.#parts.state().session !== null || reply?.ok === false))
       this.#parts.link.leaderSearch.afterHello(reply === null || reply.leaderless === true);
   }
@@ -82,7 +83,7 @@ export class Requests {
   }
 
   setDirected(directed: boolean): void {
-    this.#parts.link.setDirected(directed);
+    this.#parts.link.subscriptions.setDirected(directed);
     const entities = this.#parts.model.kinds().flatMap((kind) => this.#parts.model.list(kind));
     this.#parts.dispatch({ input: 'delivery', directed, entities });
   }

@@ -1,6 +1,6 @@
 /** What a key with the scope `own` means for the router client. NATS refuses it everything but directed delivery. */
 
-import { isOwnScopeKey } from '../../../nats/creds.js';
+import { isOwnScopeKey } from '../../../nats/credentials/creds.js';
 import { QuorateError } from '../../../wire/errors.js';
 import type { HelloReply } from '../../../wire/schemas/router.js';
 import type { NewAlarm } from '../alerts.js';

@@ -22,6 +22,9 @@ const slowLinkGraceMs = 60_000;
 /** A stalled router stays a finding for this long after its last message, because a bad link also takes it offline. */
 const stallKnownMs = 300_000;
 
+/** Time for a router that fell silent together with a server or its controller to find another server. */
+const moveMaxMs = 60_000;
+
 export class Liveness {
   readonly census: Census;
   readonly #options: LivenessOptions;
@@ -31,6 +34,10 @@ export class Liveness {
   #listenedUntil: number | null = null;
   /** Time on the listening clock from which the silence of routers is counted. */
   #silenceCountsFrom = 0;
+
+  #lost: readonly string[] = [];
+  /** Time on the listening clock at which the newest of them was noticed. */
+  #lostAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: LivenessOptions) {
     this.#options = options;
@@ -44,6 +51,12 @@ export class Liveness {
   /** Starts the grace period for routers to reconnect. */
   listenAgain(): void {
     this.#silenceCountsFrom = this.#listenedMs + this.#options.reconnectGraceMs;
+  }
+
+  /** Takes the other servers and their controllers that are silent now. */
+  noteLost(names: readonly string[]): void {
+    if (names.some((name) => !this.#lost.includes(name))) this.#lostAtMs = this.#listenedMs;
+    this.#lost = names;
   }
 
   /** Records that all messages sent to this member before `untilMs` have been processed. */
@@ -72,6 +85,9 @@ export class Liveness {
 
   isGone({ silentSince, keepaliveMs, link, probe: { open } }: Seen): boolean {
     const { heartbeatMs, heartbeatsMissedMax } = this.#options;
+    // A router that was heard after the loss is not behind it.
+    if (silentSince < this.#lostAtMs && this.#listenedMs - silentSince < moveMaxMs + (keepaliveMs ?? heartbeatMs))
+      return false;
     const silentMs = this.#listenedMs - Math.max(silentSince, this.#silenceCountsFrom);
     const graceMs = link === undefined ? 0 : slowLinkGraceMs;
     if (silentMs > (keepaliveMs ?? heartbeatMs) * heartbeatsMissedMax + graceMs) return true;

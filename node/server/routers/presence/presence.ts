@@ -254,6 +254,10 @@ export class Presence {
     this.#liveness.listenAgain();
   }
 
+  noteLost(names: readonly string[]): void {
+    this.#liveness.noteLost(names);
+  }
+
   /**
    * Records that all messages sent to this member before `untilMs` have been processed, and marks silent routers as
    * offline. Call this several times per heartbeat interval. A longer gap between calls counts only partly as listening

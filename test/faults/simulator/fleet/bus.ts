@@ -5,6 +5,7 @@
  */
 
 import { EventEmitter, on } from 'node:events';
+import { addressOf } from '../../../../messaging/nats/address.js';
 import { type NatsConnection, NatsEvents } from '../../../../messaging/nats/connection.js';
 import type { Random } from '../../../support/random.js';
 import { Interests, matches } from './interests.js';
@@ -309,7 +310,20 @@ export class BusConnection {
     return { inMsgs: 0 };
   }
 
+  /** The balancer or name through which the client has reached its server. */
+  front: string | undefined;
+  /** The addresses at which the client reconnects. */
+  pool: readonly string[] = [];
+
   getServer(): string {
-    return this.server;
+    return this.front ?? this.server;
+  }
+
+  getServers(): readonly { readonly listen: string }[] {
+    return this.pool.map((listen) => ({ listen }));
+  }
+
+  setServers(servers: readonly string[]): void {
+    this.pool = servers.map(addressOf);
   }
 }

@@ -41,9 +41,10 @@ export class NatsServers {
     if (server === undefined || bus === undefined) throw new QuorateError('nats-unreachable');
     const connection = bus.connect({ owner, inbox: options.inbox ?? '', server });
     connection.info.server_id = server;
+    connection.pool = given;
     const reconnect = (): void => {
       if (connection.isClosed()) return;
-      const next = [...given, ...this.announced].find((each) => this.#running.has(each));
+      const next = [...connection.pool, ...this.announced].find((each) => this.#running.has(each));
       if (next === undefined) return void bus.time.after(reconnectWaitMs, reconnect, owner);
       // A simulated connection cannot change its bus, so the router has to open another.
       if (this.#running.get(next) !== bus) return void connection.close();

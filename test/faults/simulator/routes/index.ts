@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import type { connectRouterWith } from '../../../../messaging/clients/router/client.js';
 import { restoreAfter } from '../fleet/episodes.js';
 import { RolloutTrial } from '../fleet/rollout-trial.js';
+import { Front } from './fronts.js';
 import type { Mesh, MeshRouter } from './mesh.js';
 import { reachOf, type Situation } from './situations.js';
 
@@ -13,6 +14,7 @@ const routersHaveWritesAfterMs = 60_000;
 export async function loseRoutes(mesh: Mesh, situation: Situation, released?: typeof connectRouterWith): Promise<void> {
   const { fleet, servers } = mesh;
   const { time, bus } = fleet.site;
+  mesh.front = situation.front && new Front(situation.front, servers);
   await setUp(mesh, situation, released);
   const finish = await beginActivity(mesh, situation);
   const before = { logins: mesh.logins.length, term: termOf(mesh), atMs: time.now };
@@ -105,6 +107,8 @@ async function checkStatus(mesh: Mesh, situation: Situation, hasQuorum: boolean)
     const text = JSON.stringify(health);
     assert.equal(health.takesWrites, hasQuorum, text);
     assert.equal(health.level === 'bad', !hasQuorum, text);
+    // Beside a leader, a command with one address asks no other server, and must say so before any other advice.
+    if (situation.front && health.reasons[0]?.remedy.startsWith('This view')) continue;
     assert.equal(health.reasons[0]?.code === 'nats-route-lost', situation.lost.length > 0, text);
     assert.doesNotMatch(text, /recover|Start |members (remove|replace)/);
     assert(!health.failuresSurvived || all.every(survives), text);

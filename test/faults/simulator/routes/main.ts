@@ -7,7 +7,7 @@ import { seededRandom } from '../../../support/random.js';
 import { simulateSite } from '../fleet/site.js';
 import { loginsWithoutQuorum, loseRoutes } from './index.js';
 import { Mesh } from './mesh.js';
-import { drawOfFive, ofThree, rollouts, titleOf } from './situations.js';
+import { drawOfFive, isolations, ofThree, rollouts, titleOf } from './situations.js';
 
 const options = readOptions(
   {
@@ -54,7 +54,7 @@ async function releasedClient(): Promise<Parameters<typeof loseRoutes>[2]> {
 
 if (options.logins === undefined) {
   const released = options.released ? await releasedClient() : undefined;
-  const all = [...ofThree, ...rollouts, ...drawOfFive(seededRandom(seed), Number(options.draws))];
+  const all = [...ofThree, ...rollouts, ...isolations, ...drawOfFive(seededRandom(seed), Number(options.draws))];
   const chosen = all.filter((each) => new RegExp(options.match).test(titleOf(each)));
   for (const each of chosen)
     await simulate(titleOf(each), all.indexOf(each), each.size, (mesh) => loseRoutes(mesh, each, released));

@@ -1,7 +1,7 @@
 /** The recommended deployment in the simulator: one NATS server beside each controller, with routers and commands on each. */
 import { join } from 'node:path';
 import { OtherServers } from '../../../../console/leader-search/other-servers.js';
-import { LeaderSearch } from '../../../../console/leader-search/search.js';
+import { LeaderTracker } from '../../../../console/leader-search/search.js';
 import { readWholeCluster } from '../../../../console/session/cluster-view.js';
 import type { Session } from '../../../../console/session/session.js';
 import { createApiClient } from '../../../../messaging/clients/api/client.js';
@@ -10,6 +10,7 @@ import {
   type RouterClient,
   type RouterOptions,
 } from '../../../../messaging/clients/router/client.js';
+import type { NatsConnection } from '../../../../messaging/nats/connection.js';
 import type { Health } from '../../../../messaging/rules/health/judge.js';
 import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import type { BusConnection } from '../fleet/bus.js';
@@ -18,6 +19,7 @@ import type { Machine } from '../fleet/machine.js';
 import { NatsServers } from '../fleet/nats-servers.js';
 import { clusterName, type Site } from '../fleet/site.js';
 import { SimulatedProcess } from '../fleet/virtual-time.js';
+import { type Front, frontAddress } from './fronts.js';
 
 export interface MeshRouter {
   readonly client: RouterClient;
@@ -37,6 +39,9 @@ export class Mesh {
   readonly routers: MeshRouter[] = [];
   /** The time of each login of a router. */
   readonly logins: number[] = [];
+  /** If set, routers and commands know only this address. */
+  front: Front | undefined;
+  readonly #lookup = async () => this.front?.ips ?? [];
   readonly #nats = new NatsServers();
 
   constructor(site: Site, size: number) {
@@ -57,7 +62,7 @@ export class Mesh {
     for (const [at, machine] of machines.entries())
       machine.start({
         bootstrapExpect: machines.length,
-        advertise: [`nats://${machine.server}`],
+        advertise: [`nats://${this.front ? frontAddress : machine.server}`],
         backup: undefined,
         priority: at === leader ? priority : 0,
       });
@@ -73,8 +78,10 @@ export class Mesh {
     const owner = new SimulatedProcess((error) => violate('router ends', `${id}: ${String(error)}`));
     const connections: BusConnection[] = [];
     const logged: unknown[] = [];
-    const open: Parameters<typeof connect>[0] = async (dialled) => {
-      const connection = this.#nats.connect(dialled, owner);
+    const open: Parameters<typeof connect>[0] = async (dialled, pin) => {
+      const servers = this.front ? [this.front.pick(pin?.ip)] : dialled.servers;
+      const connection = this.#nats.connect({ ...dialled, servers }, owner);
+      this.front?.carry(connection);
       connections.push(connection);
       this.logins.push(time.now);
       return connection.asNats;
@@ -86,35 +93,41 @@ export class Mesh {
     const settings = {
       cluster: clusterName,
       id,
-      servers: [server],
+      servers: [this.front ? frontAddress : server],
       dataDirectory: join(directory, id),
       log,
       ...options,
     };
-    const client = await time.within(owner, () => connect(open, settings));
+    const client = await time.within(owner, () => connect(Object.assign(open, { lookup: this.#lookup }), settings));
     this.routers.push({ client, connections, logged, isReleased: connect !== connectRouterWith });
   }
 
   /** Runs a command that lists all servers, and connects to `server` first. */
   async command<T>(server: string, work: (session: Session) => Promise<T>): Promise<T> {
     const inbox = subjectsOf(clusterName).inbox('operator', 'olga');
+    const { front } = this;
     const open = (at: string) => {
       const own = this.fleet.site.bus.connect({ owner: undefined, inbox, server: at });
-      const connection = own.asNats;
-      return {
-        own,
-        connection,
-        client: createApiClient({ connection, cluster: clusterName, from: 'olga', timeoutMs: commandMaxMs }),
-      };
+      own.info.server_id = at;
+      front?.carry(own);
+      return own;
     };
-    const { own, connection, client } = open(server);
-    const search = new LeaderSearch({
-      client,
-      timeoutMs: commandMaxMs,
-      addresses: () => this.servers.filter((each) => each !== own.server),
-      others: new OtherServers(async (other) => open(other)),
-      move: (target) => Object.assign(own, { server: target }).reconnect(),
+    const clientOf = (connection: NatsConnection) =>
+      createApiClient({ connection, cluster: clusterName, from: 'olga', timeoutMs: commandMaxMs });
+    const own = open(server);
+    const connection = own.asNats;
+    const others = new OtherServers({
+      from: connection,
+      addresses: () => (front ? [frontAddress] : this.servers),
+      lookup: this.#lookup,
+      clientOf,
+      open: async (other) => open(front?.pick(other.pin?.ip) ?? other.server).asNats,
+      redial: (target) => {
+        own.server = own.info.server_id = front?.pick(target.pin?.ip, own) ?? target.server;
+        return own.reconnect();
+      },
     });
+    const search = new LeaderTracker({ client: clientOf(connection), timeoutMs: commandMaxMs, others });
     try {
       return await work({ client: search.client, connection });
     } finally {

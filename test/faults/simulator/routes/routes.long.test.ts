@@ -16,7 +16,7 @@ async function simulate(...options: readonly string[]): Promise<string> {
 
 test.serial('no set of lost routes between three servers cuts a client off while a leader is possible', async (t) => {
   t.timeout(timeoutMs);
-  t.is(await simulate('--match', '^3'), '68 situations, 0 failed\n');
+  t.is(await simulate('--match', '^3'), '76 situations, 0 failed\n');
 });
 
 (releaseRefused(commits['0.8.0']) === null ? test.serial : test.skip)(

@@ -1,6 +1,7 @@
 /** The sets of lost routes. Servers are numbered from 0. */
 import type { Random } from '../../../support/random.js';
 import type { RouteFault } from '../fleet/routes.js';
+import { type FrontKind, frontKinds } from './fronts.js';
 
 const activities = ['writes', 'join', 'restore', 'rollout'] as const;
 const faults: readonly RouteFault[] = ['closed', 'stalled'];
@@ -10,6 +11,7 @@ export interface Situation {
   readonly leader: number;
   readonly lost: readonly (readonly [number, number])[];
   readonly fault: RouteFault;
+  readonly front?: FrontKind;
   /** Whether the leader has a higher priority than the others. */
   readonly isPreferred: boolean;
   readonly during: (typeof activities)[number];
@@ -38,6 +40,15 @@ export const rollouts: readonly Situation[] = faults.flatMap((fault) =>
   [1, 2].map((other) => ({ size: 3, leader: 0, lost: [[0, other]], fault, isPreferred: true, during: 'rollout' })),
 );
 
+/** The first server, which is also the first address of the name, loses both of its routes. */
+export const isolations: readonly Situation[] = faults.flatMap((fault): Situation[] => {
+  const situation = { size: 3, leader: 1, lost: pairsOf(3).slice(0, 2), fault, isPreferred: false };
+  return [
+    { ...situation, during: 'rollout' },
+    ...frontKinds.map((front) => ({ ...situation, front, during: 'writes' as const })),
+  ];
+});
+
 export function drawOfFive(random: Random, count: number): readonly Situation[] {
   return Array.from({ length: count }, (_, at) => ({
     size: 5,
@@ -49,9 +60,9 @@ export function drawOfFive(random: Random, count: number): readonly Situation[] 
   }));
 }
 
-export function titleOf({ size, leader, lost, fault, isPreferred, during }: Situation): string {
+export function titleOf({ size, leader, lost, fault, isPreferred, during, front }: Situation): string {
   const routes = lost.map((pair) => pair.join('-')).join(' ') || 'none';
-  return `${size} servers, ${isPreferred ? 'preferred ' : ''}leader ${leader}, ${fault}: ${routes}, during ${during}`;
+  return `${size} servers, ${isPreferred ? 'preferred ' : ''}leader ${leader}, ${fault}: ${routes}, during ${during}${front ? `, behind ${front}` : ''}`;
 }
 
 /** How many of the `running` servers this one reaches, with itself. */

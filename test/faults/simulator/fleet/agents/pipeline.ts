@@ -9,7 +9,7 @@ import '../../../../../console/cli/commands/index.js';
 import '../../../../../console/session/patience.js';
 import '../../../../../console/session/request-ids.js';
 import '../../../../../messaging/rules/model/json-schema.js';
-import '../../../../../messaging/nats/past-leaf-nodes.js';
+import '../../../../../messaging/nats/search/past-leaf-nodes.js';
 
 export interface FleetFiles {
   readonly shared: Part;
