@@ -41,6 +41,8 @@ export class EditFile {
       );
     const saved = readTextFile(this.path, { what: 'the edited file' });
     this.#isUnread = false;
+    // Emptying the file cancels this run of the editor, not the work of earlier ones.
+    if (saved.trim() === '') writeFileSync(this.path, text);
     return saved;
   }
 
@@ -48,10 +50,10 @@ export class EditFile {
     rmSync(dirname(this.path), { recursive: true, force: true });
   }
 
-  /** Ends an edit that was not stored, and returns whether its file has changes. An editor's recovery file stays too. */
+  /** Ends an edit that was not stored, and returns whether its file has changes. Other files in its folder stay too. */
   keepIfChanged(): boolean {
     if (this.isChanged) return true;
-    if (!this.#isUnread || tryOr(() => readdirSync(dirname(this.path)), []).length <= 1) this.discard();
+    if (tryOr(() => readdirSync(dirname(this.path)), []).length <= 1) this.discard();
     return false;
   }
 }

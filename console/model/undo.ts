@@ -6,7 +6,7 @@ import { newRequestId } from '../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import type { ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { UndoObstacle, UndoPlan } from '../../messaging/wire/schemas/changes.js';
-import { formatTime, plural } from '../presentation/format.js';
+import { formatCount, formatTime, plural } from '../presentation/format.js';
 import {
   changeText,
   countsText,
@@ -173,7 +173,9 @@ function planLines(context: CommandContext, plan: UndoPlan): readonly string[] {
       ];
     }),
     ...(total > shown.length && shown.length > 0
-      ? [`  ${out.style('dim', `in all: ${countsText(counts, undoVerbs)}`)}`]
+      ? [
+          `  ${out.style('dim', `… and ${formatCount(total - shown.length)} more; in all: ${countsText(counts, undoVerbs)}`)}`,
+        ]
       : []),
     ...(total > 1 ? [out.style('dim', undoPartsText(total))] : []),
     ...undoWarnings(plan).map((warning) => `${out.style('warn', '▲')} ${warning}`),

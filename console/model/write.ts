@@ -16,7 +16,7 @@ import {
   tagsOfNew,
 } from '../model-files/formats/entity-document.js';
 import { withoutKeyTags, withoutSetTag } from '../model-files/formats/key-tags.js';
-import { keptEditText } from '../presentation/kept-edit.js';
+import { editFileName, keptEditText, submitCommand } from '../presentation/kept-edit.js';
 import { clean } from '../presentation/text.js';
 import type { Edit } from '../rollout/edit-plan.js';
 import { abortForEdits, abortForOverride, abortNotice, rolloutBlockingDeletion } from '../rollout/flows/override.js';
@@ -136,6 +136,9 @@ export async function updateEntities(context: CommandContext, given: Input & Sta
   });
 }
 
+/** An editor that returns this quickly may only have opened a window, in which the file is saved later. */
+const detachedEditorMaxMs = 3_000;
+
 export async function editEntity(
   context: CommandContext,
   given: Named & StageFlags,
@@ -146,17 +149,24 @@ export async function editEntity(
   const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
   await prepareWait(client, given);
   const before = entityYaml(entity);
-  const file = new EditFile(`${given.kind}-${entity.id}.yaml`, before);
-  const stages = given.stages === undefined ? '' : ' Give --stages again.';
-  const kept = `${keptEditText(file.path)}${stages}`;
+  const file = new EditFile(editFileName(given.kind, entity.id), before);
+  const isGuarded = given.stages !== undefined || given.undoOnReject;
+  const kept = `${keptEditText(file.path)}${isGuarded ? ' Give your flags for stages or --undo-on-reject again.' : ''}`;
   // An interrupted command does not print its error.
   const onAbort = (): void => void (file.isChanged && context.out.warn(kept));
   context.signal.addEventListener('abort', onAbort);
   try {
+    const beganAtMs = performance.now();
     const after = await file.edit(before, context.env);
-    if (after === before) context.out.note('Nothing was changed.');
-    else await storeEdit(context, given, client, entity, parseEdited(after, 'the edited file'));
-    file.discard();
+    if (after !== before) {
+      await storeEdit(context, given, client, entity, parseEdited(after, 'the edited file'));
+      return file.discard();
+    }
+    context.out.note('Nothing was changed.');
+    if (performance.now() - beganAtMs > detachedEditorMaxMs) return void file.keepIfChanged();
+    context.out.note(
+      `If the editor is still open, it needs a flag such as --wait. After you save: \`${submitCommand(file.path)}\``,
+    );
   } catch (error) {
     if (!file.keepIfChanged()) throw error;
     const { remedy, details, ...rest } = toQuorateError(error).toWire();

@@ -1,12 +1,23 @@
 /** What an operator is told about an edit that was not stored. */
+
+import { basename } from 'node:path';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import type { WireError } from '../../messaging/wire/errors.js';
 import { wrap } from './text.js';
 
-export const submitCommand = (path: string): string => `quorate apply -f ${shellWord(path)}`;
+export const editFileName = (kind: string, id: string | undefined): string =>
+  id === undefined ? `new-${kind}.yaml` : `${kind}-${id}.yaml`;
+
+const isOfNewEntity = (path: string): boolean => basename(path).startsWith('new-');
+
+/** `apply` would replace an existing entity that has the name of the new one. */
+export const submitCommand = (path: string): string =>
+  `quorate ${isOfNewEntity(path) ? 'model create' : 'apply'} -f ${shellWord(path)}`;
 
 export function keptEditText(path: string): string {
-  return `Your edit is kept in a file. To submit it: \`${submitCommand(path)}\`. If the entity has a newer version by then, compare them with \`quorate diff -f ${shellWord(path)}\`, and apply with --overwrite.`;
+  const kept = `Your edit is kept in a file. To submit it: \`${submitCommand(path)}\`.`;
+  if (isOfNewEntity(path)) return kept;
+  return `${kept} If the entity has a newer version, as after an undo, compare them with \`quorate diff -f ${shellWord(path)}\`, and apply with --overwrite.`;
 }
 
 /** The name of the edited text in the console's errors. */

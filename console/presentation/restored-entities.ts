@@ -1,6 +1,7 @@
 /** The entities that a restore would change, in words. */
 import type { OperationPlan } from '../../messaging/wire/schemas/operations.js';
 
+const listedMax = 100;
 const verbs = { created: 'restores', updated: 'changes', deleted: 'deletes' } as const;
 
 /**
@@ -13,8 +14,13 @@ export function restoredEntities({ entities, diffs }: Pick<OperationPlan, 'entit
 }[] {
   if (entities === undefined) return [{ text: 'The leader runs an older version, which cannot list the entities.' }];
   if (entities.length === 0) return [{ text: 'No entity would change.' }];
-  return entities.map(({ type, kind, name }) => ({
+  const isCut = [...Map.groupBy(entities, ({ type, kind }) => `${type} ${kind}`).values()].some(
+    ({ length }) => length >= listedMax,
+  );
+  const more = { text: `… only ${listedMax} of each kind are listed; the warning above counts all` };
+  const listed = entities.map(({ type, kind, name }) => ({
     text: `${verbs[type]} ${kind} ${name}`,
     lines: type === 'updated' && kind === 'config' ? diffs?.find(({ config }) => config === name)?.lines : undefined,
   }));
+  return isCut ? [...listed, more] : listed;
 }

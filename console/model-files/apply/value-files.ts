@@ -1,6 +1,6 @@
 /** The files that configs take as values with `!file`. No file outside the folders that `-f` has named is read. */
 import { isUtf8 } from 'node:buffer';
-import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve, sep } from 'node:path';
 import { readTextFile, reasonOf } from '../../../messaging/files/text-file.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
@@ -19,18 +19,23 @@ function isInFolder(file: string): boolean {
   return !isDescriptor && tryOr(() => statSync(file).isFile(), false);
 }
 
-/** Returns the files that hold entities: all but those that one of them takes as a value. */
+/**
+ * Returns the files that hold entities: all but those that one of them takes as a value. A file with a mistyped path comes
+ * first, because the file that it meant would otherwise be refused as entities before it.
+ */
 export function withoutValueFiles(files: readonly string[]): readonly string[] {
   let open = files.filter(isInFolder).map((file) => {
     const paths = tryOr(() => taggedPaths(readTextFile(file)), []);
-    return { real: realPath(file), takes: paths.map((path) => realPath(beside(file, path))) };
+    return { file, real: realPath(file), takes: paths.map((path) => realPath(beside(file, path))) };
   });
+  const mistyped = open.filter(({ takes }) => !takes.every((path) => existsSync(path))).map(({ file }) => file);
   const values = new Set<string>();
   // A tag within a value is only text, so begin with the files that no other file takes.
   for (;;) {
     const taken = new Set(open.flatMap(({ takes }) => takes));
     const certain = open.filter(({ real }) => !taken.has(real));
-    if (certain.length === 0) return files.filter((file) => !values.has(realPath(file)));
+    if (certain.length === 0)
+      return [...new Set([...mistyped, ...files])].filter((file) => !values.has(realPath(file)));
     for (const path of certain.flatMap(({ takes }) => takes)) values.add(path);
     open = open.filter(({ real }) => taken.has(real) && !values.has(real));
   }

@@ -31,7 +31,7 @@ export class PlanView {
   lines(out: Output, stepsMax = Number.POSITIVE_INFINITY): readonly string[] {
     const { steps } = this.plan;
     const hidden = steps.length - stepsMax;
-    const more = hidden > 0 ? [out.aimed(`  … and ${formatCount(hidden)} more; \`quorate diff\` lists all`)] : [];
+    const more = hidden > 0 ? [`  … and ${formatCount(hidden)} more; --dry-run lists all before they are written`] : [];
     return [...steps.slice(0, stepsMax).flatMap((step) => this.#stepLines(out, step)), ...more];
   }
 

@@ -25,9 +25,13 @@ interface Row {
   readonly newAt: number;
 }
 
+interface Anchor extends Pick<Row, 'oldAt' | 'newAt'> {
+  readonly previous: Anchor | undefined;
+}
+
 const contextLines = 2;
-/** The search takes quadratic time. If more lines than this have moved, the whole text is shown as replaced. */
-const movedLinesMax = 400;
+/** The search takes quadratic time. If more lines than this have moved, the texts are first aligned at their unique lines. */
+const movedLinesMax = 60;
 
 export function differs({ before, after }: FieldChange): boolean {
   if (typeof before !== 'object' || typeof after !== 'object') return before !== after;
@@ -92,7 +96,7 @@ function rowsOf(was: readonly string[], is: readonly string[]): readonly Row[] {
   let oldAt = 0;
   let newAt = 0;
   // The final undefined matches the end of both texts.
-  for (const kept of [...commonLines(was, is), undefined]) {
+  for (const kept of [...(commonLines(was, is) ?? alignedLines(was, is)), undefined]) {
     for (; was[oldAt] !== kept; oldAt += 1) rows.push({ mark: '-', line: was[oldAt] ?? '', oldAt, newAt });
     for (; is[newAt] !== kept; newAt += 1) rows.push({ mark: '+', line: is[newAt] ?? '', oldAt, newAt });
     if (kept !== undefined) rows.push({ mark: ' ', line: kept, oldAt, newAt });
@@ -103,14 +107,45 @@ function rowsOf(was: readonly string[], is: readonly string[]): readonly Row[] {
 }
 
 /** Lines that only one text has are left out of the search, so that a change of all line ends is quick. */
-function commonLines(was: readonly string[], is: readonly string[]): readonly string[] {
+function commonLines(was: readonly string[], is: readonly string[]): readonly string[] | undefined {
   const [inOld, inNew] = [new Set(was), new Set(is)];
   const parts = diffArrays(
     was.filter((line) => inNew.has(line)),
     is.filter((line) => inOld.has(line)),
     { maxEditLength: movedLinesMax },
   );
-  return parts?.flatMap(({ added, removed, value }) => (added || removed ? [] : value)) ?? [];
+  return parts?.flatMap(({ added, removed, value }) => (added || removed ? [] : value));
+}
+
+/** Keeps the longest series of unique lines that both texts have in the same order, and searches only between those. */
+function alignedLines(was: readonly string[], is: readonly string[]): readonly string[] {
+  const inNew = uniquePlaces(is);
+  // The last anchor of the best series of each length.
+  const ends: Anchor[] = [];
+  for (const [line, oldAt] of uniquePlaces(was)) {
+    const newAt = inNew.get(line) ?? -1;
+    if (oldAt < 0 || newAt < 0) continue;
+    const length = ends.findLastIndex((end) => end.newAt < newAt) + 1;
+    ends[length] = { oldAt, newAt, previous: ends[length - 1] };
+  }
+  const parts: (readonly string[])[] = [];
+  for (
+    let anchor: Anchor | undefined = { oldAt: was.length, newAt: is.length, previous: ends.at(-1) };
+    anchor;
+    anchor = anchor.previous
+  ) {
+    const { oldAt = -1, newAt = -1 } = anchor.previous ?? {};
+    const between = commonLines(was.slice(oldAt + 1, anchor.oldAt), is.slice(newAt + 1, anchor.newAt));
+    parts.push(was.slice(anchor.oldAt, anchor.oldAt + 1), between ?? []);
+  }
+  return parts.reverse().flat();
+}
+
+/** The index of each line; -1 for one that occurs several times. */
+function uniquePlaces(lines: readonly string[]): ReadonlyMap<string, number> {
+  const places = new Map<string, number>();
+  for (const [at, line] of lines.entries()) places.set(line, places.has(line) ? -1 : at);
+  return places;
 }
 
 function hunksOf(rows: readonly Row[]): readonly (readonly Row[])[] {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'ava';
 import { applyPatch } from 'diff';
 import * as fc from 'fast-check';
+import { restoredEntities } from '../../../console/presentation/restored-entities.js';
 import { clean } from '../../../console/presentation/text.js';
 import { isTextChange, lineDiff, splitAtTexts } from '../../../messaging/rules/model/line-diff.js';
 import { visibleLine } from '../../../messaging/util/escapes.js';
@@ -61,4 +62,25 @@ test('a text is found within a new map, a longer list, and a value of another ty
     changes.filter((each) => !isTextChange(each)),
     [{ field: 'data.port', before: 1, after: undefined }],
   );
+});
+
+test('a large block that has moved does not mark the whole text as changed', async (t) => {
+  const blocks = Array.from({ length: 1_500 }, (_, at) => `server ${at} {\n}\n`);
+  const after = [...blocks.slice(250), ...blocks.slice(0, 250)].join('');
+  t.regex(lineDiff({ field: 'conf', before: blocks.join(''), after }).summary, /^\+50[01] -50[01] lines$/);
+  const shuffled = fc.shuffledSubarray(blocks.slice(0, 150)).map((some) => some.join(''));
+  await fc.assert(
+    fc.property(shuffled, shuffled, (was, is) => applyPatch(was, diffOf(was, is).join('\n')) === is),
+    drawn(30),
+  );
+});
+
+test('a restore says that its list is cut', (t) => {
+  const entities = Array.from({ length: 100 }, (_, at) => ({
+    type: 'updated' as const,
+    kind: 'config',
+    name: `c${at}`,
+  }));
+  t.regex(restoredEntities({ entities }).at(-1)?.text ?? '', /only 100/);
+  t.is(restoredEntities({ entities: entities.slice(1) }).length, 99);
 });

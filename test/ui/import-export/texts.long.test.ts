@@ -65,3 +65,9 @@ test('an edit that is not stored stays in a private file, which the printed comm
     t.regex((await quorate('model get config web')).said, new RegExp(`first work${at}`));
   }
 });
+
+test('the file stays for an editor that returns at once', async (t) => {
+  const { code, said } = await (await fleet(t)).quorate('model edit config web', { VISUAL: 'true' });
+  t.is(code, 0);
+  t.regex(readFileSync(/apply -f (\S+\.yaml)/.exec(said)?.[1] ?? '', 'utf8'), /first old/);
+});

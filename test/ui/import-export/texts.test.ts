@@ -20,7 +20,12 @@ import { toJson, toYaml } from '../../../console/model-files/formats/serialize.j
 import { readSource, streamSource } from '../../../console/model-files/import/read-source.js';
 import { parseYaml } from '../../../console/model-files/yaml/typed-yaml.js';
 import { fieldChanges, inDetail } from '../../../console/presentation/field-changes.js';
-import { withErrorNote, withoutErrorNote } from '../../../console/presentation/kept-edit.js';
+import {
+  editFileName,
+  keptEditText,
+  withErrorNote,
+  withoutErrorNote,
+} from '../../../console/presentation/kept-edit.js';
 import { harmlessLines } from '../../../console/presentation/text.js';
 import { readContexts, storeContext } from '../../../console/session/contexts.js';
 import { decodeText } from '../../../messaging/files/text-file.js';
@@ -156,4 +161,13 @@ test('only a YAML export of an earlier release is suspected of having altered a 
     await t.throwsAsync(readSource(file, 'export', undefined), { message });
     t.throws(() => streamSource(linesOfText(file), 'export'), { message });
   }
+});
+
+test('an emptied editor keeps the earlier edit, and a new entity is never submitted with apply', async (t) => {
+  const file = new EditFile(editFileName('config', undefined), 'template');
+  t.teardown(() => file.discard());
+  t.is(await file.edit('earlier work', { EDITOR: ': >' }), '');
+  t.is(readFileSync(file.path, 'utf8'), 'earlier work');
+  t.regex(keptEditText(file.path), /model create -f/);
+  t.regex(keptEditText(editFileName('config', 'new')), /apply -f/);
 });

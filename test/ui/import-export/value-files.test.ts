@@ -82,3 +82,9 @@ test('a field excludes render, and names its type if the rule has types', (t) =>
   t.regex(problemOf({ file: '/a', field: 'conf', render: 'cat' }), /combined with render/);
   t.regex(problemOf({ files: { '/a': null }, field: 'conf' }), /combined with files/);
 });
+
+test('a mistyped path is reported, and not the file that it meant', async (t) => {
+  await t.throwsAsync(read(fleetWith({ 'a.yml': 'a: 1', 'web.yaml': config('!file aa.yml') })), {
+    message: /aa\.yml cannot be read/,
+  });
+});

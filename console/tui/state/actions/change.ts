@@ -12,7 +12,7 @@ import { mergeEdit } from '../../../model-files/apply/merge-edit.js';
 import { entityYaml, parseEdited, patchOf } from '../../../model-files/formats/entity-document.js';
 import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
-import { editedTextName, withErrorNote, withoutErrorNote } from '../../../presentation/kept-edit.js';
+import { editedTextName, editFileName, withErrorNote, withoutErrorNote } from '../../../presentation/kept-edit.js';
 import type { EntityWrite } from '../../../rollout/check-write.js';
 import { keysIn } from '../../key-bindings.js';
 import { clusterText } from '../data/contexts.js';
@@ -89,7 +89,7 @@ function begin(state: State, what: Pick<ChangeOverlay, 'aim' | 'entityKind' | 'b
 }
 
 function editorFor({ number, entityKind, base, text }: ChangeOverlay): Effect {
-  return { type: 'edit', number, fileName: `${entityKind}-${base?.id ?? 'new'}.yaml`, text };
+  return { type: 'edit', number, fileName: editFileName(entityKind, base?.id), text };
 }
 
 /** Opens the editor again with the last text. */
@@ -104,7 +104,8 @@ export function takeEdited(state: State, { number, outcome, keptIn }: MessageOf<
   if (dialog === null || dialog.number !== number || dialog.phase.step !== 'editing') return [state, []];
   if (!outcome.ok) return invalid(state, { ...dialog, keptIn, isNewText: false }, outcome.error);
   const text = withoutErrorNote(outcome.value);
-  const isNewText = text !== dialog.text && text.trim() !== '';
+  if (text.trim() === '') return invalid(state, { ...dialog, keptIn, isNewText: false }, emptied);
+  const isNewText = text !== dialog.text;
   return judge(state, { ...dialog, text, isNewText, keptIn, input: emptyInput, top: 0 });
 }
 
@@ -153,6 +154,8 @@ export function takeChecked(state: State, { number, outcome }: MessageOf<'write-
 
 /** Errors that another attempt with the same text would only repeat. */
 const mistakeCodes: readonly string[] = ['invalid-entity', 'already-exists', 'name-taken', 'reference-missing'];
+
+const emptied: WireError = { code: 'invalid-config', message: `${editedTextName} is empty`, remedy: '' };
 
 function nameless(kind: string): WireError {
   return { code: 'invalid-config', message: `a new ${kind} needs a name`, remedy: 'Write it after `name:`.' };
