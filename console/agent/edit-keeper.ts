@@ -1,8 +1,10 @@
 /** Replaces the files of a rule, and first copies any contents that the agent has not written itself. */
 import { promises } from 'node:fs';
 import { dirname, join } from 'node:path';
+import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes.js';
 import { replaceFile } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
+import { copyAttributes } from './attributes.js';
 import type { RuleContext } from './commands.js';
 import { differingPaths, type FileSet, readSet, writeVersion } from './file-version.js';
 import { lostPath, withContents } from './record.js';
@@ -39,9 +41,17 @@ export class EditKeeper {
         await this.#keep(join(this.folder, time, path), bytes);
     }
     this.expected = [present, files];
-    for (const path of paths) await writeVersion(path, complete[path] ?? null);
+    for (const path of paths) await writeVersion(path, complete[path] ?? null, this.#inherit);
     this.expected = [files];
   }
+
+  readonly #inherit = (from: string, descriptor: number): void => {
+    const { shell, log, name } = this.#context;
+    // An agent with a shell of its own starts no real programs.
+    const problem = shell === undefined ? copyAttributes(from, descriptor) : undefined;
+    const code = 'router.file.attributes' satisfies RouterLogCodeName;
+    if (problem !== undefined) log('warn', `${from} may have lost its ACL: ${problem}`, { code, type: name });
+  };
 
   async #keep(copy: string, bytes: Buffer): Promise<void> {
     makeDirectory(dirname(copy), 0o700);

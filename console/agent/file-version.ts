@@ -1,10 +1,20 @@
 /** Reads and writes the file that the agent manages, with its mode and owner. */
 import assert from 'node:assert';
 import { createHash } from 'node:crypto';
-import { chmodSync, lstatSync, promises, readlinkSync, realpathSync, statSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  lstatSync,
+  promises,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  statSync,
+} from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { replaceFile, syncFolder } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import { outputBytesMax } from './shell.js';
 
 /** An id of -1 stands for the agent's own. Where a version can be null, null means that the file does not exist. */
@@ -37,8 +47,15 @@ async function readVersion(path: string): Promise<FileVersion | null> {
   return { sha256: sha256Of(bytes), bytes, mode: found.mode & 0o777, uid: found.uid, gid: found.gid };
 }
 
-/** Replaces or removes the file atomically. If the path is a symbolic link, the link stays, and its target changes. */
-export async function writeVersion(path: string, version: FileVersion | null): Promise<void> {
+/**
+ * Replaces or removes the file atomically. If the path is a symbolic link, the link stays, and its target changes.
+ * @param inherit gets the file that is replaced, and the descriptor of the new one
+ */
+export async function writeVersion(
+  path: string,
+  version: FileVersion | null,
+  inherit?: (from: string, descriptor: number) => void,
+): Promise<void> {
   const target = targetOf(path);
   if (version === null) {
     await promises.rm(target, { force: true });
@@ -48,7 +65,36 @@ export async function writeVersion(path: string, version: FileVersion | null): P
   for (const created of makeDirectory(dirname(target))) chmodSync(created, folderMode);
   const { bytes, mode, uid, gid } = version;
   assert(bytes !== undefined);
-  await replaceFile(target, [bytes], { mode, owner: permittedOwner(uid, gid) });
+  const owner = permittedOwner(uid, gid);
+  const prepare = existsSync(target) ? inherit?.bind(null, target) : undefined;
+  try {
+    await replaceFile(target, [bytes], { mode, owner, prepare });
+  } catch (error) {
+    if (!isMountPoint(target)) throw error;
+    await overwrite(target, bytes, { mode, ...owner });
+  }
+}
+
+function isMountPoint(path: string): boolean {
+  const escaped = path.replaceAll(/[ \t\n\\]/g, (each) => `\\${each.charCodeAt(0).toString(8).padStart(3, '0')}`);
+  const mounts = tryOr(() => readFileSync('/proc/self/mountinfo', 'utf8'), '');
+  return mounts.split('\n').some((line) => line.split(' ')[4] === escaped);
+}
+
+/** A mount point cannot be replaced. If this write is interrupted, the agent repairs the file from its saved copy. */
+async function overwrite(path: string, bytes: Buffer, { mode, uid, gid }: Omit<FileVersion, 'sha256'>): Promise<void> {
+  const file = await promises.open(path, 'r+');
+  try {
+    const held = await file.stat();
+    if (![-1, held.uid].includes(uid) || ![-1, held.gid].includes(gid)) await file.chown(uid, gid);
+    if ((held.mode & 0o777) !== mode) await file.chmod(mode);
+    // Truncating last keeps the blocks, which the earlier text needs again if the disk is full.
+    await file.writeFile(bytes);
+    await file.truncate(bytes.length);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
 }
 
 /** Follows symbolic links, even to a file that does not exist yet. */

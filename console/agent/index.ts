@@ -7,6 +7,8 @@
 import { resolve } from 'node:path';
 import type { RenderingHandler } from '../../messaging/clients/router/config/config-handler.js';
 import type { RouterClient } from '../../messaging/clients/router/index.js';
+import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes.js';
+import { attributesWarning } from './attributes.js';
 import type { RuleContext } from './commands.js';
 import { ManagedFiles } from './managed-files.js';
 import type { ApplyRules } from './rule.js';
@@ -29,6 +31,9 @@ export class Agent {
 
   /** @throws QuorateError `invalid-config` if a rule cannot work on this machine. */
   constructor(rules: ApplyRules, { dataDirectory, ...shared }: AgentOptions) {
+    const warning = shared.shell === undefined ? attributesWarning() : undefined;
+    if (warning !== undefined)
+      shared.log('warn', warning, { code: 'router.file.attributes' satisfies RouterLogCodeName });
     this.#managed = Object.entries(rules).map(
       ([name, rule]) => new ManagedFiles(rule, { ...shared, name, folder: resolve(dataDirectory, 'agent', name) }),
     );

@@ -56,6 +56,8 @@ export class ManagedFiles {
   #isInDoubt = false;
   /** Set while new files stay in place although their reload has failed, because the previous ones do not work either. */
   #deadProgram: Error | undefined;
+  /** The set that the program has, from the start of a change until its first reload. */
+  #untouched: Pick<RuleRecord, 'loaded'> | undefined;
   #lastDrift: { readonly stamp: string; readonly paths: readonly string[] } | undefined;
 
   /** @throws QuorateError `invalid-config` */
@@ -77,6 +79,7 @@ export class ManagedFiles {
     return this.#inTurn(async () => {
       call.signal.throwIfAborted();
       if (this.#deadProgram !== undefined && call.reason === 'revert') throw this.#deadProgram;
+      this.#untouched = this.#record.isReloadDue || call.reason === 'revert' ? undefined : this.#record;
       if (data === undefined) return this.#release(call);
       const { sets } = this.#record;
       const saved = call.passed.includes(call.key) ? (sets[call.key] ?? sets[legacyKeyOf(data)]) : undefined;
@@ -313,13 +316,26 @@ export class ManagedFiles {
   async #load(key: string, verb: string, signal: AbortSignal | undefined): Promise<void> {
     const set = this.#record.sets[key];
     this.#deadProgram = undefined;
-    await this.#keeper.write(this.#filesOf(set));
+    await this.#keeper.write(this.#filesOf(set)).catch(async (error: unknown) => {
+      await this.#undoWrite();
+      throw error;
+    });
+    this.#untouched = undefined;
     if (this.#record.isReloadDue) {
       this.#isInDoubt = false;
       await this.#commands.reload({ signal, revision: set?.revision ?? '' });
       this.#context.log('info', `${verb} ${this.#names()} and reloaded`, { type: this.#context.name });
     }
     await this.#saveIfPossible({ ...this.#record, loaded: key, isReloadDue: false });
+  }
+
+  /** The program has seen nothing of a write that has failed, so it needs no reload once its files are back. */
+  async #undoWrite(): Promise<void> {
+    if (this.#untouched === undefined) return;
+    const { loaded } = this.#untouched;
+    const set = this.#record.sets[loaded ?? noConfig.key];
+    if (set !== undefined && (await succeeds(this.#keeper.write(this.#filesOf(set)))))
+      await this.#saveIfPossible({ ...this.#record, loaded, isReloadDue: false });
   }
 
   /** A file that the rule has gained since the set was saved has its original version. One that it has lost is left alone. */

@@ -15,6 +15,7 @@ import { formatPosition } from '../../messaging/wire/position.js';
 import { commandLineOf } from '../local/command-line.js';
 import { clean } from '../presentation/text.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
+import { attributesWarning } from './attributes.js';
 import { previewRule, type RulePreview } from './dry-run.js';
 import type { ApplyRules } from './rule.js';
 
@@ -39,6 +40,8 @@ export async function dryRun(
   if (rules === undefined)
     throw usageError('--dry-run needs the rules of an agent', 'Give --config with a file that has `router.apply`.');
   const { out, env, signal } = context;
+  const warning = attributesWarning();
+  if (warning !== undefined) out.warn(warning);
   const folder = mkdtempSync(join(tmpdir(), 'quorate-dry-run-'));
   const previews: RulePreview[] = [];
   try {

@@ -8,7 +8,7 @@ import { type CommandContext, usageError } from '../terminal/context.js';
 import { done } from '../terminal/output.js';
 import { stepWords } from './host-steps.js';
 import { archiveFolder } from './layout.js';
-import { type PackageFile, readPackageFile } from './package-file.js';
+import { neededMebibytes, type PackageFile, readPackageFile } from './package-file.js';
 import { lackFinding } from './programs.js';
 import type { HostFacts } from './remote-host.js';
 import { type Login, runSsh, type SshOptions, withTimeToDiagnose } from './ssh.js';
@@ -147,7 +147,7 @@ export async function putArchive(
 ): Promise<void> {
   const putting = runSsh(
     login,
-    stepWords('put_archive', options, [sha256, archiveFolder]),
+    stepWords('put_archive', options, [sha256, archiveFolder, String(neededMebibytes({ bytes }))]),
     bytes,
     withTimeToDiagnose(options),
   );

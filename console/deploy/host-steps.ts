@@ -19,7 +19,7 @@ export function stepWords(
   { timeoutMs }: Pick<SshOptions, 'timeoutMs'>,
   args: readonly string[],
 ): readonly string[] {
-  const script = readTextFile(join(packageRoot, 'deploy', 'ssh', 'host.sh'));
+  const script = readTextFile(join(packageRoot, 'dist', 'packed', 'host.sh'));
   const command = `script=${remoteWord(script)}; eval "$script"`;
   return ['sh', '-c', command, 'quorate-deploy', step, String(Math.ceil(timeoutMs / 1_000)), ...args];
 }

@@ -58,3 +58,12 @@ export function readPackageFile(path: string): PackageFile {
     sha256: createHash('sha256').update(bytes).digest('hex'),
   };
 }
+
+/** Room for partly filled blocks, and for the writes of a controller on the same disk. */
+const spareMebibytes = 24;
+
+/** The disk space that a host needs to receive and unpack the file. gzip ends with the unpacked size. */
+export function neededMebibytes({ bytes }: Pick<PackageFile, 'bytes'>): number {
+  const unpackedBytes = Buffer.from(bytes.subarray(-4)).readUInt32LE();
+  return Math.ceil((bytes.length + unpackedBytes) / 2 ** 20) + spareMebibytes;
+}

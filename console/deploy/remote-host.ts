@@ -12,6 +12,7 @@ import { recordSchema } from './host-checks.js';
 import { answerIn, type Observation, observeFrom, stepWords } from './host-steps.js';
 import { savedFolder } from './layout.js';
 import type { PackageFile } from './package-file.js';
+import { neededMebibytes } from './package-file.js';
 import { downtimeAdvice } from './quorum-check.js';
 import {
   changedHostKey,
@@ -70,17 +71,22 @@ const heartbeatMs = 5_000;
 const refusedExitCode = 3;
 const lockedExitCode = 75;
 
+interface HostOptions extends SshOptions {
+  /** Receives a sentence for each folder in which a step has kept the operator's files. */
+  readonly onKept?: (sentence: string) => void;
+}
+
 export class RemoteHost {
   readonly planned: PlannedHost;
   readonly facts: HostFacts;
   /** Whether the host may differ from its last state that worked. */
   mayBeChanged: boolean;
   readonly #login: Login;
-  readonly #options: SshOptions;
+  readonly #options: HostOptions;
   readonly #session: SshSession;
   #isLocked = true;
 
-  private constructor(host: PlannedHost & Login, facts: HostFacts, session: SshSession, options: SshOptions) {
+  private constructor(host: PlannedHost & Login, facts: HostFacts, session: SshSession, options: HostOptions) {
     this.planned = host;
     this.facts = facts;
     this.mayBeChanged = facts.isUnfinished;
@@ -96,7 +102,7 @@ export class RemoteHost {
   }
 
   /** `holder` names this command to others. @throws QuorateError `check-failed` */
-  static async lock(host: PlannedHost & Login, holder: string, options: SshOptions): Promise<RemoteHost> {
+  static async lock(host: PlannedHost & Login, holder: string, options: HostOptions): Promise<RemoteHost> {
     const session = startSsh(host, stepWords('hold', options, [holder]), options);
     const answered = () => session.input.destroyed || answerIn(session.stdout(), factsSchema);
     const facts = await pollUntil(answered, { timeoutMs: options.timeoutMs, everyMs: 20 });
@@ -132,7 +138,7 @@ export class RemoteHost {
 
   /** Installs the package next to the one in use, and returns the protocol versions that it supports. */
   async stage({ bytes, sha256 }: PackageFile): Promise<z.infer<typeof stagedSchema>['protocol']> {
-    const result = await this.#run('stage', [sha256], bytes);
+    const result = await this.#run('stage', [sha256, String(neededMebibytes({ bytes }))], bytes);
     const staged = answerIn(result.stdout, stagedSchema);
     if (result.failure !== null || staged === undefined) throw failed('the package could not be installed', result);
     return staged.protocol;
@@ -167,7 +173,11 @@ export class RemoteHost {
   async install(bundle: string, staged: PackageFile | null, healthyIncarnation: number | undefined): Promise<void> {
     const result = await this.#run('switch', [String(healthyIncarnation ?? ''), staged?.sha256 ?? ''], bundle);
     this.mayBeChanged ||= result.code !== refusedExitCode;
-    if (result.failure !== null) throw failed('the installation did not succeed', result);
+    // The installation does not know that the step has switched the package before it.
+    const stderr = this.mayBeChanged
+      ? result.stderr.replaceAll(/; nothing was changed|Nothing was changed\. ?/g, '')
+      : result.stderr;
+    if (result.failure !== null) throw failed('the installation did not succeed', { ...result, stderr });
   }
 
   /** Deletes the files of the earlier bundle. The next command deletes them if this fails. */
@@ -177,7 +187,15 @@ export class RemoteHost {
 
   async #run(step: string, args: readonly string[], input: Uint8Array | string): Promise<SshResult> {
     if (!this.#isLocked) throw failed('the session that locks the host was lost', await this.#session.ended);
-    return runSsh(this.#login, stepWords(step, this.#options, args), input, withTimeToDiagnose(this.#options));
+    const result = await runSsh(
+      this.#login,
+      stepWords(step, this.#options, args),
+      input,
+      withTimeToDiagnose(this.#options),
+    );
+    for (const [kept] of result.stdout.matchAll(/(?<=^Kept in ).*/gm))
+      this.#options.onKept?.(`${this.id} on ${this.planned.address} has kept in ${kept}`);
+    return result;
   }
 }
 

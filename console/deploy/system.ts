@@ -75,7 +75,7 @@ export function unitState(unit: string): UnitState {
 
 /** The settings that the controller's unit gives as variables. Upgrades read them with the same script. */
 export function controllerEnvironment(): NodeJS.ProcessEnv {
-  const script = join(packageRoot, 'deploy', 'ssh', 'host.sh');
+  const script = join(packageRoot, 'dist', 'packed', 'host.sh');
   const output = run('sh', script, 'with_unit_settings', '0', process.execPath, 'env', '-0');
   return Object.fromEntries(
     output

@@ -18,6 +18,7 @@ import { historyKinds } from '../../messaging/wire/history-kinds.js';
 import { supportedVersions } from '../../messaging/wire/protocol.js';
 import type { QuorateEvent } from '../../messaging/wire/schemas/events.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
+import { type Destination, destinationOf, writeBinary } from '../local/destination.js';
 import { allRouters, pageLimit } from '../model-files/cluster/read-routers.js';
 import { clockStamp, formatBytes, plural } from '../presentation/format.js';
 import { readCluster } from '../session/cluster-view.js';
@@ -38,7 +39,10 @@ export interface BundleOptions extends ClientSettings {
 }
 
 export async function writeSupportBundle(context: CommandContext, given: BundleOptions): Promise<void> {
-  const { out } = context;
+  const name = given.output ?? `quorate-support-${given.cluster}-${clockStamp(Date.now())}.tar.gz`;
+  const path = name === '-' ? name : resolve(name);
+  const destination = await writing(path, () => destinationOf(name));
+  const out = context.out.beside(destination);
   const bundle = new Bundle();
   bundle.addJson('about.json', about(given));
   bundle.addJson('configuration.json', configurationOf(context, given));
@@ -48,8 +52,7 @@ export async function writeSupportBundle(context: CommandContext, given: BundleO
   } catch (error) {
     bundle.miss('nats', error);
   }
-  const path = resolve(given.output ?? `quorate-support-${given.cluster}-${clockStamp(Date.now())}.tar.gz`);
-  const written = await bundle.write(path);
+  const written = await writing(path, () => bundle.write(path, destination));
 
   for (const { name, error } of written.missing) out.warn(`${name}: ${error.message}`);
   out.result(
@@ -57,6 +60,17 @@ export async function writeSupportBundle(context: CommandContext, given: BundleO
     () => `${path}  ${out.style('dim', `${plural(written.files.length, 'file')}, ${formatBytes(written.sizeBytes)}`)}`,
   );
   out.note('Check it before you send it: it contains names of entities and routers.');
+}
+
+async function writing<Result>(path: string, work: () => Result | Promise<Result>): Promise<Result> {
+  try {
+    return await work();
+  } catch (error) {
+    throw new QuorateError('usage', `${path} cannot be written: ${error instanceof Error ? error.message : error}`, {
+      remedy: 'Name another file with --output.',
+      cause: error,
+    });
+  }
 }
 
 class Bundle {
@@ -81,17 +95,11 @@ class Bundle {
     this.#missing.push({ name, error: { code, message } });
   }
 
-  async write(path: string) {
+  async write(path: string, destination: Destination) {
     if (this.#missing.length > 0) this.addJson('missing.json', this.#missing);
     const packed = await promisify(gzip)(tarOf(this.#files, Date.now()));
-    try {
-      await writeFile(path, packed, { flag: 'wx', mode: 0o600 });
-    } catch (error) {
-      throw new QuorateError('usage', `${path} cannot be written: ${error instanceof Error ? error.message : error}`, {
-        remedy: 'Name another file with --output.',
-        cause: error,
-      });
-    }
+    if (destination.type === 'file') await writeFile(destination.path, packed, { flag: 'wx', mode: 0o600 });
+    else await writeBinary(destination, () => [packed]);
     const files = this.#files.map(({ name, content }) => ({ name, sizeBytes: content.length }));
     return { path, sizeBytes: packed.length, files, missing: this.#missing };
   }

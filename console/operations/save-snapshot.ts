@@ -1,11 +1,9 @@
 /** Downloads a snapshot from a controller, and verifies it locally. */
 
 import { createHash } from 'node:crypto';
-import { lstatSync, rmSync, statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { join } from 'node:path';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { renameDurably } from '../../messaging/files/atomic-file.js';
 import { saveFromDisk } from '../../messaging/rules/health/copies.js';
 import { membersOf } from '../../messaging/rules/health/members.js';
 import { shellOption } from '../../messaging/util/shell-word.js';
@@ -19,9 +17,10 @@ import { formatBytes } from '../presentation/format.js';
 import { factsOf } from '../session/cluster-view.js';
 import { isReadOnly } from '../session/read-only.js';
 import { type ClientSettings, withSession } from '../session/session.js';
-import { type CommandContext, inTarget, usageError } from '../terminal/context.js';
+import { type CommandContext, inTarget } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
 import { ProgressLine } from '../terminal/progress.js';
+import { withSnapshotTarget } from './snapshot-target.js';
 import { wholeFileMaxMs } from './snapshots.js';
 
 export interface SaveOptions extends ClientSettings {
@@ -31,31 +30,22 @@ export interface SaveOptions extends ClientSettings {
   readonly name?: string;
 }
 
-export async function saveSnapshot(context: CommandContext, given: SaveOptions): Promise<void> {
-  const { out } = context;
-  const path = resolve(given.file);
-  refuseTarget(given.file, path, given.force);
-  const unfinished = `${path}.${process.pid}.unfinished`;
-  // Create the file first, so that the controller does no work if the path is not writable.
-  const file = await open(unfinished, 'wx', 0o600).catch((error: unknown) => {
-    throw toQuorateError(Object.assign(error as Error, { path }));
+export function saveSnapshot(context: CommandContext, given: SaveOptions): Promise<void> {
+  return withSnapshotTarget(given, async ({ destination, path, workFolder, deliver }) => {
+    const out = context.out.beside(destination);
+    const unfinished = join(workFolder, 'snapshot');
+    const file = await open(unfinished, 'wx', 0o600);
+    try {
+      const { node, sizeBytes, sha256, position } = await fetchInto(file, { ...context, out }, given);
+      await file.sync();
+      await verify(context, unfinished);
+      await deliver(unfinished);
+      const saved = { node, path, sizeBytes, sha256, position };
+      out.result(saved, () => savedLines(out, saved, `${node}${inTarget(context)}`));
+    } finally {
+      await file.close();
+    }
   });
-  // Also delete the file on exit, because a signal may end the process while it waits for the controller, and
-  // `finally` then never runs.
-  const discard = (): void => rmSync(unfinished, { force: true });
-  process.once('exit', discard);
-  try {
-    const { node, sizeBytes, sha256, position } = await fetchInto(file, context, given);
-    await file.sync();
-    await verify(context, unfinished);
-    renameDurably(unfinished, path);
-    const saved = { node, path, sizeBytes, sha256, position };
-    out.result(saved, () => savedLines(out, saved, `${node}${inTarget(context)}`));
-  } finally {
-    await file.close();
-    process.off('exit', discard);
-    discard();
-  }
 }
 
 export function savedLines(
@@ -73,18 +63,6 @@ export function savedLines(
     `${out.style('good', '✔')} ${path} is saved and verified  ${out.style('dim', about)}`,
     `  ${out.style('dim', `sha256 ${sha256}`)}`,
   ];
-}
-
-export function refuseTarget(given: string, path: string, force: boolean): void {
-  if (given === '-') throw usageError('a snapshot cannot be written to stdout', 'It is verified on disk: give a file.');
-  if (statSync(path, { throwIfNoEntry: false })?.isFile() === false || given.endsWith('/'))
-    throw new QuorateError('invalid-path', `${path} is not a file`, {
-      remedy: 'Give the name of a file, such as backup.snapshot.',
-    });
-  if (!force && lstatSync(path, { throwIfNoEntry: false }) !== undefined)
-    throw new QuorateError('already-exists', `${path} exists already`, {
-      remedy: 'Choose another name, or replace the file with --force.',
-    });
 }
 
 /** A controller with an older protocol version would ignore the name, and send a new snapshot. */

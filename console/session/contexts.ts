@@ -12,6 +12,7 @@ import { readTextFile } from '../../messaging/files/text-file.js';
 import { firstProblem, plainWords } from '../../messaging/util/schema-problem.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import { fileBehind } from '../local/destination.js';
 import { withFileLock } from '../local/file-lock.js';
 import { userFolder } from '../local/user-folders.js';
 import { toYaml } from '../model-files/formats/serialize.js';
@@ -133,7 +134,7 @@ export function changeContexts<Changed extends Contexts>(
   makeDirectory(dirname(path));
   return withFileLock(path, () => {
     const changed = change(readContexts(path));
-    replaceFileSync(path, toYaml(withUnknownKeys(changed, path)), { isShared: true });
+    replaceFileSync(fileBehind(path), toYaml(withUnknownKeys(changed, path)), { isShared: true });
     return changed;
   });
 }

@@ -5,6 +5,7 @@
 import { stripVTControlCharacters, styleText } from 'node:util';
 import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
 import { type QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import type { Destination } from '../local/destination.js';
 import { toJson, toYaml } from '../model-files/formats/serialize.js';
 import { type Aim, aimedText, shellLines } from '../presentation/aimed-commands.js';
 import type { Emphasis } from '../presentation/operation.js';
@@ -75,6 +76,18 @@ export class Output {
     this.json = this.format === 'json' || this.format === 'yaml';
     this.quiet = options.quiet;
     this.#noColor = options.noColor;
+  }
+
+  /** The output for the summary of a written file. Beside data that goes through a descriptor, that is standard error. */
+  beside({ type }: Pick<Destination, 'type'>): Output {
+    if (type !== 'descriptor') return this;
+    const options = {
+      format: this.format === 'text' ? undefined : this.format,
+      json: false,
+      quiet: this.quiet,
+      noColor: this.#noColor,
+    };
+    return Object.assign(new Output({ ...this.io, stdout: this.io.stderr }, options), { aim: this.aim });
   }
 
   /** Width of the terminal; null if stdout is not a terminal, so that nothing is cut. */

@@ -7,6 +7,7 @@ import { replaceFile } from '../../messaging/files/atomic-file.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import { fileBehind } from '../local/destination.js';
 import { userFolder } from '../local/user-folders.js';
 import { invisibleCause, parseYaml, yamlError } from '../model-files/yaml/typed-yaml.js';
 import { YamlProblem } from '../model-files/yaml/yaml-checks.js';
@@ -59,8 +60,8 @@ export function readHistory(path: string): readonly string[] {
     .slice(-historyMax);
 }
 
-export function writeHistory(path: string, history: readonly string[]): Promise<void> {
-  return replaceFile(path, `${history.join('\n')}\n`, { isShared: true });
+export async function writeHistory(path: string, history: readonly string[]): Promise<void> {
+  return replaceFile(fileBehind(path), `${history.join('\n')}\n`, { isShared: true });
 }
 
 /** Writes a new file in the folder where the console was started. Existing files are never overwritten. */

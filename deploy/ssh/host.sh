@@ -2,7 +2,9 @@
 # ssh, and run it as root. It is a shell script because it must work with any installed version, even a broken one.
 # The power may fail at any line, so everything is flushed to disk before a later line or step depends on it.
 #   STEP TIMEOUT_SECONDS [ARGUMENT...]
-# The variable `script` holds this text.
+# The variable `script` holds this text. The build puts each program of this folder in the place of its quoted @NAME, so
+# that the script which is sent, and which is saved as `go-back`, is one file.
+# shellcheck shell=sh
 set -eu
 umask 022
 cd /
@@ -19,7 +21,9 @@ main=dist/packed/quorate.js
 checksums=.sha256sums
 # Where the folder of an archive has its own Node.
 runtime=runtime/node
-# Marks a package that an open upgrade has installed. npm removes the mark when it replaces the package.
+# The checksums of all files of an archive. Release 0.9.0 has none.
+listed=archive.sha256
+# Releases up to 0.9.0 mark a package that an open upgrade has installed.
 switched=.switched
 
 # Exit code 3 tells the command that the services and their files are unchanged.
@@ -42,6 +46,7 @@ left() {
   echo $(($1 > 1 ? $1 : 1))
 }
 
+# shellcheck disable=SC2120 # It sets its own arguments.
 locate() {
   [ -f $drop_in ] && [ -f /etc/quorate/installed.json ] || refuse 'no bundle is installed on this host'
   eval "set -- $(sed -n 's/^ExecStart=\(.\)/\1/p' $drop_in)"
@@ -79,6 +84,42 @@ discard() {
   rm -rf "$1.old"
 }
 
+# Removes the package in the folder $1. Of an archive, only the files that match its list are deleted. The others stay in a
+# folder beside it, which is made by a rename, and so needs no room.
+retire() {
+  if ! $is_archive; then
+    if [ "$1" = "$previous" ]; then discard "$1"; else rm -rf "$1"; fi
+    return
+  fi
+  [ -e "$1" ] || return 0
+  own=$package.kept-$(date -u +%Y%m%dT%H%M%SZ)-$$
+  mv -T "$1" "$own"
+  flush
+  what='the whole replaced installation, which has no list of its files'
+  if [ -f "$own/$listed" ]; then
+    what="the files that were added to $package, or changed there"
+    (
+      cd "$own" &&
+        find . -xdev -type f -exec sha256sum {} + | grep -aFxf $listed | cut -c 67- | xargs -r -d '\n' rm -f -- &&
+        rm -f $listed $checksums $switched && find "$own" -xdev -type d -empty -delete
+    ) || :
+  fi
+  [ ! -e "$own" ] || printf '\nKept in %s: %s\n' "$own" "$what"
+}
+
+version_in() {
+  grep -so '"version": *"[^"]*' "$1/package.json" | sed 's/.*"//; 1q'
+}
+
+# Whether the installed package is still that of an open upgrade.
+is_upgraded() {
+  if [ -s "$previous.version" ]; then
+    [ "$(version_in "$package")" != "$(cat "$previous.version")" ]
+  else
+    [ -f "$package/$switched" ] && [ -z "$(find "$package/package.json" -cnewer "$package/$switched")" ]
+  fi
+}
+
 # Copies $1 to $2, which is whole at every moment.
 replace() {
   mkdir -p "$(dirname "$2")"
@@ -96,34 +137,14 @@ await_other_steps() {
 # Prints facts about the host, and then locks it for as long as bytes keep arriving on standard input.
 hold() {
   said=$(need flock timeout head 2>&1) || refuse "$(echo "$said" | sed 1q)"
+  "$node" -e '' 2>/dev/null || refuse "the installation or its Node is missing; install Quorate in $package again"
   # Exit code 75 (EX_TEMPFAIL) tells the command that another command is working on this host.
   refusal_code=75
   exec 9>>/run/quorate-deploy.lock
   flock -w 2 9 || refuse "another upgrade or renewal is running, started by $(cat /run/quorate-deploy.lock)"
   printf '%s\n' "$1" >/run/quorate-deploy.lock
   (await_other_steps)
-  "$node" -e '
-    const fs = require("node:fs");
-    const [folder, saved, npm, nats, pending, isArchive] = process.argv.slice(1);
-    const read = (file) => (fs.existsSync(file) ? fs.readFileSync(file, "utf8") : null);
-    let version = null, strays = [];
-    try {
-      version = JSON.parse(read(folder + "/package.json")).version ?? null;
-      const { entries } = JSON.parse(read(folder + "/archive.json"));
-      const found = [...fs.readdirSync(folder), ...fs.readdirSync(folder + "/bin").map((name) => "bin/" + name)];
-      strays = found.filter((name) => ![...entries, ".sha256sums", ".switched"].includes(name));
-    } catch {}
-    console.log("\nquorate-host", JSON.stringify({
-      installed: JSON.parse(read("/etc/quorate/installed.json")),
-      authority: read("/etc/quorate/ca.pem"),
-      folder,
-      version,
-      hasNpm: npm !== "",
-      archive: isArchive === "true" ? { architecture: process.arch, strays } : undefined,
-      isNatsActive: nats === "active",
-      isUnfinished: fs.existsSync(saved + "/go-back"),
-      isPending: fs.existsSync(pending),
-    }));' "$package" $saved "$(command -v npm)" "$(systemctl is-active quorate-nats)" $pending $is_archive
+  "$node" -e '@facts.cjs' "$package" $saved "$(command -v npm)" "$(systemctl is-active quorate-nats)" $pending $is_archive
   while [ -n "$(timeout 60 head -c 1)" ]; do :; done
 }
 
@@ -139,6 +160,7 @@ try_controller() {
   await_line 'Server is ready' nats.log nats-server
   echo 'cluster: trial' >quorate.yaml
   address=$(sed -n 's/.*client connections on //p' nats.log)
+  # shellcheck disable=SC2046 # Each word is the name of a variable.
   unset $(env | sed -n 's/^\(QUORATE_[A-Z_]*\|NATS_[A-Z_]*\)=.*/\1/p')
   NATS_URL=nats://trial:$password@$address timeout -k 5 "$(left)" "$node" "$program" node --config quorate.yaml \
     --id trial --data-dir data --http 127.0.0.1:0 >node.log 2>&1 &
@@ -179,13 +201,17 @@ unpack_package() {
     --no-update-notifier --loglevel error ./quorate.tgz >&2
 }
 
-# Installs the package from standard input next to the one in use, and prints its versions. $1 is its SHA-256.
+# Installs the package from standard input next to the one in use, and prints its versions. $1 is its SHA-256, and $2
+# the MiB that it needs.
 stage() {
   need sha256sum mktemp sync
   await_other_steps
   rm -rf "$staging"
   mkdir -p "$staging/$1"
   trap 'rm -rf "$staging"' EXIT
+  free=$(df -Pm "$staging" | sed -n '2s/.* \([0-9][0-9]*\)  *[0-9]*% .*/\1/p')
+  [ -z "$free" ] || [ "$free" -ge "${2:-0}" ] ||
+    refuse "$(dirname "$staging") has $free MiB free, but the package needs $2 MiB." 'Free space there, and run the same command again.'
   cd "$staging/$1"
   timeout "$seconds" cat >quorate.tgz
   echo "$1  quorate.tgz" | sha256sum -c --status || refuse 'the package did not arrive completely'
@@ -198,10 +224,10 @@ stage() {
   trap - EXIT
 }
 
-# Puts the archive from standard input into the folder $2 of a host that lacks Quorate. $1 is its SHA-256.
+# Puts the archive from standard input into the folder $2 of a host that lacks Quorate. $1 and $3 are for `stage`.
 put_archive() {
   is_archive=true staging=$(dirname "$2")/.quorate-staged
-  stage "$1"
+  stage "$1" "${3:-0}"
   # The link comes first, because a host with the folder does not get this step again.
   mkdir -p /usr/local/bin
   [ "$(readlink /usr/local/bin/quorate)" = "$2/bin/quorate" ] || ln -sn --backup=numbered "$2/bin/quorate" /usr/local/bin/quorate
@@ -236,13 +262,19 @@ verify_way_back() {
   kept=$previous
   [ -d "$kept" ] || kept=$package
   reinstall='To go back, install the earlier version there: `npm install --global ./quorate-VERSION.tgz`.'
-  ! $is_archive || reinstall="To go back, empty $package, and run \`tar -xzf EARLIER-ARCHIVE --strip-components=1 -C $package\`."
-  if [ -f $pending ] && [ ! -d "$previous" ] && [ -f "$package/$switched" ]; then
+  removal='Delete that folder'
+  if $is_archive; then
+    removal='Move that folder away'
+    reinstall="To go back, run \`mv -T --backup=numbered $package $package.kept && mkdir -m 755 $package && tar -xzf EARLIER-ARCHIVE --strip-components=1 -C $package\` there."
+  fi
+  [ ! -s "$previous.version" ] || reinstall="$reinstall The earlier version is $(cat "$previous.version")."
+  if [ -f $pending ] && [ ! -d "$previous" ] && is_upgraded; then
     refuse "the package in $previous is missing" "The host still has the new version. $reinstall"
   fi
-  # Release 0.5.0 kept its packages without checksums.
-  versions=$(cd "$kept" && { [ ! -f "$previous/$checksums" ] || sha256sum -c --status $checksums; } && versions_here) ||
-    refuse "the package in $kept is damaged" "Delete that folder on the host. $reinstall"
+  # Release 0.5.0 kept its packages without checksums. Only the files that run count, not those of the operator.
+  running='  \./((dist|node_modules|runtime)/|(package\.json|bin/quorate)$)'
+  versions=$(cd "$kept" && { [ ! -f "$previous/$checksums" ] || grep -aE "$running" $checksums | sha256sum -c --status; } && versions_here) ||
+    refuse "the package in $kept is damaged" "$removal on the host. $reinstall"
   user=$(systemctl show --property User --value quorate-controller)
   if runuser -u "$user" -- test ! -r "$kept/$main" 2>/dev/null; then
     refuse "the user $user cannot read the package in $kept" "Run \`chmod -R a+rX $kept\` on the host."
@@ -266,7 +298,7 @@ way_back() {
   verify_way_back "$1"
   systemctl stop quorate-controller
   # Deleting the package first makes room on a full disk.
-  if $1 && [ -d "$previous" ]; then rm -rf "$package"; fi
+  if $1 && [ -d "$previous" ]; then retire "$package"; fi
   (cd "$unpacked" && find . ! -type d) | while read -r file; do replace "$unpacked/$file" "/$file"; done
   if restores_settings; then replace $saved/before.yaml $settings; fi
   flush
@@ -286,7 +318,7 @@ way_back() {
   done
   rm -rf "$staging"
   discard $saved
-  if $1; then rm -f $pending "$previous.tar" "$package/$checksums"; fi
+  if $1; then rm -f $pending "$previous.tar" "$previous.version" "$package/$switched" "$package/$checksums"; fi
   flush
 }
 
@@ -302,7 +334,7 @@ save() {
   mkdir -m 700 $saved.new
   # gzip adds a checksum to the archive.
   tar -czf $saved.new/files.tar --exclude=local.conf etc/quorate/ca.pem etc/quorate/installed.json etc/quorate/nats $units
-  printf 'set -- go_back 600\n%s\n' "$script" >$saved.new/go-back
+  printf 'set -- go_back 600\n%s\n' "${script:?}" >$saved.new/go-back
   : >"$saved.new/incarnation-$1"
   discard $saved
   mv $saved.new $saved
@@ -326,27 +358,7 @@ receive() {
 
 # Runs a command with the settings that systemd would give to the controller as variables. $1 is the path of Node.
 with_unit_settings() {
-  "$1" -e '
-    const fs = require("node:fs"), { spawnSync } = require("node:child_process");
-    const systemctl = (...words) => spawnSync("systemctl", words, { encoding: "utf8" }).stdout ?? "";
-    const show = (name) => systemctl("show", "quorate-controller", "--value", "--property", name);
-    const unescaped = (text) => text.replace(/\\(?:\n|(.))/g, "$1");
-    const unquoted = (text) => /^\x27(.*)\x27$/s.exec(text)?.[1] ?? unescaped(text.replace(/^"(.*)"$/s, "$1"));
-    const words = (name) => (show(name).match(/"(\\.|[^"\\])*"|\S+/g) ?? []).map(unquoted);
-    const assignments = (text) => [...text.matchAll(/^[ \t]*(\w+)[ \t]*=[ \t]*("(?:\\[^]|[^"\\])*"|\x27[^\x27]*\x27|(?:\\[^]|.)*)/gm)]
-      .map(([, name, value]) => [name, unquoted(value.trim())]);
-    const files = (show("EnvironmentFiles").match(/^.+(?= \(ignore_errors)/gm) ?? []).flatMap((each) => fs.globSync(each).sort());
-    const given = new Map([
-      ...assignments(systemctl("show-environment").replace(/=\$\x27/g, "=\x27")),
-      ...words("Environment").map((word) => word.split(/=(.*)/s)),
-      ...files.filter(fs.existsSync).flatMap((file) => assignments(fs.readFileSync(file, "utf8"))),
-    ]);
-    const unset = words("UnsetEnvironment");
-    const settings = [...given].filter(([name, value]) =>
-      /^(QUORATE|NATS)_/.test(name) && !unset.includes(name) && !unset.includes(name + "=" + value));
-    const [, , program, ...rest] = process.argv;
-    const env = { PATH: process.env.PATH, ...Object.fromEntries(settings) };
-    process.exit(spawnSync(program, rest, { env, stdio: "inherit" }).status ?? 1);' "$@"
+  "$1" -e '@unit-settings.cjs' "$@"
 }
 
 # Prints why the package $1 refuses the settings in the file $2, if it does. Every release reads all of its settings
@@ -382,6 +394,7 @@ check() {
 
 keep_package() {
   tar -czf "$previous.new" $units
+  version_in "$package" >"$previous.version"
   (cd "$package" && find . -type f ! -name $checksums -exec sha256sum {} + >$checksums)
   flush
   mv "$previous.new" "$previous.tar"
@@ -401,10 +414,9 @@ switch() {
   trap 'replace $settings $saved/after.yaml; flush' EXIT
   if [ -n "$2" ]; then
     : >$saved/upgrade
-    : >"$next/$switched"
     hold_gates
     # The previous package is that of the last final version, however many upgrades follow it.
-    if [ -d "$previous" ]; then rm -rf "$package"; else keep_package; fi
+    if [ -d "$previous" ]; then retire "$package"; else keep_package; fi
     mv "$next" "$package"
   fi
   flush
@@ -437,8 +449,8 @@ release_gates() {
 
 discard_previous() {
   await_other_steps
-  rm -f "$previous.tar" "$package/$switched"
-  discard "$previous"
+  rm -f "$previous.tar" "$previous.version" "$package/$switched"
+  retire "$previous"
 }
 
 # Prints the statuses that this host hears, and whether its controller has run all the while.
@@ -450,13 +462,7 @@ observe() {
   done
   state=$(systemctl show --property ActiveState --value quorate-controller)
   [ "$before" = "$(systemctl show --property InvocationID quorate-controller)" ] || state=restarted
-  printf %s "$said" | "$node" -e '
-    let statuses = "unknown";
-    try {
-      statuses = JSON.parse(require("node:fs").readFileSync(0, "utf8")).controllers;
-    } catch {}
-    console.log("\nquorate-host", JSON.stringify({ statuses, isRunning: process.argv[1] === "active" }));
-  ' "$state"
+  printf %s "$said" | "$node" -e '@observe.cjs' "$state"
 }
 
 # Prints the greeting of the NATS server at each address, or why there is none. $1 is the port, and $2 is set if the TLS
@@ -464,23 +470,7 @@ observe() {
 probe() {
   node=$(command -v node) || node=$(dirname "$(readlink -f "$(command -v quorate)")")/../$runtime
   if [ -f $drop_in ]; then locate; fi
-  "$node" -e '
-    const [port, tlsFirst, ...hosts] = process.argv.slice(1);
-    const greet = (host) => new Promise((resolve) => {
-      const socket = require(tlsFirst ? "node:tls" : "node:net").connect({ host, port, rejectUnauthorized: false });
-      let text = "";
-      socket.on("data", (chunk) => {
-        const line = /^INFO (.*)\r\n/.exec((text += chunk))?.[1];
-        // On a copied disk, /etc/hosts may lead the old name to the new machine.
-        const isOwn = socket.remoteAddress === socket.localAddress || socket.remoteAddress.startsWith("127.");
-        if (line) resolve(isOwn ? "own" : JSON.parse(line));
-      });
-      socket.on("error", (error) => resolve(error.code));
-      setTimeout(resolve, require("node:net").isIP(host) ? 4000 : 16000, "ETIMEDOUT");
-      socket.on("lookup", () => setTimeout(resolve, 4000, "ETIMEDOUT"));
-    });
-    Promise.all(hosts.map(greet)).then((all) => console.log("\nquorate-host", JSON.stringify(all))).then(process.exit);
-  ' "$@"
+  "$node" -e '@probe.cjs' "$@"
 }
 
 # Prints the version that a rollback would leave on this host, the protocol version that the data needs, and why the
@@ -495,16 +485,7 @@ inspect() {
   if restores_settings; then restored=$saved/before.yaml; fi
   problem=$(settings_problem "$PWD" $restored)
   [ -n "$problem" ] || [ -f $saved/files.tar ] || problem=$(cd / && nats_problem)
-  "$node" -e '
-    const [versions, data, isKept, problem] = process.argv.slice(1);
-    let needs = "unknown";
-    try {
-      const model = new (require("better-sqlite3"))(data + "/model.db", { readonly: true });
-      const gates = model.prepare("SELECT value FROM records WHERE bucket = ?").pluck().all("gate");
-      needs = Math.max(1, ...gates.map((gate) => JSON.parse(gate).version));
-    } catch {}
-    console.log("\nquorate-host", JSON.stringify({ ...JSON.parse(versions), needs, problem, isKept: isKept !== "" }));
-  ' "$versions" "${data:-/var/lib/quorate}" "$([ ! -d "$previous" ] || echo kept)" "$problem"
+  "$node" -e '@inspect.cjs' "$versions" "${data:-/var/lib/quorate}" "$([ ! -d "$previous" ] || echo kept)" "$problem"
 }
 
 roll_back() {

@@ -33,8 +33,15 @@ type Contents = string | Iterable<string | Uint8Array>;
 
 const privateMode = 0o600;
 
-/** Replaces the file without blocking the event loop. Creates its folder if that is missing. */
-export async function replaceFile(path: string, contents: Contents, options: ReplaceOptions = {}): Promise<void> {
+/**
+ * Replaces the file without blocking the event loop. Creates its folder if that is missing. `prepare` gets the new file
+ * after it has its owner, and before it has its mode.
+ */
+export async function replaceFile(
+  path: string,
+  contents: Contents,
+  options: ReplaceOptions & { readonly prepare?: ((descriptor: number) => void) | undefined } = {},
+): Promise<void> {
   const temporary = temporaryOf(path, options);
   const create = () => promises.open(temporary, 'wx', privateMode);
   const file = await create().catch(async (error: unknown) => {
@@ -45,7 +52,9 @@ export async function replaceFile(path: string, contents: Contents, options: Rep
   try {
     try {
       for (const piece of piecesOf(contents)) await file.writeFile(piece);
-      protect(file.fd, options);
+      protect(file.fd, { owner: options.owner });
+      options.prepare?.(file.fd);
+      protect(file.fd, { mode: options.mode });
       await file.sync();
     } finally {
       await file.close();

@@ -84,8 +84,15 @@ function writeArchive(architecture) {
     launcher.replaceAll('@architecture', architecture).replaceAll('@version', version),
     { mode: 0o755 },
   );
-  const entries = [...readdirSync(folder), 'archive.json', `bin/${name}`].sort();
+  const entries = [...readdirSync(folder), 'archive.json', 'archive.sha256', `bin/${name}`].sort();
   writeJson(path.join(folder, 'archive.json'), { architecture, protocol, entries });
+  // An upgrade deletes only the files that match this list.
+  const listed = readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => path.join(entry.parentPath, entry.name))
+    .sort()
+    .map((each) => `${hashOf(each, 'sha256', 'hex')}  ./${path.relative(folder, each)}\n`);
+  writeFileSync(path.join(folder, 'archive.sha256'), listed.join(''));
 
   const file = path.join(destination, `${base}.tar.gz`);
   // Root keeps the owners and modes of an archive, and a service must be able to read it, but not to change it.

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs Quorate with the Node of this folder. It exports no variable, so the programs that Quorate starts get your environment.
 set -- "$(PATH=$PATH:/usr/bin:/bin readlink -f -- "$0")" "$@"
-if [ -x "${1%/*/*}/runtime/node" ] && { NODE_OPTIONS= "${1%/*/*}/runtime/node" --version; } >/dev/null 2>&1; then
+if [ -x "${1%/*/*}/runtime/node" ] && { NODE_OPTIONS='' "${1%/*/*}/runtime/node" --version; } >/dev/null 2>&1; then
   quorate_folder=${1%/*/*}
   shift
   exec "$quorate_folder/runtime/node" "$quorate_folder/dist/packed/quorate.js" "$@"

@@ -26,11 +26,14 @@ function fingerprint() {
     'package-lock.json',
     'scripts/lib/pack.mjs',
     'scripts/lib/notices.mjs',
+    'scripts/lib/host-script.mjs',
   ].map((file) => path.join(root, file));
   const sources = sourceFolders
     .flatMap((folder) => filesBelow(path.join(root, folder)))
     .filter((file) => /\.(tsx?|js)$/.test(file));
-  for (const file of [...configuration, ...sources].sort((one, other) => (one < other ? -1 : 1))) {
+  for (const file of [...configuration, ...sources, ...filesBelow(path.join(root, 'deploy', 'ssh'))].sort(
+    (one, other) => (one < other ? -1 : 1),
+  )) {
     const { size, mtimeMs } = statSync(file);
     hash.update(`${path.relative(root, file)} ${size} ${mtimeMs}\n`);
   }

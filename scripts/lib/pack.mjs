@@ -3,6 +3,7 @@
 import { chmodSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { build } from 'esbuild';
+import { hostScriptOf } from './host-script.mjs';
 import { noticesOf } from './notices.mjs';
 import { fail, root } from './say.mjs';
 
@@ -52,6 +53,7 @@ const { metafile } = await build({
 chmodSync(path.join(outdir, 'quorate.js'), 0o755);
 writeFileSync(path.join(outdir, 'THIRD-PARTY-NOTICES.txt'), noticesOf(Object.keys(metafile.inputs)));
 
+writeFileSync(path.join(outdir, 'host.sh'), hostScriptOf(path.join(root, 'deploy', 'ssh')));
 // List the bundled packages for scripts/sbom.mjs.
 const names = Object.keys(metafile.inputs).flatMap(
   (file) => /^node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file)?.[1] ?? [],

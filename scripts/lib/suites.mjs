@@ -17,7 +17,7 @@ export const suites = {
     folders: below('system', ['agent', 'rollouts', 'router', 'router-config', 'router-link', 'router-service']),
     tools: ['nginx', 'haproxy', 'jq', 'age', 'age-keygen', ...otherServers],
   },
-  nats: { folders: ['system/messaging', 'system/security'], tools: otherServers },
+  nats: { folders: ['system/messaging', 'system/security'], tools: ['haproxy', ...otherServers] },
   console: { folders: ['ui'], tools: ['jq', ...otherServers] },
   faults: { folders: ['faults', 'bench'], tools: ['spin'] },
   hosts: {

@@ -223,6 +223,18 @@ export const tools = [
     without: 'the tests of scripts that use jq are skipped',
     remedies: ['Debian, Ubuntu: apt-get install jq', 'macOS: brew install jq'],
   },
+  {
+    name: 'shellcheck',
+    variable: 'SHELLCHECK',
+    versionArguments: ['--version'],
+    versionPattern: /version: (\d+)\.(\d+)/,
+    versionMin: [0, 8],
+    package: { name: 'shellcheck', dependencies: /^lib(ffi|gmp|numa)/ },
+    file: 'usr/bin/shellcheck',
+    onRequest: true,
+    without: 'the shell scripts are not linted',
+    remedies: ['Debian, Ubuntu: apt-get install shellcheck', 'macOS: brew install shellcheck'],
+  },
   ...['age', 'age-keygen'].map((name) => ({
     name,
     variable: `${name.toUpperCase().replace('-', '_')}_COMMAND`,

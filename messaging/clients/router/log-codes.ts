@@ -77,6 +77,10 @@ export const routerLogCodes = {
       'The controllers do not accept this router: it is disabled or revoked, or its protocol version is not supported.',
     remedy: 'The log line states the reason. The router retries automatically.',
   },
+  'router.file.attributes': {
+    meaning: 'The agent cannot keep the ACL and the extended attributes of a file that it replaces.',
+    remedy: 'Install GNU coreutils, or set the attributes again in the `reload` command.',
+  },
   'router.file.kept': {
     meaning: 'The agent could not render or check the config that the program already runs, and has kept the file.',
     remedy: 'Correct the cause that the log line states, and restart the agent. The next change would be rejected.',

@@ -19,7 +19,8 @@ const words = (instruction: string): readonly string[] =>
 test('the Containerfile uses a supported Node image, and runs quorate as a dedicated user', (t) => {
   const [, major = ''] = /^docker\.io\/library\/node:(\d+)-bookworm-slim$/.exec(valuesOf('FROM')[0] ?? '') ?? [];
   t.true(isSupported(`${major}.99.0`), major);
-  t.deepEqual(words('ENTRYPOINT'), ['quorate']);
+  t.deepEqual(words('ENTRYPOINT'), ['tini', '-s', '--', 'quorate']);
+  t.regex(valuesOf('RUN').join(), /apt-get install .* tini/);
   t.true(commands.some((command) => command.path.join(' ') === words('CMD').join(' ')));
   const [user = ''] = valuesOf('USER');
   t.regex(valuesOf('RUN').join(), new RegExp(`useradd --uid ${user} `));

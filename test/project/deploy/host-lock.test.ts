@@ -44,3 +44,15 @@ withMounts('a host counts as locked while another command holds it, and not afte
   const refused = await t.throwsAsync(RemoteHost.lock(planned, 'bob', options), { message: /no bundle is installed/ });
   t.like(refused, { code: 'check-failed', details: { isLocked: false } });
 });
+
+withMounts('a missing installation is not blamed on ssh', async (t) => {
+  const root = installedHost();
+  const program = 'ExecStart=/run/gone/runtime/node /run/gone/dist/packed/quorate.js';
+  writeFileSync(path.join(root, 'etc/systemd/system/quorate-controller.service.d/10-program.conf'), program);
+  const options = {
+    env: { PATH: `${root}/bin:/usr/bin:/bin` },
+    signal: new AbortController().signal,
+    timeoutMs: 60_000,
+  };
+  await t.throwsAsync(RemoteHost.lock(planned, 'bob', options), { message: /install Quorate in \/run\/gone again/ });
+});

@@ -6,7 +6,7 @@ import { runSsh } from '../../../console/deploy/ssh.js';
 import { checkoutRoot, findTool } from '../../support/checkout.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
-const script = readFileSync(path.join(checkoutRoot, 'deploy/ssh/host.sh'), 'utf8');
+const script = readFileSync(path.join(checkoutRoot, 'dist/packed/host.sh'), 'utf8');
 const words = ["it's", 'a\\\\b', '!!', 'zoë', script, '', '$HOME `id` "*" {a,b} ~ (x) %1', 'plain'];
 
 for (const [name, shell] of Object.entries({ sh: '/bin/sh', tcsh: findTool('tcsh'), fish: findTool('fish') }))

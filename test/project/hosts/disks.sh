@@ -42,6 +42,7 @@ boot)
   done ;;
 list)
   # Nothing depends on the deletion of what was discarded.
+  # shellcheck disable=SC2046 # The output is a list of words.
   find $(cat $home/folders) \( -name '*.old' -o -name .other -o -name .quorate-staged \) -prune -o \
     -printf '%p %m %U %l\n' -type f -exec cksum {} \; | sort ;;
 esac

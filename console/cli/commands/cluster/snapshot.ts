@@ -265,7 +265,7 @@ const snapshotSaveCommand = defineCommand({
   async run(context, given) {
     if (given.dataDirectory === undefined) return saveSnapshot(context, given);
     const { saveFromDirectory } = await import('../../../data-directory/save.js');
-    saveFromDirectory(context, given, given.dataDirectory);
+    await saveFromDirectory(context, given, given.dataDirectory);
   },
 });
 

@@ -6,12 +6,12 @@ import { softwareVersion } from '../../../../messaging/version.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { withoutStagedData } from '../../../../messaging/wire/kinds/config.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
+import { destinationOf, writeStream } from '../../../local/destination.js';
 import { readWhole } from '../../../model/read.js';
-import { type ExportFile, type ExportSyntax, exportOf, writeExport } from '../../../model-files/formats/export-file.js';
+import { type ExportSyntax, exportOf, writeExport } from '../../../model-files/formats/export-file.js';
 import { countsInWords, plural } from '../../../presentation/format.js';
 import { harmlessLines } from '../../../presentation/text.js';
 import { withSession } from '../../../session/session.js';
-import type { Io } from '../../../terminal/output.js';
 import { clientSettings, fileSetting, setting, yesSetting } from '../../config/common.js';
 import { choiceValue } from '../../config/setting.js';
 import { defineCommand } from '../../framework/command.js';
@@ -44,7 +44,8 @@ export const exportCommand = defineCommand({
     'How many of each kind': "quorate export | jq '.counts'",
   },
   async run(context, given) {
-    const { out } = context;
+    const { file } = given;
+    const destination = file === undefined ? undefined : writing(file, () => destinationOf(file));
     const syntax: ExportSyntax = given.format ?? syntaxOf(given.file ?? '');
     const model = await withSession(context, given, ({ client }) => readWhole(context, client));
     // An export holds only the stable data of a config that is being rolled out.
@@ -53,8 +54,17 @@ export const exportCommand = defineCommand({
       given.cluster,
       softwareVersion,
     );
-    if (given.file === undefined) return writeToStream(out.io, made, syntax);
-    writeToFile(given.file, made, syntax);
+    // CSV cannot escape control characters, so they are made harmless when the output goes to a terminal.
+    const pieces = (isTerminal: boolean) =>
+      writeExport(made, syntax).map((piece) => (isTerminal && syntax === 'csv' ? harmlessLines(piece) : piece));
+    if (file === undefined || destination === undefined) {
+      for (const piece of pieces(context.out.isTerminal)) context.out.io.stdout.write(piece);
+      return;
+    }
+    if (destination.type === 'file')
+      writing(file, () => replaceFileSync(destination.path, pieces(false), { isShared: true }));
+    else await writeStream(destination, pieces);
+    const out = context.out.beside(destination);
     const { position, counts, entitiesSha256 } = made.head;
 
     const each = countsInWords(counts);
@@ -70,15 +80,9 @@ function syntaxOf(file: string): ExportSyntax {
   return /\.ya?ml$/i.test(file) ? 'yaml' : 'json';
 }
 
-function writeToStream({ stdout }: Io, made: ExportFile, syntax: ExportSyntax): void {
-  // CSV cannot escape control characters, so they are made harmless when the output goes to a terminal.
-  const isCleaned = syntax === 'csv' && stdout.isTTY === true;
-  for (const piece of writeExport(made, syntax)) stdout.write(isCleaned ? harmlessLines(piece) : piece);
-}
-
-function writeToFile(file: string, made: ExportFile, syntax: ExportSyntax): void {
+function writing<Result>(file: string, work: () => Result): Result {
   try {
-    replaceFileSync(file, writeExport(made, syntax), { isShared: true });
+    return work();
   } catch (error) {
     throw new QuorateError('invalid-config', `${file} cannot be written: ${reasonOf(error)}`, {
       remedy: 'Give another file with --file, or free space.',

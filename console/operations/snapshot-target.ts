@@ -1,0 +1,56 @@
+/** Where `snapshot save` puts its file. A snapshot is written and verified in a private folder first. */
+import { createReadStream, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { renameDurably } from '../../messaging/files/atomic-file.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { type Destination, destinationOf, writeBinary } from '../local/destination.js';
+
+export interface SnapshotTarget {
+  readonly destination: Destination;
+  /** The name for messages. */
+  readonly path: string;
+  readonly workFolder: string;
+  /** Moves or sends the verified file to its destination. */
+  deliver(verified: string): Promise<void>;
+}
+
+/** The folder is created first, so that no work is done if the path is not writable. */
+export async function withSnapshotTarget(
+  { file, force }: { readonly file: string; readonly force: boolean },
+  save: (target: SnapshotTarget) => Promise<void>,
+): Promise<void> {
+  const destination = destinationOf(file);
+  const path = file === '-' ? file : resolve(file);
+  if (destination.type === 'file' && destination.exists && !force)
+    throw new QuorateError(
+      'already-exists',
+      `${path} exists already`,
+      'Choose another name, or replace the file with --force.',
+    );
+  const workFolder =
+    destination.type === 'file' ? folderBeside(destination.path) : mkdtempSync(join(tmpdir(), 'quorate-'));
+  // A signal may end the process while it waits for the controller, and `finally` then never runs.
+  const discard = (): void => rmSync(workFolder, { recursive: true, force: true });
+  process.once('exit', discard);
+  const deliver = async (verified: string) =>
+    destination.type === 'file'
+      ? renameDurably(verified, destination.path)
+      : writeBinary(destination, () => createReadStream(verified));
+  try {
+    await save({ destination, path, workFolder, deliver });
+  } finally {
+    process.off('exit', discard);
+    discard();
+  }
+}
+
+function folderBeside(path: string): string {
+  const folder = `${path}.${process.pid}.unfinished`;
+  try {
+    mkdirSync(folder, 0o700);
+    return folder;
+  } catch (error) {
+    throw toQuorateError(Object.assign(error as Error, { path }));
+  }
+}

@@ -1,0 +1,52 @@
+/** The agent keeps what belongs to a file besides its text, and reloads only for a write that has happened. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import test from 'ava';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { machine } from './support/machine.js';
+
+const withPython = spawnSync('python3', ['-c', 'import os; os.setxattr']).status === 0 ? test : test.skip;
+const withMounts = process.getuid?.() === 0 && spawnSync('unshare', ['-m', 'true']).status === 0 ? test : test.skip;
+
+withPython('a replaced file keeps its ACL and its extended attributes', async (t) => {
+  const { start, site, file, writeByHand } = machine();
+  const python = (code: string) =>
+    execFileSync('python3', ['-c', `import os, struct, sys; f = sys.argv[1]; ${code}`, file], { encoding: 'utf8' });
+  const attributes = () =>
+    python('print(os.stat(f).st_mode, [(n, os.getxattr(f, n)) for n in sorted(os.listxattr(f))])');
+  writeByHand('old\n');
+  const entries = '1, 6, -1, 2, 4, 65534, 4, 0, -1, 16, 4, -1, 32, 0, -1';
+  python(
+    `os.setxattr(f, "system.posix_acl_access", struct.pack("<I" + 5 * "HHi", 2, ${entries})); os.setxattr(f, "user.note", b"x")`,
+  );
+  const before = attributes();
+  await start().apply('new');
+  t.deepEqual([site(), attributes()], ['new\n', before]);
+});
+
+withMounts('a file that is a mount point is written in place', async (t) => {
+  const { start, file, writeByHand } = machine();
+  const outside = path.join(temporaryDirectory('host'), 'site.conf');
+  writeByHand('');
+  writeFileSync(outside, 'a longer text by hand\n');
+  execFileSync('mount', ['--bind', outside, file]);
+  t.teardown(() => void execFileSync('umount', [file]));
+  await start().apply('new');
+  t.is(readFileSync(outside, 'utf8'), 'new\n');
+});
+
+test('a write that fails causes no reload, for new data and for data that has passed before', async (t) => {
+  const { start, loads, file } = machine();
+  const agent = start();
+  for (const word of ['one', 'two']) await agent.apply(word);
+  const obstacle = path.join(path.dirname(file), '.site.conf.new');
+  mkdirSync(obstacle);
+  for (const word of ['one', 'three']) {
+    await t.throwsAsync(agent.apply(word));
+    await agent.apply('two');
+  }
+  rmdirSync(obstacle);
+  await agent.apply('three');
+  t.deepEqual(loads(), ['one', 'two', 'three']);
+});

@@ -1,0 +1,62 @@
+/** Commands ask what a path is before they write to it. All paths are stand-ins, never those of the real /dev. */
+import { execFile } from 'node:child_process';
+import { constants, lstatSync, readFileSync, symlinkSync } from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import test from 'ava';
+import { destinationOf, problemOf } from '../../../console/local/destination.js';
+import { storeContext } from '../../../console/session/contexts.js';
+import { checkoutRoot } from '../../support/checkout.js';
+import { startCluster } from '../../support/cluster.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+
+test('links, pipes and devices are used only if root or the caller owns them, and a block device never', (t) => {
+  const { S_IFREG, S_IFLNK, S_IFIFO, S_IFCHR, S_IFBLK, S_IFDIR, S_IFSOCK } = constants;
+  const ownersFor = (mode: number, caller = 7) => [0, 7, 8].filter((uid) => problemOf({ mode, uid }, caller) === null);
+  t.deepEqual(ownersFor(S_IFREG), [0, 7, 8]);
+  for (const mode of [S_IFLNK, S_IFIFO, S_IFCHR]) t.deepEqual([ownersFor(mode), ownersFor(mode, 0)], [[0, 7], [0]]);
+  for (const mode of [S_IFBLK, S_IFDIR, S_IFSOCK]) t.deepEqual(ownersFor(mode), []);
+});
+
+test('a linked file of contexts stays a link, and a loop of links is refused', (t) => {
+  const link = path.join(temporaryDirectory('links'), 'contexts.yaml');
+  symlinkSync('contexts.yaml.real', link);
+  storeContext(link, 'one', { cluster: 'lab' });
+  t.true(lstatSync(link).isSymbolicLink());
+  t.regex(readFileSync(`${link}.real`, 'utf8'), /lab/);
+  symlinkSync(`${link}.loop`, `${link}.loop`);
+  t.throws(() => destinationOf(`${link}.loop`), { message: /loop/ });
+});
+
+for (const [command, check] of [
+  ['export --file', 'q import --dry-run'],
+  ['snapshot save', 'q snapshot verify'],
+  ['support-bundle --output', 'gzip -t <'],
+])
+  (process.platform === 'linux' ? test.serial : test.skip)(
+    `${command} writes through a descriptor, a pipe and a link`,
+    async (t) => {
+      t.timeout(300_000);
+      const cluster = await startCluster({ controllers: 1 });
+      t.teardown(() => cluster.end());
+      const cwd = temporaryDirectory('paths');
+      const script = `set -e; q() { "$NODE" "$PROGRAM" "$@"; }
+      ln -s /proc/self/fd/1 stdout; ln -s linked link; mkfifo pipe
+      q ${command} - | cat >dash
+      echo earlier >log; q ${command} stdout >>log; sed 1q log; tail -n +2 log >appended
+      timeout 120 cat pipe >piped & q ${command} pipe >&2; wait
+      q ${command} link >&2
+      for each in dash appended piped linked; do ${check} ./$each >&2; done
+      test -L stdout -a -L link -a -p pipe -a ! -e ./-`;
+      const program = path.join(checkoutRoot, 'dist/packed/quorate.js');
+      const env = {
+        PATH: process.env['PATH'],
+        HOME: cwd,
+        NODE: process.execPath,
+        PROGRAM: program,
+        QUORATE_NATS: cluster.natsUrl,
+        QUORATE_CLUSTER: cluster.name,
+      };
+      t.is((await promisify(execFile)('sh', ['-c', script], { cwd, env })).stdout, 'earlier\n');
+    },
+  );
