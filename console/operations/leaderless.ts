@@ -86,7 +86,7 @@ async function planRecovery(client: ApiClient, asked: Of<'recover'>): Promise<Be
   const { node } = chosen;
   const voters = view.survivors.filter(({ membership }) => membership === 'voter').length;
   const others = [...view.missing, ...view.survivors.map((each) => each.node).filter((id) => id !== node)];
-  const lost = `Start ${listed(view.missing)} instead if you can, which loses nothing.`;
+  const lost = `Start ${listed(view.missing)} on the original data instead, if it exists: nothing is lost then.`;
   const findings = [
     ...elsewhereFindings(await lookElsewhere(client, statuses)),
     view.obstacle === null

@@ -96,7 +96,7 @@ function during(operation: OperationView, reason: Reason): Reason {
   if (reason.code === 'member-silent' && reason.node === joinerOf(operation))
     return {
       ...reason,
-      remedy: `${capital(operationTitle(operation))} waits for it. ${silentJoinerRemedy(operation, reason.node)}`,
+      remedy: `An operation (${parameters.workflow}) is waiting for it. ${silentJoinerRemedy(operation, reason.node)}`,
     };
   return {
     ...reason,

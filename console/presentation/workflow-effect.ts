@@ -28,7 +28,7 @@ export function effectOf({
     case 'migrate':
       return `${target} becomes the only voter of a cluster, which others can then join. The model is kept, and writes pause for a moment.`;
     case 'rollback':
-      return `${target} keeps the model and serves alone, so no failure is survived.`;
+      return `${target} keeps the model and serves alone. If it fails, writes stop.`;
     case 'recover':
       return `${parameters.node} becomes the only member, and accepts writes again.`;
     case 'new-cluster':

@@ -156,8 +156,10 @@ function summaryOf(
   return parts.filter((part) => heightOf(part) > 0).flatMap((part, at) => (at === 0 ? part : [gap, ...part]));
 }
 
-function refusalOf({ findings, confirmation }: OperationPlan): string {
+function refusalOf({ findings, confirmation, parameters }: OperationPlan): string {
   const stopsWrites = findings.some(({ check, outcome }) => outcome === 'fail' && quorumChecks.includes(check));
+  if (stopsWrites && ['promote', 'join'].includes(parameters.workflow))
+    return `Refused: with ${confirmation} as a voter, writes would stop.`;
   return stopsWrites ? `Refused: without ${confirmation}, writes would stop.` : 'Refused:';
 }
 

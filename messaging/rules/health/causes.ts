@@ -117,9 +117,9 @@ function retirementOf(
       ifLost: `${lost}: ${commands.remove(id)}`,
       ifDamaged: `${commands.remove(id)}, reset its data directory, and join it again.`,
     };
-  const instead = joining === undefined ? '' : `, instead of this ${during?.workflow === 'join' ? 'join' : 'change'}`;
+  const replace = commands.replace(id, blank);
   return {
-    ifLost: `${lost}${instead}: ${commands.replace(id, blank)}`,
-    ifDamaged: `Replace it${instead}: ${commands.replace(id, blank)}`,
+    ifLost: joining === undefined ? `${lost}: ${replace}` : `${lost}, give its place to ${blank} instead: ${replace}`,
+    ifDamaged: `Replace it${joining === undefined ? '' : ' instead'}: ${replace}`,
   };
 }

@@ -76,7 +76,7 @@ export function twoClustersRemedy(first: ClusterContents, second: ClusterContent
   const [id = ''] = empty.controllers;
   const join = them === 'it' && nodeIdSchema.safeParse(id).success ? `: \`${shellCommands.join(id)}\`` : '';
   const reset = `quorate reset --data-dir ${shellWord(empty.directory ?? 'DIR')}`;
-  return `${held} Stop ${ids}, and make ${them} blank: \`${reset}\`. Once the cluster of ${inOrder(kept.controllers)} runs, start ${ids} without --bootstrap or --standalone, and join ${them}${join}.`;
+  return `${held} Stop ${ids}, and make ${them} blank: \`${reset}\`. Then, while the cluster of ${inOrder(kept.controllers)} runs, start ${ids} without --bootstrap or --standalone, and join ${them}${join}.`;
 }
 
 /** The remedy for the clusters with these two ids. Controllers of both clusters arrive at the same one. */

@@ -161,8 +161,9 @@ export const votersOddAfter: Check = {
         `there will be ${voters} voters: more of them must confirm each write`,
         `Join it as a learner, or use at most ${votersSensibleMax} voters.`,
       );
+    const unable = voters > before.voters ? unableVoters(facts) : '';
     return voters % 2 === 0
-      ? warn(`there will be ${plural(voters, 'voter')}, an even number`)
+      ? warn(`there will be ${plural(voters, 'voter')}, an even number${unable}`)
       : ok(`there will be ${plural(voters, 'voter')}`);
   },
 };

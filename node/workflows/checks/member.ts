@@ -107,6 +107,12 @@ export const targetDecides: Check = {
 const joinVoterFirst = (subject: Names): string =>
   `Join another controller as a voter first: \`${joinCommand(subject)}\`.`;
 
+const isOnlyVoter = ({ configuration }: Facts): boolean => configuration.voters.length === 1;
+
+/** A sole voter has no successor that it could choose or wait for. */
+const ifNoSuccessor = (facts: Facts, subject: Names): string | undefined =>
+  subject.target === '' && isOnlyVoter(facts) ? joinVoterFirst(subject) : undefined;
+
 export const votersRemain: Check = {
   name: 'voters-remain',
   remedy: joinVoterFirst,
@@ -145,10 +151,12 @@ export const quorumWithoutIt: Check = {
     if (spare < 0) return blaming(unhealthyVoters(facts, target), fail(said));
     const split = splitWithout(facts, target, voters);
     if (split !== null) return split;
+    if (inabilityIn(facts, target) === 'away')
+      return warn(`${said}; ${target} does not answer now`, `You can continue: start ${target} with the new version.`);
     return spare === 0
       ? blaming(
           unhealthyVoters(facts, target),
-          warn(`${said}: while it is stopped, no other voter may fail`, 'Keep the interruption short.'),
+          warn(`${said}: while ${target} is stopped, no other voter may fail`, 'Keep the interruption short.'),
         )
       : ok(said);
   },
@@ -166,7 +174,7 @@ export const failuresSurvived: Check = {
     const blank = heardNow(facts).find(({ status }) => status.state === 'blank' && !isMemberNow(facts, status.node));
     // Another voter that is away needs the blank controller more.
     const isSpareNeeded = isHealthy(facts, target) && unhealthyVoters(facts).length > 0;
-    if (isSpareNeeded) return warn(said, `Keep ${target} until the other voters are healthy.`);
+    if (isSpareNeeded) return warn(said, `First repair or replace ${inOrder(unhealthyVoters(facts))}.`);
     if (parameters.workflow !== 'remove' || blank === undefined) return warn(said);
     const { node } = blank.status;
     return warn(
@@ -194,7 +202,8 @@ export const leaderTransferable: Check = {
   answer: (facts, subject) => {
     const { target, after } = subject;
     if (target !== facts.leader.id) return ok(`${target} does not lead`);
-    if (after.voters === 0) return fail(`${target} leads, and there is no other voter`, joinVoterFirst(subject));
+    if (after.voters === 0 || isOnlyVoter(facts))
+      return fail(`${target} leads, and there is no other voter`, joinVoterFirst(subject));
     const successor = bestSuccessor(facts);
     if (successor === null)
       return blaming(unhealthyVoters(facts, target), fail(`${target} leads, and no other voter is healthy`));
@@ -268,7 +277,7 @@ export const routersKeepController: Check = {
 export const targetIsVoter: Check = {
   name: 'target-is-voter',
   remedy: 'Name a voter: `quorate members` lists them.',
-  answer: (facts, { target, parameters }) => {
+  answer: (facts, { target, parameters, blank }) => {
     if (target === '')
       return blaming(
         unhealthyVoters(facts),
@@ -276,6 +285,7 @@ export const targetIsVoter: Check = {
           parameters.workflow === 'transfer' && parameters.to === null
             ? 'no other voter is healthy'
             : 'no voter is named',
+          ifNoSuccessor(facts, { target, blank }),
         ),
       );
     const { configuration } = facts;
@@ -297,28 +307,31 @@ const targetOrSuccessors = (facts: Facts, target: string) => (target === '' ? un
 export const targetHealthy: Check = {
   name: 'target-healthy',
   remedy: 'Choose a healthy voter.',
-  answer: (facts, { target }) => {
+  answer: (facts, { target, blank }) => {
     const inability = inabilityIn(facts, target);
     if (inability === null) return ok(`the leader reaches ${target}`);
     const said =
       inability === 'away'
         ? `the leader cannot reach ${target === '' ? 'any other voter' : target}`
         : inabilitiesInWords(new Map([[target, inability]]));
-    return blaming(targetOrSuccessors(facts, target), fail(said));
+    return blaming(targetOrSuccessors(facts, target), fail(said, ifNoSuccessor(facts, { target, blank })));
   },
 };
 
 export const targetCaughtUp: Check = {
   name: 'target-caught-up',
-  remedy: 'Wait until it has caught up, or choose another voter.',
-  answer: (facts, { target }) => {
+  remedy: ({ target }) => `Wait until ${target} has caught up, or choose another voter.`,
+  answer: (facts, { target, blank }) => {
     const progress = progressOf(facts, target);
     if (progress === undefined)
       return target === facts.leader.id
         ? ok('it is the leader')
         : blaming(
             targetOrSuccessors(facts, target),
-            fail(`the log of ${target === '' ? 'the other voters' : target} is unknown`),
+            fail(
+              `the log of ${target === '' ? 'the other voters' : target} is unknown`,
+              ifNoSuccessor(facts, { target, blank }),
+            ),
           );
     const said = `${target} is ${plural(progress.lag, 'entry')} behind`;
     return progress.lag > transferLagMax || progress.state === 'snapshot' ? blaming([target], fail(said)) : ok(said);

@@ -145,7 +145,7 @@ export const routersUnderstandLegacy = routersUnderstand('legacy');
 
 export const routersOnline: Check = {
   name: 'routers-online',
-  remedy: 'You can continue: they catch up when they return, unless they are too old and need an upgrade first.',
+  remedy: 'You can continue: they catch up when they return. One with an outdated client needs an upgrade then.',
   answer: ({ offlineRouters: ids = [] }) =>
     ids.length === 0
       ? ok('no router is offline')

@@ -278,7 +278,8 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
   ],
   'quorum-without-it': [
     ['ok', upgrade, voters('a', 'b', 'c', 'd', 'e'), /4 other voters are healthy, 3 are needed/],
-    ['warn', upgrade, {}, /2 other voters are healthy, 2 are needed: while it is stopped, no other voter may fail/],
+    ['warn', upgrade, {}, /2 other voters are healthy, 2 are needed: while c is stopped, no other voter may fail/],
+    ['warn', upgrade, cAway, /c does not answer now/],
     ['fail', upgrade, { progress: [away('b'), progress('c')] }, /1 other voter is healthy, 2 are needed/],
     ['fail', { workflow: 'upgrade', node: 'b', from: null }, cFull, /1 other voter .*the disk of c is full/],
     ['fail', { workflow: 'upgrade', node: 'a', from: null }, voters('a'), /0 other voters are healthy, 1 is needed/],

@@ -43,7 +43,8 @@ test('a write that fails causes no reload, for new data and for data that has pa
   const obstacle = path.join(path.dirname(file), '.site.conf.new');
   mkdirSync(obstacle);
   for (const word of ['one', 'three']) {
-    await t.throwsAsync(agent.apply(word));
+    const call = { signal: new AbortController().signal, key: `"${word}"`, passed: ['"one"', '"two"'], revision: 'r1' };
+    await t.throwsAsync(agent.managed.apply(word, { ...call, reason: 'change' }));
     await agent.apply('two');
   }
   rmdirSync(obstacle);

@@ -13,7 +13,7 @@ export interface WaysOut {
 export function waysOutOf(state: State, { code, sentence, remedy }: Reason): WaysOut | undefined {
   const hint = (command: string): string => paletteHint(state, command);
   const menu = (...ways: readonly string[]): readonly string[] => [
-    `→ Take the first way that is possible. Press ${keyFor(state.keymap, 'screen-7')} for its steps.`,
+    `→ Do the first of these that is possible. Attention (key ${keyFor(state.keymap, 'screen-7')}) has the steps.`,
     ...ways.map((way) => `- ${way}`),
   ];
   if (code === 'history-lost')
