@@ -63,5 +63,5 @@ async function diffOf(before: FileVersion | null, after: FileVersion, { folder, 
     await promises.writeFile(join(folder, name), version?.bytes ?? '');
   const line = 'cd "$FOLDER" && diff -u -L present -L new present new; status=$?; rm present new; test $status -le 1';
   const result = await runShell(line, { env: { PATH: env['PATH'], FOLDER: folder }, timeoutMs: 60_000, input: '' });
-  return result.isOk ? result.output.toString().replace(/\n$/, '') : `The difference cannot be shown: ${result.said}`;
+  return result.isOk ? result.output.toString().trimEnd() : `The difference cannot be shown: ${result.said}`;
 }

@@ -8,7 +8,6 @@ import { readModelFile } from '../../messaging/clients/router/disk/model-file.js
 import { connectRouter, type RouterClient, type RouterOptions } from '../../messaging/clients/router/index.js';
 import { routerLimits } from '../../messaging/clients/router/limits.js';
 import type { ModelView } from '../../messaging/clients/router/model-view.js';
-import { visibleLine } from '../../messaging/util/escapes.js';
 import { type PollClock, pollUntil } from '../../messaging/util/poll.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition } from '../../messaging/wire/position.js';
@@ -73,12 +72,7 @@ export async function dryRun(
 function linesOf({ rule, hasConfig, files }: RulePreview): readonly string[] {
   if (!hasConfig) return [`${rule}: the router has no such config`];
   return files.flatMap(({ path, change, diff }) =>
-    change === 'none'
-      ? `${rule}: ${path} is unchanged`
-      : [
-          `${rule}: ${path} would be ${change}`,
-          ...diff.split('\n').map((line) => line.slice(0, 1) + visibleLine(line.slice(1))),
-        ],
+    change === 'none' ? `${rule}: ${path} is unchanged` : [`${rule}: ${path} would be ${change}`, ...diff.split('\n')],
   );
 }
 

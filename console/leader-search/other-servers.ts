@@ -38,8 +38,9 @@ export class OtherServers {
     this.#options = options;
   }
 
-  get hasOneAddress(): boolean {
-    return this.#options.addresses().length < 2;
+  /** A command with one address begins a search only if it finds no leader. */
+  get mayReadBesideLeader(): boolean {
+    return this.#search !== undefined || this.#options.addresses().length > 1;
   }
 
   /** The names of the servers through which the command looks, its own first. Empty unless that is in a NATS cluster. */

@@ -124,7 +124,7 @@ export class LeaderTracker {
   async #readOthers(here: readonly NodeStatus[]): Promise<readonly ServerAnswer[]> {
     const { others } = this.#options;
     const connectMs = Math.min(this.#patienceMs, here.some(leads) ? connectBesideLeaderMs : Infinity);
-    return this.#isClosed || (others.hasOneAddress && here.some(leads)) ? [] : others.read(connectMs);
+    return this.#isClosed || (!others.mayReadBesideLeader && here.some(leads)) ? [] : others.read(connectMs);
   }
 
   async #run(): Promise<void> {

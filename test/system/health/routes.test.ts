@@ -14,6 +14,8 @@ import { canElect, type LostRoute, lostRoutesAmong, spareVotersOver } from '../.
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { prioritiesOf } from '../../../node/server/leader/preference.js';
+import { Liveness } from '../../../node/server/routers/presence/liveness.js';
+import type { Seen } from '../../../node/server/routers/presence/router-record.js';
 import { NatsServerList } from '../../../node/server/watch/nats-servers.js';
 import { PeerWatch } from '../../../node/server/watch/peers.js';
 import { at, blankStatus, progressOf, statusOf } from '../../ui/console/fixtures.js';
@@ -283,7 +285,7 @@ test('a command does not move to an unknown cluster while a repeated write is in
     request: (_verb: string, _params: unknown, options: RequestOptions) => new Promise(() => attempt.resolve(options)),
   } as ApiClient;
   const others = {
-    hasOneAddress: false,
+    mayReadBesideLeader: true,
     viewed: [],
     read: async () => [{ server: 'b', statuses: members('n1') }],
     moveTo: async () => {},
@@ -297,4 +299,19 @@ test('a command does not move to an unknown cluster while a repeated write is in
   t.true(await tracker.moveToLeader([]));
   onAttempt?.();
   t.false(await tracker.moveToLeader([]));
+});
+
+test('only a router that falls silent together with another server gets time to move', (t) => {
+  const liveness = new Liveness({ heartbeatMs: 1_000, heartbeatsMissedMax: 3, reconnectGraceMs: 0 });
+  const isGone = (silentSince: number) => liveness.isGone({ silentSince, probe: {} } as Seen);
+  const listenUntil = (untilMs: number): void => {
+    for (let nowMs = liveness.listenedMs; nowMs <= untilMs; nowMs += 500) {
+      liveness.advance(nowMs);
+      liveness.noteLost(nowMs < 2_000 ? [] : ['n3']);
+    }
+  };
+  listenUntil(10_000);
+  t.deepEqual([isGone(1_000), isGone(3_000)], [false, true]);
+  listenUntil(70_000);
+  t.true(isGone(1_000));
 });
