@@ -1,6 +1,6 @@
 /** Connections of `quorate auth` to the NATS servers of a deployment, and through them to its controllers. */
 
-import type { ApiClient, ApiClientOptions } from '../../messaging/clients/api/client.js';
+import { type ApiClient, type ApiClientOptions, createApiClient } from '../../messaging/clients/api/client.js';
 import { addressOf } from '../../messaging/nats/address.js';
 import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
 import { isToLeafNode, openPastLeafNodes } from '../../messaging/nats/search/past-leaf-nodes.js';
@@ -132,10 +132,13 @@ export async function withControllers<T>(
     const connection = await connectAs(access, who);
     try {
       const dialled = { ...commonOptions(access), ...loginOf(access, who), servers: access.servers };
-      return await work(
-        sessionClientOf(connection, dialled, { cluster, from: who.name, origin, timeoutMs }),
-        connection,
-      );
+      const options = { cluster, from: who.name, origin, timeoutMs };
+      // Keys are also managed while no controller runs, so a single address is not searched for one.
+      const client =
+        access.servers.length > 1
+          ? sessionClientOf(connection, dialled, options)
+          : createApiClient({ ...options, connection });
+      return await work(client, connection);
     } finally {
       await connection.close();
     }

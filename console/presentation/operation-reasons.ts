@@ -59,8 +59,12 @@ function remedyAfterFailure(operation: OperationView, present: readonly Reason[]
     return `Its record says which steps were done: \`quorate operations watch ${shellOperands(operation.id)}\`.`;
   const resume = `\`quorate operations resume ${shellOperands(operation.id)}\` checks the present state, and continues it.`;
   if (present.some(({ code }) => code === routeLostCode)) return `Repair the lost route first. Then ${resume}`;
-  const silent = present.find(({ code, node }) => code === 'member-silent' && controllersOf(operation).includes(node));
-  return silent === undefined ? resume : `${silent.node} still does not answer. ${resume}`;
+  // The member that is replaced need not answer.
+  const joiner = joinerOf(operation);
+  const needed = joiner === undefined ? controllersOf(operation) : [joiner];
+  const silent = present.find(({ code, node }) => code === 'member-silent' && needed.includes(node));
+  if (silent === undefined) return joiner === undefined ? resume : `If ${joiner} runs, ${resume}`;
+  return `${silent.node} still does not answer. ${joiner === undefined ? '' : 'Start it. Then '}${resume}`;
 }
 
 /** Describes the running step; null between two steps. The text may begin with an id, so its case must not be changed. */

@@ -9,7 +9,7 @@ import type { Destination } from '../local/destination.js';
 import { toJson, toYaml } from '../model-files/formats/serialize.js';
 import { type Aim, aimedText, shellLines } from '../presentation/aimed-commands.js';
 import type { Emphasis } from '../presentation/operation.js';
-import { cells, clean, harmless, harmlessLines } from '../presentation/text.js';
+import { cells, clean, cut, harmless, harmlessLines } from '../presentation/text.js';
 
 export interface Stream {
   write(text: string): unknown;
@@ -223,8 +223,10 @@ export class Output {
     const draw = (): void => {
       const seconds = Math.round((performance.now() - began) / 1000);
       const turn = spinner[Math.floor(performance.now() / 100) % spinner.length] ?? '';
+      // A line that wraps cannot be redrawn.
+      const shown = cut(what, (stderr.columns || 80) - `${turn}  ${seconds} s `.length);
       stderr.write(
-        `\r${this.style('accent', turn, stderr)} ${what} ${this.style('dim', `${seconds} s`, stderr)}\u001b[K`,
+        `\r${this.style('accent', turn, stderr)} ${shown} ${this.style('dim', `${seconds} s`, stderr)}\u001b[K`,
       );
     };
     let ticking: NodeJS.Timeout | undefined;

@@ -38,7 +38,8 @@ const lossChecks = [
   'routers-affected',
   'members-removed',
 ];
-const quorumChecks = ['quorum-after', 'quorum-without-it', 'quorum-remains'];
+const isAboutQuorum = ({ check }: Finding): boolean =>
+  ['quorum-after', 'quorum-without-it', 'quorum-remains'].includes(check);
 /** The prompt, its rule, and the row that says what is below. */
 const reservedRows = 3;
 const gap: Block = { lines: [[]] };
@@ -118,7 +119,7 @@ function groupsOf({ findings }: OperationPlan): Groups {
   return {
     failures: shownFindings(failures),
     losses: shownFindings(losses),
-    warnings: shownFindings(warnings),
+    warnings: shownFindings(warnings.toSorted((a, b) => Number(isAboutQuorum(b)) - Number(isAboutQuorum(a)))),
     passed: shownFindings(passed),
   };
 }
@@ -157,7 +158,7 @@ function summaryOf(
 }
 
 function refusalOf({ findings, confirmation, parameters }: OperationPlan): string {
-  const stopsWrites = findings.some(({ check, outcome }) => outcome === 'fail' && quorumChecks.includes(check));
+  const stopsWrites = findings.some((each) => each.outcome === 'fail' && isAboutQuorum(each));
   if (stopsWrites && ['promote', 'join'].includes(parameters.workflow))
     return `Refused: with ${confirmation} as a voter, writes would stop.`;
   return stopsWrites ? `Refused: without ${confirmation}, writes would stop.` : 'Refused:';

@@ -33,7 +33,7 @@ export function lostRoutesInWords(lost: readonly LostRoute[], nameOf = ({ node }
 
 export function routeRemedy(statuses: readonly NodeStatus[], ids: readonly string[]): string {
   const places = ids.map((id) => placeAmong(statuses, id)).filter((place) => place?.platform === 'systemd');
-  return `Fix the network or firewall between the servers' cluster ports (6222 by default), and read their logs${howTo(places, 'log', 'nats')}. \`quorate check nats\` tests the routes.`;
+  return `Fix the network or firewall between the servers' cluster ports (6222 by default), and read their logs${howTo(places, 'log', 'nats')}. With all servers in --nats, \`quorate check nats\` tests the routes.`;
 }
 
 export const membersAt = (lost: readonly LostRoute[]): readonly string[] => [

@@ -173,8 +173,9 @@ export const failuresSurvived: Check = {
     if (replace !== null) return warn(said, `Replace its host instead, which also revokes its key: \`${replace}\`.`);
     const blank = heardNow(facts).find(({ status }) => status.state === 'blank' && !isMemberNow(facts, status.node));
     // Another voter that is away needs the blank controller more.
-    const isSpareNeeded = isHealthy(facts, target) && unhealthyVoters(facts).length > 0;
-    if (isSpareNeeded) return warn(said, `First repair or replace ${inOrder(unhealthyVoters(facts))}.`);
+    const unhealthy = unhealthyVoters(facts);
+    if (unhealthy.length > 0 && !unhealthy.includes(target))
+      return warn(said, `First repair or replace ${inOrder(unhealthy)}.`);
     if (parameters.workflow !== 'remove' || blank === undefined) return warn(said);
     const { node } = blank.status;
     return warn(

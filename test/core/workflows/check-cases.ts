@@ -128,7 +128,7 @@ const running: Operation = {
 };
 const learnerX: Change = { configuration: { ...initialConfiguration(['a', 'b', 'c']), learners: ['x'] } };
 const removedX: Change = { configuration: { ...initialConfiguration(['a', 'b', 'c']), removed: ['x'] } };
-const cAway: Change = { progress: [progress('b'), away('c')] };
+export const cAway: Change = { progress: [progress('b'), away('c')] };
 const bAway: Change = { progress: [away('b'), progress('c')] };
 /** The disk of c is full, but the leader is still in contact with it. */
 const cFull: Change = { progress: [progress('b'), progress('c', { full: true })] };

@@ -7,6 +7,7 @@ import { leaderlessWorkflows } from '../../../node/workflows/leaderless.js';
 import {
   all,
   aloneOf,
+  cAway,
   checks,
   healthy,
   join,
@@ -46,6 +47,14 @@ test('a removal that costs fault tolerance advises a replacement if a blank cont
   const remedyWith = (heard: typeof facts.heard) => check && evaluate(check, { ...facts, heard }, remove).remedy;
   t.regex(remedyWith(facts.heard) ?? '', /members replace c x/);
   t.regex(remedyWith(facts.heard.filter(({ status }) => status.node !== 'x')) ?? '', /members join ID/);
+});
+
+test('the blank controller is not advised for a learner while a voter needs it', (t) => {
+  const check = checks.get('failures-survived');
+  const parameters = { ...remove, node: 'd' };
+  const facts = { ...healthy(parameters), ...cAway };
+  const configuration = { ...facts.configuration, learners: ['d'] };
+  t.is(check && evaluate(check, { ...facts, configuration }, parameters).remedy, 'First repair or replace c.');
 });
 
 test('no check of a join, removal or transfer fails on a healthy cluster', (t) => {

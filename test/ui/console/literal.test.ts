@@ -141,10 +141,42 @@ test('one key opens the dialog that the advice names', (t) => {
 });
 
 test('equal events of many routers are one row with a count', (t) => {
-  const events = Array.from({ length: 40 }, (_, at) => routerEvent(`shop-${at}`, false, 100 - at));
+  const events = Array.from({ length: 40 }, (_, at) => ({
+    ...routerEvent(`shop-${at}`, false, 100 - at),
+    message: `router shop-${at} is offline`,
+  }));
   for (const key of ['1', '0'])
     t.regex(
       frameOf(stateAfter(healthyState(), { type: 'events', events }, ...keys(key))),
       /\[\+\] 4\d routers: offline/,
     );
+});
+
+test('a kind is not taken for a name, and a second operand is not dropped', (t) => {
+  const state = stateWith(['x1'], 'voter');
+  const acts = (text: string) => paletteCommands(state, text)[0]?.changes === true;
+  const typed = ['delete service', 'delete service x1', 'undo r5@1 r6@1', 'undo r5@1'];
+  t.deepEqual(typed.filter(acts), ['delete service x1', 'undo r5@1']);
+  t.regex(paletteCommands(state, 'cancel join')[0]?.run(state)[0].view.flash?.sentence ?? '', /^join is not the id/);
+});
+
+test('a command may be entered with the colon that advice shows', (t) => {
+  t.like(dialogOf(stateAfter(degradedState(), ...entered(':remove n2')))?.parameters, { node: 'n2' });
+});
+
+test('a warning that writes would stop precedes the other warnings', (t) => {
+  const asked = stateAfter(degradedState(), ...entered('remove n2'));
+  const findings = ['quorum-healthy', 'quorum-after'].map((check) => ({
+    check,
+    outcome: 'warn' as const,
+    sentence: check,
+    remedy: '',
+  }));
+  const plan = { ...removePlanThatFails, findings, mayRun: true };
+  const answer = answerOf(
+    'operation.plan',
+    { verb: 'operation.plan', params: plan.parameters, number: asked.count },
+    plan,
+  );
+  t.regex(frameOf(stateAfter(asked, answer)), /quorum-after.*quorum-healthy/is);
 });

@@ -68,3 +68,12 @@ test('a failed operation is reported for a limited time, with advice for the pre
   t.regex(adviceBeside(silent('n2'), { ...silent('n3'), code: 'nats-route-lost' }), /^Repair the lost route/);
   t.deepEqual(withOperation([silent('n2')], failed, now + 10 * 86_400_000), [silent('n2')]);
 });
+
+test('a failed replacement needs the new controller, not the one that it replaces', (t) => {
+  const parameters = { workflow: 'replace', node: 'n3', with: 'n4', role: 'voter' } as const;
+  const failed = upgradeOf('n3', { parameters, state: 'failed', finishedAt: now });
+  const adviceBeside = (...ids: string[]) =>
+    withOperation(ids.map(silent), failed, now).find(({ operation }) => operation)?.remedy ?? '';
+  t.regex(adviceBeside('n3', 'n4'), /^n4 still does not answer\. Start it/);
+  t.regex(adviceBeside('n3'), /^If n4 runs/);
+});

@@ -34,7 +34,7 @@ function spellingsOf(command: Command): readonly string[] {
       return [`to ${operand}`, operand];
     case 'edit':
     case 'delete':
-      return [operand, first, rest.join(' ')];
+      return [operand, rest.join(' ')];
     case 'cancel':
     case 'resume':
       return [operand, shortId(operand)];

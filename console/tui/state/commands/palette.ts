@@ -35,7 +35,7 @@ export function paletteCommands(state: State, query: string): readonly Command[]
   const commands = commandsOf(state);
   const [verb = '', ...operands] = query.trim().toLowerCase().split(/\s+/u);
   if (verb === '') return query === '' ? commandsHere(state, commands) : commands;
-  const [change = ''] = operands;
+  const change = operands.join(' ');
   if (verb === 'undo' && parsePosition(change) !== null) return [undoCommand(state, commands, change)];
   const path = query
     .trim()

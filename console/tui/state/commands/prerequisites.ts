@@ -191,6 +191,7 @@ const controllerVerbs = [
 function unknownIn(state: State, verb: string, operands: string): string {
   if (operands === '') return '';
   if (verb === 'edit' || verb === 'delete') return `${operands} is not selected. `;
+  if (['watch', 'cancel', 'resume'].includes(verb)) return `${operands} is not the id of such an operation. `;
   if (verb === 'restore' || verb === 'verify') return `No controller lists ${operands}. `;
   const known = membersOf(state).map(({ id }) => id);
   const unknown = operands.split(/\s+/u).find((word) => !known.includes(word));

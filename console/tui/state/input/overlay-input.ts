@@ -84,7 +84,8 @@ function inPalette(state: State, overlay: Palette, action: Action | null, text: 
       return offered === undefined ? [state, []] : put({ input: inputOf(offered.id), index: 0 });
     }
     default: {
-      const input = edited(overlay.input, action, text);
+      // Advice shows a command with its colon, and is pasted that way.
+      const input = edited(overlay.input, action, overlay.input.text === '' ? text.replace(/^:/u, '') : text);
       return input === null ? [state, []] : put({ input, index: 0, recall: 0 });
     }
   }

@@ -79,7 +79,8 @@ export function foldRouters<Row extends EventRow | IncidentRow>(
   filter: string,
 ): readonly (Row | FoldedRow)[] {
   if (filter !== '') return rows;
-  const textOf = ({ sentence, source }: EventRow): string => sentence.replace(source, '').replace(/^:? /u, '');
+  const textOf = ({ sentence, source }: EventRow): string =>
+    sentence.replace(source, '').replace(/^(?:router )?:? (?:is )?/u, '');
   const ofRouters = rows.flatMap((row): EventRow[] => (isOfRouter(row) ? [row] : []));
   const replaced = new Map<string, readonly FoldedRow[]>();
   for (const equal of Map.groupBy(
