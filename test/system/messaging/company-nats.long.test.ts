@@ -62,7 +62,9 @@ withOpenssl('at one address of a name, TLS still verifies the name, also after a
 });
 
 test("a certificate that is not yet valid names this machine's clock", (t) => {
-  const { remedy } = asConnectionError(Object.assign(new Error('not yet valid'), { code: 'CERT_NOT_YET_VALID' }), ['tls://a']);
+  const { remedy } = asConnectionError(Object.assign(new Error('not yet valid'), { code: 'CERT_NOT_YET_VALID' }), [
+    'tls://a',
+  ]);
   t.regex(remedy, /clock says \d{4}-/);
 });
 

@@ -136,7 +136,8 @@ export class Dialer {
         if (isInUse()) handlers.unreachable(failure);
       },
     };
-    connection = await open(options, pin);
+    const opening: Promise<NatsConnection> = open(options, pin);
+    connection = await opening;
     this.#startChecks.set(connection, used.resolve);
     return connection;
   }
