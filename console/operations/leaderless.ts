@@ -122,9 +122,10 @@ async function planSuccessor(client: ApiClient, parameters: Of<'new-cluster'>): 
   const { contents } = await client.request('restore.stage', { sha256, sizeBytes }, { node });
   if (cluster === undefined || contents === undefined)
     throw new QuorateError('not-found', `${node} no longer has ${name}`, { remedy: 'Restore it again.' });
+  const which = contents.changedAt === undefined ? 'that the file lacks' : `since ${formatTime(contents.changedAt)}`;
   const lost =
     contents.cluster === cluster
-      ? `Every change since ${formatTime(contents.createdAt)} is lost`
+      ? `Every change ${which} is lost`
       : `The file is from the cluster ${contents.cluster}, so all data of ${cluster} is lost`;
   const elsewhere = await lookElsewhere(client, heard);
   refuseBesideLeader(elsewhere, 'cluster-exists');

@@ -176,6 +176,11 @@ export interface SnapshotFile {
   readonly manifest: SnapshotManifest;
   /** Ids of the clusters that the file's cluster had replaced. Set if there are any, and the file was inspected. */
   readonly predecessors?: readonly string[];
+  /**
+   * The time of the newest change in the journal, if the file was inspected. The manifest's time does not date the
+   * contents: the file may be from a disk or a member that had fallen behind long before.
+   */
+  readonly changedAt?: number;
 }
 
 /** Reason for a snapshot: a request, the schedule, an operation that replaces the model, or a follower. */
@@ -236,7 +241,7 @@ export interface Staging {
 }
 
 /** A complete and verified snapshot on disk, ready for `install`. */
-export interface StagedSnapshot extends Pick<SnapshotFile, 'predecessors'> {
+export interface StagedSnapshot extends Pick<SnapshotFile, 'predecessors' | 'changedAt'> {
   readonly path: string;
   readonly sizeBytes: number;
   readonly manifest: SnapshotManifest;

@@ -22,9 +22,10 @@ export class InputFilter {
   #isEscapePassed = false;
   #isInPaste = false;
 
-  /** What the filter waits for: whether an Esc is a key, or the end of a sequence. */
-  get awaits(): 'escape' | 'sequence' | null {
+  /** What the filter waits for: whether an Esc is a key, the end of what may have been typed, or that of a report. */
+  get awaits(): 'escape' | 'sequence' | 'report' | null {
     if (this.#held === '' || this.#isInPaste) return null;
+    if (this.#held.length > typedLengthMax) return 'report';
     return this.#held === esc && !this.#isEscapePassed ? 'escape' : 'sequence';
   }
 

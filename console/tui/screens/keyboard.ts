@@ -8,6 +8,12 @@ const sequenceMs = 1_500;
 const escapeBeforeAnswerMs = 500;
 const answerMaxMs = 10_000;
 
+/** A terminal sends a report whole before any later key, so a long wait for its end costs no key. */
+export function waitMsFor(awaited: NonNullable<InputFilter['awaits']>, isAnswerDue: boolean): number {
+  if (awaited === 'escape') return isAnswerDue ? escapeBeforeAnswerMs : escapeMs;
+  return awaited === 'report' || isAnswerDue ? answerMaxMs : sequenceMs;
+}
+
 export function keyboardOf(stdin: NodeJS.ReadStream, isAnswerDue: boolean): NodeJS.ReadStream {
   const filter = new InputFilter();
   const dueUntil = isAnswerDue ? performance.now() + answerMaxMs : 0;
@@ -18,11 +24,10 @@ export function keyboardOf(stdin: NodeJS.ReadStream, isAnswerDue: boolean): Node
     const input: string | null = stdin.read();
     if (input === null && !hasExpired) return null;
     const keys = input === null ? filter.expire() : filter.take(input);
-    const forEscapeMs = performance.now() < dueUntil ? escapeBeforeAnswerMs : escapeMs;
     hasExpired = false;
     clearTimeout(timer);
     if (filter.awaits !== null)
-      timer = setTimeout(expire, filter.awaits === 'escape' ? forEscapeMs : sequenceMs).unref();
+      timer = setTimeout(expire, waitMsFor(filter.awaits, performance.now() < dueUntil)).unref();
     return keys === '' ? read() : keys;
   };
   const expire = (): void => {

@@ -16,6 +16,8 @@ export interface RemedyContext {
   readonly commands: RemedyCommands;
   /** The workflow whose checks have met the cause. Without it, the sentence before the remedy names the member. */
   readonly during?: OperationParameters;
+  /** Whether another operation runs, beside which a change of membership is refused. By default, the leader's status says. */
+  readonly isBusy?: boolean;
 }
 
 /** The commands that start these controllers, in parentheses. Empty if none is known. */
@@ -90,10 +92,10 @@ function unreachableRemedy(nodes: readonly string[], names: string, context: Rem
 /** How to give up the first of these members. Only one membership change can run at a time. */
 function retirementOf(
   nodes: readonly string[],
-  { facts, commands, during }: RemedyContext,
+  { facts, commands, during, isBusy = leaderOf(facts)?.record.status.operation != null }: RemedyContext,
 ): { readonly ifLost: string; readonly ifDamaged: string } {
   const [id = ''] = nodes;
-  const lost = `If ${nodes.length === 1 ? 'it' : id} will not return`;
+  const lost = `If ${nodes.length === 1 ? 'it' : id} will not return${isBusy ? ', and once the running operation is over or cancelled' : ''}`;
   if (during?.workflow === 'rollback') {
     const way = during.node === id ? 'choose another voter to stay.' : 'continue: the rollback removes it.';
     return { ifLost: `${lost}, ${way}`, ifDamaged: `${id} is damaged, so ${way}` };
@@ -114,7 +116,11 @@ function retirementOf(
   const blank = joining ?? blanks[0];
   if (blank === undefined)
     return {
-      ifLost: `${lost}: ${commands.remove(id)}`,
+      // A removal alone gives a restart no further voter to rely on.
+      ifLost:
+        during?.workflow === 'upgrade'
+          ? `${lost}, start a blank controller: ${commands.replace(id, 'NEW')}`
+          : `${lost}: ${commands.remove(id)}`,
       ifDamaged: `${commands.remove(id)}, reset its data directory, and join it again.`,
     };
   const replace = commands.replace(id, blank);

@@ -9,10 +9,10 @@ export const importFromRouter = '`quorate import model.json`';
 
 /**
  * @param restore the command that begins a cluster from a snapshot, with its quotes
- * @param hasBlank whether a blank controller runs, on which an empty cluster could begin
+ * @param hasFounders whether blank controllers wait to form a cluster, which `quorate bootstrap` needs
  */
-export function survivingCopiesAdvice(restore: string, hasBlank: boolean): string {
-  const fromRouters = hasBlank
+export function survivingCopiesAdvice(restore: string, hasFounders: boolean): string {
+  const fromRouters = hasFounders
     ? `begin an empty cluster with \`quorate bootstrap\`, then ${importFromRouter}`
     : `${importFromRouter} into a new cluster`;
   return [

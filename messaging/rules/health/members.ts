@@ -280,3 +280,6 @@ export function entityCountsOf(facts: ClusterFacts): Readonly<Record<string, num
     .sort((a, b) => rank(b) - rank(a) || (b.status.raft?.applied ?? 0) - (a.status.raft?.applied ?? 0));
   return newest?.status.storage?.entities ?? null;
 }
+
+/** Whether the controller is the one that accepts writes: the leader, or a standalone controller. */
+export const takesWrites = ({ leads, record }: MemberRow): boolean => leads || record?.status.state === 'standalone';

@@ -37,7 +37,7 @@ export function noMemberReason(facts: ClusterFacts, commands: RemedyCommands): R
   const restore = blank.length > 0 ? commands.restore + orOnHost : restoreOffline;
   const deployed = deploymentOf(facts);
   const restoreIfLost = forPod(
-    survivingCopiesAdvice(restore, blank.length > 0),
+    survivingCopiesAdvice(restore, host !== undefined || blank.some(({ bootstrapExpect }) => bootstrapExpect !== null)),
     deployed && { ...deployed, name: 'POD' },
     false,
   );

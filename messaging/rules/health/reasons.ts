@@ -73,11 +73,18 @@ export function memberReasons(
   commands: RemedyCommands,
 ): readonly Reason[] {
   return rows.flatMap((row) =>
-    row.membership === 'none' ? outsiderReasons(row, leader, commands) : insiderReasons(facts, row, leader, commands),
+    row.membership === 'none'
+      ? outsiderReasons(row, rows, leader, commands)
+      : insiderReasons(facts, row, leader, commands),
   );
 }
 
-function outsiderReasons(row: MemberRow, leader: Leader | null, commands: RemedyCommands): readonly Reason[] {
+function outsiderReasons(
+  row: MemberRow,
+  rows: readonly MemberRow[],
+  leader: Leader | null,
+  commands: RemedyCommands,
+): readonly Reason[] {
   const status = row.record?.status;
   if (status === undefined || row.silent) return [];
   // The alarm of a replaced cluster already explains why its controllers are not members.
@@ -105,7 +112,7 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
         about(row, 'waits-to-join', 'info', 'is blank and can join the cluster.', `Join it: ${commands.join(row.id)}`),
       ];
     case 'removed':
-      return [removedReason(row, status, isLed ? leader : null, reset)];
+      return [isLed ? removedReason(row, status, leader, reset) : removedWithoutLeader(row, status, rows)];
     case 'damaged':
       if (hasLostFiles(row)) return [];
       return [
@@ -149,15 +156,20 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
   }
 }
 
+const stillRuns = 'was removed from the cluster, but is still running.';
+
+function removedWithoutLeader(row: MemberRow, status: NodeStatus, rows: readonly MemberRow[]): Reason {
+  const serving = rows.find(({ silent, record }) => !silent && record?.status.state === 'standalone');
+  const remedy =
+    serving === undefined
+      ? 'Keep its data directory while there is no leader: it may have the newest data. Compare with `quorate recover --dry-run`.'
+      : `${serving.id} serves the routers without it. Stop it${howTo([status.host ?? null], 'stop')}, and keep its data directory until ${serving.id} has a backup.`;
+  return { ...about(row, 'removed-runs', 'info', stillRuns, remedy), shellOnly: true };
+}
+
 /** @param leader the leader of the controller's own cluster */
-function removedReason(row: MemberRow, status: NodeStatus, leader: Leader | null, reset: string): Reason {
-  const removed = (remedy: string) =>
-    about(row, 'removed-runs', 'info', 'was removed from the cluster, but is still running.', remedy);
-  if (leader === null) {
-    const keep =
-      'Keep its data directory while there is no leader: it may have the newest data. Compare with `quorate recover --dry-run`.';
-    return { ...removed(keep), shellOnly: true };
-  }
+function removedReason(row: MemberRow, status: NodeStatus, leader: Leader, reset: string): Reason {
+  const removed = (remedy: string) => about(row, 'removed-runs', 'info', stillRuns, remedy);
   if (isLeftBehind(status)) {
     const remedy = leftBehindRemedy(status, leader.record.status);
     return {

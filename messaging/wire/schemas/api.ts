@@ -590,7 +590,13 @@ export const apiVerbs = {
       receivedBytes: z.int().min(0),
       /** What the file holds. Only a blank controller sends this, once the file is ready. */
       contents: z
-        .object({ cluster: z.string(), createdAt: z.number(), entities: z.record(z.string(), z.int()) })
+        .object({
+          cluster: z.string(),
+          createdAt: z.number(),
+          /** The time of the newest change in the file, if its journal has one. */
+          changedAt: z.number().optional(),
+          entities: z.record(z.string(), z.int()),
+        })
         .optional(),
     }),
   },

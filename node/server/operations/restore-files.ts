@@ -30,6 +30,7 @@ interface Held {
   state: State;
   /** Set in state `ready`. */
   manifest: SnapshotManifest | undefined;
+  changedAt?: number | undefined;
   /** The id of the cluster that wrote the file, and those of its predecessors. */
   clusterIds?: readonly string[];
   problem: QuorateError | undefined;
@@ -80,8 +81,9 @@ export class RestoreFiles {
     const manifest = answer.state === 'ready' ? this.manifestOf(params.sha256) : undefined;
     if (manifest === undefined) return answer;
     refuseUnusable('The file', manifest.countByKind);
+    const changedAt = this.#held.get(params.sha256)?.changedAt;
     const { clusterName: cluster, createdAt, countByKind: entities } = manifest;
-    return { ...answer, contents: { cluster, createdAt, entities } };
+    return { ...answer, contents: { cluster, createdAt, changedAt, entities } };
   }
 
   /**
@@ -306,7 +308,7 @@ export class RestoreFiles {
     if (held.staging.receivedBytes < held.meta.sizeBytes) return;
     held.state = 'verifying';
     held.staging.finish().then(
-      ({ manifest, predecessors = [] }) => {
+      ({ manifest, predecessors = [], changedAt }) => {
         const unknown = Object.keys(manifest.countByKind).filter((kind) => findKind(kind) === undefined);
         if (unknown.length > 0) {
           const message = `the file contains entities of kinds that this version does not know: ${unknown.join(', ')}`;
@@ -314,6 +316,7 @@ export class RestoreFiles {
           return;
         }
         held.manifest = manifest;
+        held.changedAt = changedAt;
         held.clusterIds = [manifest.meta.clusterId, ...predecessors];
         held.state = 'ready';
       },

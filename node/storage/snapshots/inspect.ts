@@ -102,6 +102,12 @@ function predecessorsOf(database: Connection): readonly string[] {
   return database.prepare<[], string>("SELECT key FROM records WHERE bucket = 'predecessor'").pluck().all();
 }
 
+function lastChangeOf(database: Connection): Pick<SnapshotFile, 'changedAt'> {
+  const newest = 'SELECT asked_at FROM journal WHERE entity IS NOT NULL ORDER BY idx DESC LIMIT 1';
+  const changedAt = database.prepare<[], number | null>(newest).pluck().get();
+  return changedAt == null ? {} : { changedAt };
+}
+
 export function countByKindOf(database: Connection): Readonly<Record<string, number>> {
   return Object.fromEntries(
     database.prepare<[], [string, number]>('SELECT kind, count(*) FROM entities GROUP BY kind').raw().all(),
@@ -124,7 +130,14 @@ export function inspectSnapshot(path: string, name = path): SnapshotFile {
     return withSnapshot(path, (database) => {
       const manifest = verify(database, name);
       const predecessors = predecessorsOf(database);
-      return { path, sizeBytes: sizeOf(path), sha256, manifest, ...(predecessors.length > 0 && { predecessors }) };
+      return {
+        path,
+        sizeBytes: sizeOf(path),
+        sha256,
+        manifest,
+        ...lastChangeOf(database),
+        ...(predecessors.length > 0 && { predecessors }),
+      };
     });
   } catch (error) {
     if (isVerdictOnFile(error)) throw error;

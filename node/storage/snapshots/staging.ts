@@ -134,6 +134,7 @@ class FileStaging implements Staging {
         sizeBytes: file.sizeBytes,
         manifest: file.manifest,
         ...(file.predecessors && { predecessors: file.predecessors }),
+        ...(file.changedAt !== undefined && { changedAt: file.changedAt }),
         snapshot: { index: position.index, term, configuration },
       };
     } catch (error) {

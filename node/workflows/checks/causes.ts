@@ -58,5 +58,13 @@ export function causeAndRemedy(
     connection: { up: true, since: 0, lastHeardAt: 0 },
     nodes: new Map(facts.heard.map(({ status, ageMs }) => [status.node, heard(status, -ageMs)])),
   };
-  return { cause, remedy: remedyFor(cause, { facts: cluster, commands: shellCommands, during: subject.parameters }) };
+  return {
+    cause,
+    remedy: remedyFor(cause, {
+      facts: cluster,
+      commands: shellCommands,
+      during: subject.parameters,
+      isBusy: facts.running !== null,
+    }),
+  };
 }

@@ -12,7 +12,16 @@ import { lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { isDrivenByDeploy } from '../../../messaging/wire/identifiers.js';
-import { heardNow, isHealthy, placeIn, rivalRemedy, statusesNow, unableVoters, unhealthyVoters } from '../facts.js';
+import {
+  heardNow,
+  inabilityIn,
+  isHealthy,
+  placeIn,
+  rivalRemedy,
+  statusesNow,
+  unableVoters,
+  unhealthyVoters,
+} from '../facts.js';
 import { impactNow } from '../impact.js';
 import { blaming, type Check, fail, ok, quorumInWords, warn } from './check.js';
 
@@ -153,7 +162,7 @@ export const oneTimeline: Check = {
 export const votersOddAfter: Check = {
   name: 'voters-odd-after',
   remedy: 'Plan for 3 or 5 voters: an even number survives no more failures than the odd number below it.',
-  answer: (facts, { after: { voters } }) => {
+  answer: (facts, { after: { voters }, parameters, target }) => {
     const before = impactNow(facts);
     if (voters === before.voters) return ok(`the number of voters stays ${voters}`);
     if (voters > votersSensibleMax)
@@ -162,8 +171,14 @@ export const votersOddAfter: Check = {
         `Join it as a learner, or use at most ${votersSensibleMax} voters.`,
       );
     const unable = voters > before.voters ? unableVoters(facts) : '';
+    const away = unhealthyVoters(facts).find((id) => inabilityIn(facts, id) === 'away');
+    // A deployed host or a pod is replaced by other commands.
+    const instead =
+      parameters.workflow === 'join' && away !== undefined && placeIn(facts, away)?.platform === undefined
+        ? `Plan for 3 or 5 voters. If ${away} will not return, keep the number: \`quorate members replace ${shellOperands([away, target])}\`.`
+        : undefined;
     return voters % 2 === 0
-      ? warn(`there will be ${plural(voters, 'voter')}, an even number${unable}`)
+      ? warn(`there will be ${plural(voters, 'voter')}, an even number${unable}`, instead)
       : ok(`there will be ${plural(voters, 'voter')}`);
   },
 };

@@ -107,6 +107,9 @@ export const targetDecides: Check = {
 const joinVoterFirst = (subject: Names): string =>
   `Join another controller as a voter first: \`${joinCommand(subject)}\`.`;
 
+const joinUpToThree = (subject: Names): string =>
+  `Only three or more voters keep a quorum during a restart. Join more first: \`${joinCommand(subject)}\`.`;
+
 const isOnlyVoter = ({ configuration }: Facts): boolean => configuration.voters.length === 1;
 
 /** A sole voter has no successor that it could choose or wait for. */
@@ -143,7 +146,7 @@ export const quorumAfter: Check = {
 
 export const quorumWithoutIt: Check = {
   name: 'quorum-without-it',
-  remedy: joinVoterFirst,
+  remedy: joinUpToThree,
   answer: (facts, { target }) => {
     const { healthyVoters: others, quorum, voters } = impactWithout(facts, target);
     const spare = spareVotersWithout(facts.configuration, target, (id) => isHealthy(facts, id), statusesNow(facts));
@@ -175,7 +178,7 @@ export const failuresSurvived: Check = {
     // Another voter that is away needs the blank controller more.
     const unhealthy = unhealthyVoters(facts);
     if (unhealthy.length > 0 && !unhealthy.includes(target))
-      return warn(said, `First repair or replace ${inOrder(unhealthy)}.`);
+      return blaming(unhealthy, warn(`${said}${unableVoters(facts)}`));
     if (parameters.workflow !== 'remove' || blank === undefined) return warn(said);
     const { node } = blank.status;
     return warn(
@@ -204,7 +207,10 @@ export const leaderTransferable: Check = {
     const { target, after } = subject;
     if (target !== facts.leader.id) return ok(`${target} does not lead`);
     if (after.voters === 0 || isOnlyVoter(facts))
-      return fail(`${target} leads, and there is no other voter`, joinVoterFirst(subject));
+      return fail(
+        `${target} leads, and there is no other voter`,
+        (subject.parameters.workflow === 'upgrade' ? joinUpToThree : joinVoterFirst)(subject),
+      );
     const successor = bestSuccessor(facts);
     if (successor === null)
       return blaming(unhealthyVoters(facts, target), fail(`${target} leads, and no other voter is healthy`));

@@ -54,7 +54,9 @@ test('the blank controller is not advised for a learner while a voter needs it',
   const parameters = { ...remove, node: 'd' };
   const facts = { ...healthy(parameters), ...cAway };
   const configuration = { ...facts.configuration, learners: ['d'] };
-  t.is(check && evaluate(check, { ...facts, configuration }, parameters).remedy, 'First repair or replace c.');
+  const finding = check && evaluate(check, { ...facts, configuration }, parameters);
+  t.regex(finding?.sentence ?? '', /\bc\b/);
+  t.deepEqual(finding?.cause?.nodes, ['c']);
 });
 
 test('no check of a join, removal or transfer fails on a healthy cluster', (t) => {

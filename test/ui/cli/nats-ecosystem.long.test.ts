@@ -157,6 +157,12 @@ test.serial('with --nats, the NATS variables apply unless only a login without t
   t.regex(stderr, /^warning: ignoring NATS_CA/);
 });
 
+test.serial('a snapshot of a standalone controller needs no --node', async (t) => {
+  const { url } = await startNatsServer();
+  await startController(['--nats', url]);
+  t.regex((await callQuorate(['snapshot', 'create', '--nats', url])).stdout, /on ctrl1/);
+});
+
 const isOldest = execFileSync(toolPath('nats-server'), ['--version'], { encoding: 'utf8' }).includes('v2.9.');
 
 (isOldest ? test.serial.skip : test.serial)(

@@ -219,3 +219,8 @@ test('an edit cannot be confirmed before it is validated, and every error offers
     t.like(reduceAll(failed, keys('e'))[1][0], { type: 'edit', text: yaml('address: mine') });
   }
 });
+
+test('a deletion says that it leaves the marked rows alone', (t) => {
+  const state = stateAfter(withModel(healthyState()), ...keys('space', ':'), ...typing('delete'), ...keys('enter'));
+  t.regex(state.view.flash?.sentence ?? '', /^This deletes only service \S+, not the marked rows/);
+});

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'ava';
 import * as fc from 'fast-check';
 import { InputFilter } from '../../../console/tui/screens/input-filter.js';
+import { waitMsFor } from '../../../console/tui/screens/keyboard.js';
 import { drawn } from '../../support/texts.js';
 
 const escaped = (texts: readonly string[]) => texts.map((text) => `\u001b${text}`);
@@ -52,4 +53,13 @@ test('a report that breaks off swallows neither Ctrl-C nor later keys', (t) => {
   const filter = new InputFilter();
   t.is(filter.take('\u001b]11;rgb:10\u0003'), '\u0003');
   t.is(filter.take('\u001b]11;rgb:10') + filter.expire() + filter.take('q'), 'q');
+});
+
+test('the end of a report is awaited through a stall of several seconds', (t) => {
+  for (const report of reports)
+    for (let at = 3; at < report.length; at += 1) {
+      const filter = new InputFilter();
+      filter.take(report.slice(0, at));
+      t.true(waitMsFor(filter.awaits ?? 'escape', false) > 5_000);
+    }
 });

@@ -6,8 +6,11 @@ import { dialogOf } from '../../../console/tui/state/actions/workflow.js';
 import { type Command, verbOf } from '../../../console/tui/state/commands/command.js';
 import { commandsOf } from '../../../console/tui/state/commands/index.js';
 import { paletteCommands } from '../../../console/tui/state/commands/palette.js';
+import { noSnapshotsText } from '../../../console/tui/state/data/snapshots.js';
 import { open } from '../../../console/tui/state/input/navigation.js';
 import type { State } from '../../../console/tui/state/state.js';
+import { shellCommands } from '../../../messaging/rules/health/commands.js';
+import { noMemberReason } from '../../../messaging/rules/health/no-member.js';
 import { drawn } from '../../support/texts.js';
 import {
   answerOf,
@@ -143,7 +146,7 @@ test('one key opens the dialog that the advice names', (t) => {
 test('equal events of many routers are one row with a count', (t) => {
   const events = Array.from({ length: 40 }, (_, at) => ({
     ...routerEvent(`shop-${at}`, false, 100 - at),
-    message: `router shop-${at} is offline`,
+    message: `router shop-${at} is offline: /srv/${at}/state`,
   }));
   for (const key of ['1', '0'])
     t.regex(
@@ -179,4 +182,33 @@ test('a warning that writes would stop precedes the other warnings', (t) => {
     plan,
   );
   t.regex(frameOf(stateAfter(asked, answer)), /quorum-after.*quorum-healthy/is);
+});
+
+const standalone = { ...blankStatus('n10'), state: 'standalone' as const };
+const flashAfter = (state: State, text: string): string => {
+  const { flash } = stateAfter(state, ...entered(text)).view;
+  return `${flash?.sentence} ${flash?.remedy}`;
+};
+
+test('a wrong name is refused for that reason', (t) => {
+  t.regex(flashAfter(healthyState(size, [standalone]), 'migrate n1'), /is n10, not n1/);
+  for (const verb of ['kill', 'start', 'reset'])
+    t.regex(flashAfter(stateWith(['x1'], 'voter'), `${verb} x11`), /No process is named x11/);
+});
+
+test('a standalone controller that has died is to be started, not migrated', (t) => {
+  const alive = healthyState(size, [standalone]);
+  const dead = stateAfter(alive, ...Array.from({ length: 60 }, (_, second) => tick(alive.now + second * 1_000)));
+  for (const verb of ['recover', 'join', 'remove']) t.regex(flashAfter(dead, verb), /does not answer\. Start it/);
+});
+
+test('beside a standalone controller, a removed member needs no recovery', (t) => {
+  const state = healthyState(size, [standalone, { ...blankStatus('n2'), state: 'removed' }]);
+  t.regex(frameOf(stateAfter(state, ...entered('attention'))), /n10 serves the routers without it/);
+});
+
+test('without a member, the backups are unknown, and no bootstrap is advised that would be refused', (t) => {
+  const state = healthyState(size, [{ ...blankStatus('x1'), bootstrapExpect: null }]);
+  t.regex(noSnapshotsText({ ...state, snapshots: { ...state.snapshots, readAt: state.now } }), /^Unknown/);
+  t.notRegex(noMemberReason(state, shellCommands).remedy, /`quorate bootstrap`/);
 });

@@ -1,6 +1,7 @@
 /** The disk of a killed controller is saved without a cluster, compared with another cluster, and brought back. */
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { quorateMain, runProcess } from '../../support/process.js';
@@ -18,11 +19,12 @@ const quorate = (...args: string[]) => run([...args, ...targetOf(current)]);
 const create = ({ api }: TestCluster, id: string, more = {}) =>
   api.request('model.create', { kind: 'service', id, name: id, ...more });
 const namesIn = (list: readonly { name: string }[]) => list.map(({ name }) => name).sort();
+let changedAt = 0;
 const step = scenario();
 
 step('only the typed flag reads a directory, and not while its controller runs', async (t) => {
   await create(lost, 'only-on-disk');
-  await create(lost, 'changed', { tags: { side: 'disk' } });
+  changedAt = (await create(lost, 'changed', { tags: { side: 'disk' } })).entity.updatedAt;
   const config = join(temporaryDirectory('config'), 'quorate.yaml');
   writeFileSync(config, `node:\n  dataDir: ${disk}\n`);
   const online = ['snapshot', 'save', `${config}.snapshot`, '--config', config, ...targetOf(lost)];
@@ -43,6 +45,10 @@ step('the command that the doctor names saves the disk of a killed controller', 
   const missing = join(folder, 'missing');
   t.not((await run(['snapshot', 'save', `${file}2`, '--data-dir', missing])).code, 0);
   t.false(existsSync(missing));
+});
+
+step('the loss of a restore is dated by the last change in the file, not by the time of saving', (t) => {
+  t.is(inspectSnapshot(file).changedAt, changedAt);
 });
 
 step('diff shows what a snapshot has and lacks, even if a name has another id now', async (t) => {

@@ -143,6 +143,12 @@ function exportModel(state: State): Step<State> {
   ]);
 }
 
+function withMarksExplained(state: State, name: string): State {
+  return placeOf(state).screen === 'model' && state.view.lists.model.marks.length > 0
+    ? flash(state, 'warn', `This deletes only ${name}, not the marked rows.`)
+    : state;
+}
+
 export function modelCommands(state: State): readonly Command[] {
   const blocked = barredBy(state);
   const entity = entityHere(state);
@@ -154,7 +160,9 @@ export function modelCommands(state: State): readonly Command[] {
     const name = `${entity.kind} ${entity.name}`;
     here.push(
       changing(`edit ${name}`, `Edit ${name}`, 'change', blocked, (now) => beginUpdate(now, entity)),
-      changing(`delete ${name}`, `Delete ${name}`, 'remove', blocked, (now) => beginDelete(now, entity)),
+      changing(`delete ${name}`, `Delete ${name}`, 'remove', blocked, (now) =>
+        beginDelete(withMarksExplained(now, name), entity),
+      ),
     );
     const title = `Changes of ${name}: who, what and when`;
     past.push(plain(`changes ${name}`, title, 'history undo', (now) => showChanges(now, entity)));

@@ -19,16 +19,25 @@ interface Prerequisite {
   readonly screen?: MainScreen | 'new-controller';
 }
 
+const standaloneIn = (state: State) => membersOf(state).find(({ record }) => record?.status.state === 'standalone');
+
 function workflowPrerequisites(state: State): Readonly<Record<OperationParameters['workflow'], Prerequisite>> {
   const hint = (command: string): string => paletteHint(state, command);
   const isCluster = configurationOf(state) !== null;
-  const isStandalone = !isCluster && [...state.nodes.values()].some(({ status }) => status.state === 'standalone');
+  const standalone = isCluster ? undefined : standaloneIn(state);
+  const isStandalone = standalone !== undefined;
+  const ifSilent = standalone?.silent
+    ? `${standalone.id} is standalone, and does not answer. Start it, or restore its backup in a shell: \`quorate restore --help\`.`
+    : undefined;
   const ofMembers = (title: string, needs: string, remedy = 'This screen lists the controllers and their roles.') =>
     ({
       title,
       screen: 'members',
       ...(isStandalone
-        ? { needs: 'a cluster', remedy: `The controller is standalone. ${hint('migrate')} makes it a cluster.` }
+        ? {
+            needs: 'a cluster',
+            remedy: ifSilent ?? `The controller is standalone. ${hint('migrate')} makes it a cluster.`,
+          }
         : { needs, remedy: unheardText(state) ?? remedy }),
     }) as const;
   const ofKeys = (title: string, command: string): Prerequisite => ({
@@ -41,7 +50,9 @@ function workflowPrerequisites(state: State): Readonly<Record<OperationParameter
     join: {
       title: 'Join a controller to the cluster',
       needs: 'a blank controller',
-      remedy: isStandalone ? `Run ${hint('migrate')} first. Then start one as shown here.` : 'Start one as shown here.',
+      remedy:
+        ifSilent ??
+        (isStandalone ? `Run ${hint('migrate')} first. Then start one as shown here.` : 'Start one as shown here.'),
       screen: 'new-controller',
     },
     remove: ofMembers('Remove a controller from the cluster', 'a member'),
@@ -62,7 +73,7 @@ function workflowPrerequisites(state: State): Readonly<Record<OperationParameter
       needs: 'a standalone controller',
       remedy: isCluster
         ? `This is a cluster already. ${hint('join')} adds a controller to it.`
-        : 'A standalone controller is started with `quorate node --standalone`.',
+        : (ifSilent ?? 'A standalone controller is started with `quorate node --standalone`.'),
       screen: 'members',
     },
     recover: ofMembers(
@@ -159,9 +170,16 @@ function refusalOfTarget(
   verb: string,
   id: string,
 ): readonly [sentence: string, remedy: string] | undefined {
+  if (id === '') return undefined;
+  if (['kill', 'start', 'reset'].includes(verb) && state.processes.length > 0)
+    return state.processes.some((each) => each.id === id)
+      ? [`${id} is not a controller.`, 'Only a controller can be reset.']
+      : [`No process is named ${id}.`, 'Type the command without a name to list the processes.'];
+  const standalone = standaloneIn(state)?.id ?? id;
+  if (verb === 'migrate' && standalone !== id) return [`The standalone controller is ${standalone}, not ${id}.`, ''];
   const row = membersOf(state).find((each) => each.id === id);
   if (row === undefined)
-    return id !== '' && (verb === 'recover' || verb === 'rollback')
+    return verb === 'recover' || verb === 'rollback'
       ? [`${id} is unknown.`, 'This screen lists the controllers.']
       : undefined;
   if (verb !== 'join' || configurationOf(state) === null) return undefined;

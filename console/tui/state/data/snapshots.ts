@@ -89,10 +89,11 @@ export function listingOf(state: State, { id, name, origin, createdAt }: Snapsho
 
 export function noSnapshotsText(state: State): string {
   const unlisted = unlistedControllers(state, state.snapshots);
-  const answer =
-    unlisted.length > 0
-      ? `Unknown: no answer from ${listed(unlisted)}.`
-      : `No controller has a snapshot. ${paletteHint(state, 'snapshot')} creates one.`;
+  const isServed = successorHost(state) === undefined && holdersOf(state).length > 0;
+  const none = isServed
+    ? `No controller has a snapshot. ${paletteHint(state, 'snapshot')} creates one.`
+    : `Unknown: no member answers. For a local file: ${paletteHint(state, 'restore ./FILE')}`;
+  const answer = unlisted.length > 0 ? `Unknown: no answer from ${listed(unlisted)}.` : none;
   return unansweredText(state, state.snapshots) ?? answer;
 }
 

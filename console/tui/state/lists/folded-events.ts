@@ -72,7 +72,7 @@ const isOfRouter = (row: EventRow | IncidentRow): row is EventRow =>
   'event' in row &&
   (row.event.namespace === 'router' || (row.event.namespace === 'alert' && row.event.alert_source_type === 'router'));
 
-/** Replaces the events that differ only in their router and in durations by one row. A filter lists them singly. */
+/** Replaces the events that differ only in their router, paths and durations by one row. A filter lists them singly. */
 export function foldRouters<Row extends EventRow | IncidentRow>(
   rows: readonly Row[],
   expanded: string | null,
@@ -85,7 +85,7 @@ export function foldRouters<Row extends EventRow | IncidentRow>(
   const replaced = new Map<string, readonly FoldedRow[]>();
   for (const equal of Map.groupBy(
     ofRouters,
-    (row) => `${row.type} ${textOf(row).replaceAll(/[\d.]+ m?s\b/gu, '')}`,
+    (row) => `${row.type} ${textOf(row).replaceAll(/[\d.]+ m?s\b|\S*\/\S+/gu, '')}`,
   ).values()) {
     const starts = equal.flatMap((row, at) => ((equal[at - 1]?.at ?? Infinity) - row.at > routersPauseMs ? at : []));
     for (const parts of starts.map((from, at) => equal.slice(from, starts[at + 1]))) {
