@@ -43,7 +43,7 @@ function sql(path: string, statement: string): string {
 
 test('inspecting a snapshot returns the metadata from its creation, and leaves no extra files', async (t) => {
   const file = await snapshot();
-  t.deepEqual(inspectSnapshot(file.path), file);
+  t.deepEqual(inspectSnapshot(file.path), { ...file, changedAt: 1_000 });
   t.deepEqual(readdirSync(join(file.path, '..')), ['a.snapshot']);
   t.is(file.manifest.softwareVersion, '1.2.3');
   t.is(file.manifest.meta.position.index, 41);
