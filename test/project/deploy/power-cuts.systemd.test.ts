@@ -126,7 +126,9 @@ for (const [address, journal, isArchive] of [
       t.timeout(600_000);
       const { host, step, upgrade } = await smallHost(address, isArchive);
       const before = await host.succeed(`touch /tmp/disks/${journal}; disks list`);
-      const leftovers = /^.*(quorate-deploy|\.quorate-previous\.|\.new|\.partial|\.sha256sums|quorate\.yaml).*\n?/gm;
+      // The small archive lists no files, so its whole folder is kept.
+      const leftovers =
+        /^.*(quorate-deploy|quorate\.kept-|\.quorate-previous\.|\.new|\.partial|\.sha256sums|quorate\.yaml).*\n?/gm;
       const lasting = (list: string): string => list.replace(leftovers, '').trim();
       const isAsBefore = async (cut: string): Promise<void> => {
         t.is(lasting(await host.succeed('disks list')), lasting(before), cut);
