@@ -2,7 +2,7 @@
  * Writes values as JSON and YAML that all parsers read in the same way, and that are safe to print on a terminal.
  * Control characters and marks that change the writing direction are escaped.
  */
-import { Document, parseDocument, type Scalar, type ScalarTag, visit } from 'yaml';
+import { Document, isNode, parseDocument, type Scalar, type ScalarTag, visit } from 'yaml';
 import { escapedDocument, leftUnescaped } from '../../../messaging/util/escapes.js';
 import { inTypographicQuotes } from '../yaml/yaml-checks.js';
 
@@ -42,6 +42,7 @@ export function toYaml(value: unknown): string {
 
 /** Writes a document and reads it back. Each text that comes back changed is written in double quotes instead. */
 export function documentText(document: Document): string {
+  wrapPlainValues(document);
   const scalars = scalarsOf(document);
   const texts = scalars.filter((node): node is Scalar<string> => typeof node.value === 'string');
   const write = (quoted: readonly Scalar[], doubleQuotedAsJSON: boolean): string => {
@@ -63,6 +64,20 @@ export function documentText(document: Document): string {
   if (changed.length === 0) return first;
   const second = write(changed, true);
   return changedIn(second).length === 0 ? second : write(texts, true);
+}
+
+/** `setIn` and `addIn` store plain values, in which `visit` finds no scalars to compare with those that are read back. */
+function wrapPlainValues(document: Document): void {
+  const wrapped = (value: unknown): unknown => (value == null || isNode(value) ? value : document.createNode(value));
+  visit(document, {
+    Pair(_key, pair) {
+      pair.key = wrapped(pair.key);
+      pair.value = wrapped(pair.value);
+    },
+    Seq(_key, list) {
+      list.items = list.items.map(wrapped);
+    },
+  });
 }
 
 function scalarsOf(document: Document): readonly Scalar[] {
