@@ -6,10 +6,10 @@ import { withSettings } from '../../../console/model-files/formats/config-edit.j
 
 const own = "# ours\ncluster: 'a b'\nnode:\n  dataDir: /srv/data\n  backup:\n    keep: 7 # a week\n";
 
-test('adding a text, a number or a list changes no other line', (t) => {
+test('adding a text, a number or a list changes no other line', async (t) => {
   const text = fc.string({ minLength: 1 });
   const value = fc.oneof(text, fc.nat(), fc.array(text, { minLength: 1 }));
-  const property = fc.property(fc.constantFrom('nats', 'node.id', 'tls.caFile'), value, (key, added) => {
+  const property = fc.asyncProperty(fc.constantFrom('nats', 'node.id', 'tls.caFile'), value, async (key, added) => {
     const written = withSettings(own, 'quorate.yaml', { [key]: added });
     t.is(written.slice(0, own.length), own);
     t.deepEqual(
@@ -17,5 +17,5 @@ test('adding a text, a number or a list changes no other line', (t) => {
       added,
     );
   });
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  await fc.assert(property, { seed: 1, numRuns: 200 });
 });
