@@ -281,5 +281,5 @@ export function entityCountsOf(facts: ClusterFacts): Readonly<Record<string, num
   return newest?.status.storage?.entities ?? null;
 }
 
-/** Whether the controller is the one that accepts writes: the leader, or a standalone controller. */
-export const takesWrites = ({ leads, record }: MemberRow): boolean => leads || record?.status.state === 'standalone';
+export const leadsOrIsStandalone = ({ leads, record }: MemberRow): boolean =>
+  leads || record?.status.state === 'standalone';

@@ -57,6 +57,7 @@ test('the blank controller is not advised for a learner while a voter needs it',
   const finding = check && evaluate(check, { ...facts, configuration }, parameters);
   t.regex(finding?.sentence ?? '', /\bc\b/);
   t.deepEqual(finding?.cause?.nodes, ['c']);
+  t.is(finding?.remedy, 'Check the network to the leader, and the permissions of c on raft subjects.');
 });
 
 test('no check of a join, removal or transfer fails on a healthy cluster', (t) => {

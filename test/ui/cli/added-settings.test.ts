@@ -3,6 +3,7 @@ import test from 'ava';
 import * as fc from 'fast-check';
 import { parse } from 'yaml';
 import { withSettings } from '../../../console/model-files/formats/config-edit.js';
+import { drawn } from '../../support/texts.js';
 
 const own = "# ours\ncluster: 'a b'\nnode:\n  dataDir: /srv/data\n  backup:\n    keep: 7 # a week\n";
 
@@ -17,5 +18,5 @@ test('adding a text, a number or a list changes no other line', async (t) => {
       added,
     );
   });
-  await fc.assert(property, { seed: 1, numRuns: 200 });
+  await fc.assert(property, drawn(200));
 });

@@ -7,6 +7,7 @@ import { ownValue } from '../../../../messaging/rules/model/patch.js';
 import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { keyFor } from '../../key-bindings.js';
 import { flash, goTo, type MainScreen, open } from '../input/navigation.js';
+import { findProcess } from '../processes.js';
 import { paletteHint, type State } from '../state.js';
 import { unheardText } from '../unknown.js';
 import { type Command, plain, verbOf } from './command.js';
@@ -172,7 +173,7 @@ function refusalOfTarget(
 ): readonly [sentence: string, remedy: string] | undefined {
   if (id === '') return undefined;
   if (['kill', 'start', 'reset'].includes(verb) && state.processes.length > 0)
-    return state.processes.some((each) => each.id === id)
+    return findProcess(state.processes, id) !== undefined
       ? [`${id} is not a controller.`, 'Only a controller can be reset.']
       : [`No process is named ${id}.`, 'Type the command without a name to list the processes.'];
   const standalone = standaloneIn(state)?.id ?? id;
