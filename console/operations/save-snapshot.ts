@@ -5,7 +5,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { saveFromDisk } from '../../messaging/rules/health/copies.js';
-import { leadsOrIsStandalone, membersOf } from '../../messaging/rules/health/members.js';
+import { leaderOrStandalone, membersOf } from '../../messaging/rules/health/members.js';
 import { shellOption } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { newRequestId } from '../../messaging/wire/identifiers.js';
@@ -114,7 +114,7 @@ async function chooseController(
   const statuses = await (wanted === undefined ? statusesNearLeader(client) : collectStatuses(client));
   const heard = membersOf(factsOf(statuses, cluster)).filter(({ record }) => record !== null);
   if (heard.length === 0) throw new QuorateError('no-responders');
-  const row = heard.find((each) => (wanted === undefined ? leadsOrIsStandalone(each) : each.id === wanted));
+  const row = wanted === undefined ? leaderOrStandalone(heard) : heard.find(({ id }) => id === wanted);
   const remedy = `Give --node with a reachable controller: ${heard.map(({ id }) => id).join(', ')}.`;
   if (row === undefined)
     throw wanted === undefined

@@ -2,7 +2,7 @@
 import { parseDocument } from 'yaml';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { spellingsIn, startsWith, valueAt, writtenKeys } from '../../local/config-keys.js';
-import { documentText } from './serialize.js';
+import { documentText, wrapPlainValues } from './serialize.js';
 
 /**
  * Returns the text of a config file with `settings` applied. Other settings and comments are kept, and the text is
@@ -23,6 +23,7 @@ export function withSettings(text: string, path: string, settings: Readonly<Reco
         if (value === null || !startsWith(keys, names)) document.deleteIn(keys);
       if (value !== null) document.setIn(names, document.createNode(value));
     }
+    wrapPlainValues(document);
     return document.toString() === before ? text : documentText(document);
   } catch (error) {
     throw new QuorateError('invalid-config', `${path} is not a YAML mapping of settings`, {

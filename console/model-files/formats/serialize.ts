@@ -42,7 +42,6 @@ export function toYaml(value: unknown): string {
 
 /** Writes a document and reads it back. Each text that comes back changed is written in double quotes instead. */
 export function documentText(document: Document): string {
-  wrapPlainValues(document);
   const scalars = scalarsOf(document);
   const texts = scalars.filter((node): node is Scalar<string> => typeof node.value === 'string');
   const write = (quoted: readonly Scalar[], doubleQuotedAsJSON: boolean): string => {
@@ -67,7 +66,7 @@ export function documentText(document: Document): string {
 }
 
 /** `setIn` and `addIn` store plain values, in which `visit` finds no scalars to compare with those that are read back. */
-function wrapPlainValues(document: Document): void {
+export function wrapPlainValues(document: Document): void {
   const wrapped = (value: unknown): unknown => (value == null || isNode(value) ? value : document.createNode(value));
   visit(document, {
     Pair(_key, pair) {

@@ -11,7 +11,9 @@ const pasteEnd = `${esc}[201~`;
 /** In this order: a mouse report in the old format, a function key of Linux or rxvt, a control sequence, a string. */
 const complete =
   /^\u001b(?:\[M.{3}|\[\[[A-E]|\[\d\$|\[(?![M[])[0-?]*[ -/]*[@-~]|(?:\]\d|P[\d>!]|_G)\P{Cc}*(?:\u0007|\u001b\\))/su;
-const beginning = /^\u001b(?:\[M.{0,2}|\[\[|\[[0-?]*[ -/]*|(?:\]\d|P[\d>!]|_G)\P{Cc}*(?:\u001b$)?|[\]P_])?/su;
+/** An answer about a colour has few characters, so a key that is typed after it has broken off ends it. */
+const beginning =
+  /^\u001b(?:\]11;rgba?:[\da-fA-F/]*(?:\u001b$)?|\[M.{0,2}|\[\[|\[[0-?]*[ -/]*|(?:\]\d|P[\d>!]|_G)\P{Cc}*(?:\u001b$)?|[\]P_])?/su;
 const keyOrMouse = /^\u001b\[(?:[\d;:]*[A-DFHZ]|[1-8](?:;[\d:]+)?[~$^]|[a-d]|\d[\d;:]*u|200~|<\d+;\d+;\d+[Mm])$/u;
 /** Esc and one more character may have been typed. Anything longer has not. */
 const typedLengthMax = 2;

@@ -100,10 +100,12 @@ function retirementOf(
     const way = during.node === id ? 'choose another voter to stay.' : 'continue: the rollback removes it.';
     return { ifLost: `${lost}, ${way}`, ifDamaged: `${id} is damaged, so ${way}` };
   }
+  const wait = isBusy ? 'Wait until the running operation is over, or cancel it. ' : '';
   const place = placeOf(facts, id);
   // Removing only the member would leave the key of a deployed host valid, and the host in the plan.
   const deploy = replaceCommand(place, id);
-  if (deploy !== null) return { ifLost: `${lost}, replace it: \`${deploy}\``, ifDamaged: `Replace it: \`${deploy}\`` };
+  if (deploy !== null)
+    return { ifLost: `${lost}, replace it: \`${deploy}\``, ifDamaged: `${wait}Replace it: \`${deploy}\`` };
   if (isPod(place)) {
     const renew = `delete its volume claim, and the leader sends the data again: \`${emptyVolume(place)}\``;
     return { ifLost: `If its volume is lost or damaged, ${renew}`, ifDamaged: `To replace its data, ${renew}` };
@@ -121,11 +123,11 @@ function retirementOf(
         during?.workflow === 'upgrade'
           ? `${lost}, start a blank controller: ${commands.replace(id, 'NEW')}`
           : `${lost}: ${commands.remove(id)}`,
-      ifDamaged: `${commands.remove(id)}, reset its data directory, and join it again.`,
+      ifDamaged: `${wait}${commands.remove(id)}, reset its data directory, and join it again.`,
     };
   const replace = commands.replace(id, blank);
   return {
     ifLost: joining === undefined ? `${lost}: ${replace}` : `${lost}, give its place to ${blank} instead: ${replace}`,
-    ifDamaged: `Replace it${joining === undefined ? '' : ' instead'}: ${replace}`,
+    ifDamaged: `${wait}Replace it${joining === undefined ? '' : ' instead'}: ${replace}`,
   };
 }

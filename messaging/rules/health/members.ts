@@ -281,5 +281,8 @@ export function entityCountsOf(facts: ClusterFacts): Readonly<Record<string, num
   return newest?.status.storage?.entities ?? null;
 }
 
-export const leadsOrIsStandalone = ({ leads, record }: MemberRow): boolean =>
-  leads || record?.status.state === 'standalone';
+/** The leader, or else the standalone controller. Beside members, a standalone controller may be a stray. */
+export function leaderOrStandalone(rows: readonly MemberRow[]): MemberRow | undefined {
+  const inState = (state: string) => rows.find(({ record }) => record?.status.state === state);
+  return rows.find(({ leads }) => leads) ?? (inState('member') === undefined ? inState('standalone') : undefined);
+}

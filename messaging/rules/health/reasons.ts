@@ -6,6 +6,7 @@
 import { joinPhrases, type Phrase, volatile } from '../../util/phrase.js';
 import { shellOperands } from '../../util/shell-word.js';
 import { formatCount, formatDuration, inOrder, listed, plural } from '../../util/words.js';
+import { relateTimelines } from '../../wire/position.js';
 import type { Place } from '../../wire/schemas/hosts.js';
 import type { Cause } from '../../wire/schemas/operations.js';
 import type { ConfigurationView, NodeStatus } from '../../wire/schemas/status.js';
@@ -159,7 +160,9 @@ function outsiderReasons(
 const stillRuns = 'was removed from the cluster, but is still running.';
 
 function removedWithoutLeader(row: MemberRow, status: NodeStatus, rows: readonly MemberRow[]): Reason {
-  const serving = rows.find(({ silent, record }) => !silent && record?.status.state === 'standalone');
+  const serving = rows.find(
+    ({ silent, record }) => !silent && record !== null && continuesAlone(record.status, status),
+  );
   const remedy =
     serving === undefined
       ? 'Keep its data directory while there is no leader: it may have the newest data. Compare with `quorate recover --dry-run`.'
@@ -424,4 +427,10 @@ export function routerReasons(leader: Leader | null, commands: RemedyCommands): 
       node: null,
     },
   ];
+}
+
+/** Whether `other` is the controller that a rollback has left. A stray one, or an old copy, does not have the member's data. */
+function continuesAlone(other: NodeStatus, { clusterId, position }: NodeStatus): boolean {
+  if (other.state !== 'standalone' || other.clusterId !== clusterId || other.position === null) return false;
+  return position === null || relateTimelines(position.timeline, other.position.timeline) === 'newer';
 }

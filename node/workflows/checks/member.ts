@@ -34,6 +34,7 @@ import {
   type Names,
   ok,
   quorumInWords,
+  type Subject,
   warn,
 } from './check.js';
 
@@ -104,11 +105,13 @@ export const targetDecides: Check = {
   },
 };
 
-const joinVoterFirst = (subject: Names): string =>
-  `Join another controller as a voter first: \`${joinCommand(subject)}\`.`;
-
 const joinUpToThree = (subject: Names): string =>
   `Only three or more voters keep a quorum during a restart. Join more first: \`${joinCommand(subject)}\`.`;
+
+const joinVoterFirst = (subject: Names & Partial<Pick<Subject, 'parameters'>>): string =>
+  subject.parameters?.workflow === 'upgrade'
+    ? joinUpToThree(subject)
+    : `Join another controller as a voter first: \`${joinCommand(subject)}\`.`;
 
 const isOnlyVoter = ({ configuration }: Facts): boolean => configuration.voters.length === 1;
 
@@ -207,10 +210,7 @@ export const leaderTransferable: Check = {
     const { target, after } = subject;
     if (target !== facts.leader.id) return ok(`${target} does not lead`);
     if (after.voters === 0 || isOnlyVoter(facts))
-      return fail(
-        `${target} leads, and there is no other voter`,
-        (subject.parameters.workflow === 'upgrade' ? joinUpToThree : joinVoterFirst)(subject),
-      );
+      return fail(`${target} leads, and there is no other voter`, joinVoterFirst(subject));
     const successor = bestSuccessor(facts);
     if (successor === null)
       return blaming(unhealthyVoters(facts, target), fail(`${target} leads, and no other voter is healthy`));

@@ -52,6 +52,7 @@ test('after a lone Esc, the rest of a report is dropped, and typed keys are not'
 test('a report that breaks off swallows neither Ctrl-C nor later keys', (t) => {
   const filter = new InputFilter();
   t.is(filter.take('\u001b]11;rgb:10\u0003'), '\u0003');
+  t.is(filter.take('\u001b]11;rgb:10') + filter.take(':add'), ':add');
   t.is(filter.take('\u001b]11;rgb:10') + filter.expire() + filter.take('q'), 'q');
 });
 

@@ -10,6 +10,7 @@ import { noSnapshotsText } from '../../../console/tui/state/data/snapshots.js';
 import { open } from '../../../console/tui/state/input/navigation.js';
 import type { State } from '../../../console/tui/state/state.js';
 import { shellCommands } from '../../../messaging/rules/health/commands.js';
+import { leaderOrStandalone, membersOf } from '../../../messaging/rules/health/members.js';
 import { noMemberReason } from '../../../messaging/rules/health/no-member.js';
 import { drawn } from '../../support/texts.js';
 import {
@@ -202,9 +203,23 @@ test('a standalone controller that has died is to be started, not migrated', (t)
   for (const verb of ['recover', 'join', 'remove']) t.regex(flashAfter(dead, verb), /does not answer\. Start it/);
 });
 
-test('beside a standalone controller, a removed member needs no recovery', (t) => {
-  const state = healthyState(size, [standalone, { ...blankStatus('n2'), state: 'removed' }]);
-  t.regex(frameOf(stateAfter(state, ...entered('attention'))), /n10 serves the routers without it/);
+for (const [kind, more, advice] of [
+  ['the controller that a rollback has left', { position: at(9, 2) }, /n10 serves the routers without it/],
+  ['an old copy', { position: at(1) }, /Keep its data directory/],
+  ['a stray standalone', { position: at(9, 2), clusterId: 'other' }, /Keep its data directory/],
+] as const)
+  test(`the advice for a removed member beside ${kind}`, (t) => {
+    const state = healthyState(size, [
+      { ...standalone, clusterId: 'own', ...more },
+      { ...blankStatus('n2'), state: 'removed', clusterId: 'own', position: at(5) },
+    ]);
+    t.regex(frameOf(stateAfter(state, ...entered('attention'))), advice);
+  });
+
+test('a snapshot is not taken from a stray standalone controller', (t) => {
+  const chosen = (...members: string[]) =>
+    leaderOrStandalone(membersOf(healthyState(size, [standalone, ...members.map((id) => statusOf(id))])))?.id;
+  t.deepEqual([chosen(), chosen('n1', 'n2'), chosen('n2')], ['n10', 'n1', undefined]);
 });
 
 test('without a member, the backups are unknown, and no bootstrap is advised that would be refused', (t) => {

@@ -1,6 +1,6 @@
 /** `quorate snapshot`: writes, lists and verifies snapshots of the model. */
 import { resolve } from 'node:path';
-import { leadsOrIsStandalone, prunerIds } from '../../../../messaging/rules/health/members.js';
+import { leaderOrStandalone, prunerIds } from '../../../../messaging/rules/health/members.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { SnapshotView } from '../../../../messaging/wire/schemas/api.js';
@@ -63,7 +63,7 @@ const snapshotCreateCommand = defineSessionCommand({
   },
   async run(context, given, { client }) {
     const { out } = context;
-    const node = given.node ?? (await readCluster(client, given.cluster)).rows.find(leadsOrIsStandalone)?.id;
+    const node = given.node ?? leaderOrStandalone((await readCluster(client, given.cluster)).rows)?.id;
     if (node === undefined)
       throw new QuorateError('no-leader', 'the cluster has no leader', {
         remedy: 'Name the controller that should write it: --node ID.',

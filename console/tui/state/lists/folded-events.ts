@@ -85,7 +85,7 @@ export function foldRouters<Row extends EventRow | IncidentRow>(
   const replaced = new Map<string, readonly FoldedRow[]>();
   for (const equal of Map.groupBy(
     ofRouters,
-    (row) => `${row.type} ${textOf(row).replaceAll(/[\d.]+ m?s\b|\S*\/\S+/gu, '')}`,
+    (row) => `${row.type} ${textOf(row).replaceAll(/[\d.]+ m?s\b|(?<![\w:/.])\/\S+/gu, '')}`,
   ).values()) {
     const starts = equal.flatMap((row, at) => ((equal[at - 1]?.at ?? Infinity) - row.at > routersPauseMs ? at : []));
     for (const parts of starts.map((from, at) => equal.slice(from, starts[at + 1]))) {
