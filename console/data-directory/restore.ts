@@ -6,12 +6,15 @@
 import { resolve } from 'node:path';
 import { toQuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
+import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import * as offline from '../../node/server/start/restore-offline.js';
 import { startService } from '../deploy/own-place.js';
 import { originOf } from '../local/user.js';
+import { elsewhereFindings, lookElsewhere, refuseBesideLeader } from '../operations/elsewhere.js';
 import { countsInWords, formatBytes, listed } from '../presentation/format.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import type { CommandContext } from '../terminal/context.js';
+import { findingLines } from '../terminal/operation-lines.js';
 
 export interface RestoreOptions extends Omit<ClientSettings, 'cluster'> {
   readonly file: string;
@@ -36,9 +39,14 @@ export async function restoreFrom(context: CommandContext, given: RestoreOptions
   const cluster = given.cluster ?? found.manifest.clusterName;
   const by = { requestedBy: given.as, origin: originOf() };
   const request = { directory: resolve(dataDirectory), cluster, nodeId, file: found, by };
-  const isOwnKey = await withEitherKey(context, { ...given, cluster }, nodeId, ({ client }) =>
-    offline.checkOfflineRestore(request, client),
-  );
+  let doubts: readonly Finding[] = [];
+  const isOwnKey = await withEitherKey(context, { ...given, cluster }, nodeId, async ({ client }) => {
+    await offline.checkOfflineRestore(request, client);
+    const elsewhere = await lookElsewhere(client, []);
+    refuseBesideLeader(elsewhere, 'cluster-exists');
+    doubts = elsewhereFindings(elsewhere);
+  });
+  for (const line of findingLines(out, doubts)) out.note(line);
   const { start, missing } = given.startCommand(isOwnKey, request);
   const about = { directory: request.directory, node: nodeId, cluster, start, missing, found };
   const restored = given.dryRun

@@ -1,4 +1,6 @@
 /** Decides whether a command that hears no leader may move to another NATS server. Pure. */
+
+import { leads } from '../../messaging/rules/health/partial-view.js';
 import { relateTimelines } from '../../messaging/wire/position.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 
@@ -16,9 +18,6 @@ export interface MoveFacts {
   readonly here: readonly NodeStatus[];
   readonly elsewhere: readonly ServerAnswer[];
 }
-
-export const leads = ({ state, raft, supersededBy }: NodeStatus): boolean =>
-  supersededBy === undefined && (state === 'standalone' || (state === 'member' && raft?.role === 'leader'));
 
 const serves = ({ state, position }: NodeStatus): boolean =>
   position !== null && (state === 'member' || state === 'standalone');

@@ -8,11 +8,12 @@ import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { isUncertain } from '../../messaging/clients/api/may-be-done.js';
 import { isUnanswered } from '../../messaging/nats/failure.js';
 import { staleAfterMs } from '../../messaging/rules/health/limits.js';
+import { leads } from '../../messaging/rules/health/partial-view.js';
 import { otherMembersOf } from '../../messaging/rules/health/routes.js';
 import { type QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { apiVerbs } from '../../messaging/wire/schemas/api.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { leads, type ServerAnswer, serverWithLeader } from './leader-choice.js';
+import { type ServerAnswer, serverWithLeader } from './leader-choice.js';
 import type { OtherServers } from './other-servers.js';
 import { collectStatuses } from './statuses.js';
 

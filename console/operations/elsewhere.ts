@@ -1,6 +1,6 @@
 /** Keeps a recovery or a new cluster from starting a second leader beside members that are only cut off. */
 
-import { isViewPartial } from '../../messaging/rules/health/partial-view.js';
+import { isViewPartial, leadsWithQuorum, partOfServers } from '../../messaging/rules/health/partial-view.js';
 import { behindLostRoute, membersAt } from '../../messaging/rules/health/route-reasons.js';
 import { lostRoutesAmong, otherMembersOf } from '../../messaging/rules/health/routes.js';
 import { fail, warn } from '../../messaging/rules/operations/finding.js';
@@ -8,7 +8,6 @@ import { listed } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { leads } from '../leader-search/leader-choice.js';
 import type { SessionClient } from '../leader-search/search.js';
 import { factsOf } from '../session/cluster-view.js';
 
@@ -48,7 +47,7 @@ export function judgeElsewhere({ here, there, serversViewed }: Views): Elsewhere
   const epochOf = ({ position }: NodeStatus): number => position?.timeline.epoch ?? 0;
   // Members that an earlier recovery has left behind may still have a leader of their own.
   const leader = members.find(
-    (each) => leads(each) && each.raft?.hasQuorum !== false && survivors.every((own) => epochOf(own) <= epochOf(each)),
+    (each) => leadsWithQuorum(each) && survivors.every((own) => epochOf(own) <= epochOf(each)),
   );
   const running = [
     ...new Set([...members.map(({ node }) => node), ...membersAt(lostRoutesAmong(here)).filter(isAbsent)]),
@@ -73,7 +72,7 @@ export function judgeElsewhere({ here, there, serversViewed }: Views): Elsewhere
   const [ids, why] =
     cutOff.length > 0
       ? [cutOff, 'a route between the NATS servers is lost']
-      : [unseen, 'only one NATS server of several was asked, and it may have lost its routes'];
+      : [unseen, `only ${partOfServers(serversViewed)} could be asked, and routes may be lost`];
   const warning = `${listed(ids)} may be running and accepting writes: ${why}. First check their machines, or give every server in --nats.`;
   return { leader, warnings: ids.length === 0 ? [] : [warning] };
 }

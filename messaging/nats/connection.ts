@@ -406,7 +406,7 @@ function expiredCertificate(cause: unknown, where: string, caFile: string | unde
     'nats-unreachable',
     `the certificate of the NATS server at ${where} has expired${orAuthority}`,
     {
-      remedy: `Renew the certificate of the server (\`quorate auth certificate\`), and reload the server. ${install}`,
+      remedy: `${expired === undefined ? 'Renew' : `Take the expired authority out of ${caFile}. If that does not help, renew`} the certificate of the server (\`quorate auth certificate\`), and reload the server. ${install}`,
       cause,
     },
   );

@@ -8,6 +8,7 @@ import {
   type NatsConnection,
   NatsEvents,
   openConnection,
+  trialsBeside,
 } from '../../messaging/nats/connection.js';
 import { lackSentence, lacksOf } from '../../messaging/nats/credentials/security.js';
 import { ownFirst } from '../../messaging/nats/dial/server-order.js';
@@ -34,10 +35,12 @@ import { Controller } from './controller/index.js';
 import { Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
 import { Observer } from './observe/index.js';
+import { ConnectionGatherer } from './start/one-nats-server.js';
 import { returnHome, serversOfPod } from './start/preferred-nats-server.js';
 import { openWhenAccepted } from './start/refused-key.js';
 import { decideStartMode, type StartMode } from './start/start-mode.js';
 import { HostWatch } from './watch/host.js';
+import { viewOtherServers } from './watch/other-servers.js';
 
 export { timingOf } from '../member/timing.js';
 
@@ -161,6 +164,12 @@ async function start(
     });
   let routersOnline = (): number => 0;
   const connections = await connectAll(given, log, observer, () => routersOnline());
+  const gatherer = new ConnectionGatherer(
+    connections,
+    trialsBeside(connections.service, connectionOptions(given, 'search')),
+    log,
+  );
+  await gatherer.gather();
   const config = withAdvertised(given, connections.service.getServer());
   const { promise: closed, resolve, reject } = Promise.withResolvers<void>();
   // Callers need not await `closed`, so an unhandled rejection must not end the process.
@@ -178,6 +187,7 @@ async function start(
     removed: how === 'removed',
     httpAddress: observer.address,
     hostWatch: new HostWatch(config, systemClock, connections.service),
+    viewOtherServers: () => viewOtherServers(connections.service, connectionOptions(config, 'search'), config),
     onFatal: (error) => {
       const { code, message, remedy } = toQuorateError(error);
       log.error('cannot-go-on', 'stopping because of an error', {
@@ -213,6 +223,7 @@ async function start(
   }
   answerAsNatsService(connections.service, config, softwareVersion);
   keepHome(config, connections, controller, log);
+  void gatherer.run(() => controller.handOverToSettled());
   log.info('started', { how, version: softwareVersion, incarnation: storage.raft.incarnation() });
 
   async function stop(): Promise<void> {

@@ -2,7 +2,7 @@
 import type { Certificate, ServerProbe } from '../../../messaging/nats/probes/server-probe.js';
 
 export type Role = (typeof checkedRoles)[number];
-export const checkedRoles = ['controller', 'router', 'operator', 'read-only'] as const;
+export const checkedRoles = ['controller', 'router', 'operator', 'deploy', 'read-only'] as const;
 
 /** The limits that were measured after login. Counting stops at the number that a deployment needs. */
 export interface Limits {
@@ -57,6 +57,8 @@ export interface NatsFacts {
   readonly role: Role;
   readonly name: string;
   readonly servers: readonly ServerFacts[];
+  /** The number of servers that accepted a login, including those behind a name or a balancer. */
+  readonly serversReached?: number;
   /** The results of the route test, or null if the credentials allow no subject for that test. */
   readonly routes: readonly RouteFacts[] | null;
   /** True if NATS has a receiver for a request to the leader, but no answer has returned. */

@@ -12,6 +12,7 @@ import {
   type NatsConnection,
   NatsEvents,
   openConnection,
+  trialsBeside,
 } from '../../../messaging/nats/connection.js';
 import { isOwnScopeKey } from '../../../messaging/nats/credentials/creds.js';
 import { expiriesOf } from '../../../messaging/nats/credentials/expiry.js';
@@ -19,6 +20,8 @@ import { isLoopback } from '../../../messaging/nats/credentials/security.js';
 import { denialOf, hasTimedOut, natsFailureOf } from '../../../messaging/nats/failure.js';
 import { type Certificate, probeServer, type TlsGiven } from '../../../messaging/nats/probes/server-probe.js';
 import { isToLeafNode } from '../../../messaging/nats/search/past-leaf-nodes.js';
+import { searchServers } from '../../../messaging/nats/search/trials.js';
+import { usualServers } from '../../../messaging/rules/health/partial-view.js';
 import { hasLeafPortFault } from '../../../messaging/rules/operations/server-versions.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
@@ -53,6 +56,7 @@ export async function gatherNats(options: GatherOptions): Promise<NatsFacts> {
   const entered: Entered[] = [];
   try {
     const logins = await Promise.all(options.connection.servers.map((url) => logIn(url, options, given.tls, entered)));
+    await enterServersBehind(entered, options);
     const routes = await tryRoutes(entered, options);
     const isUnanswered = await isNeverAnswered(entered[0]?.connection, options);
     await Promise.allSettled(entered.map(({ connection }) => connection.close()));
@@ -60,7 +64,16 @@ export async function gatherNats(options: GatherOptions): Promise<NatsFacts> {
     // servers together.
     const servers: ServerFacts[] = [];
     for (const login of logins) servers.push(login.isAccepted ? await tryServer(login.facts, options) : login.facts);
-    return { now: Date.now(), role, name, servers, routes, isUnanswered, ownCertificates: given.certificates };
+    return {
+      now: Date.now(),
+      role,
+      name,
+      servers,
+      serversReached: entered.length,
+      routes,
+      isUnanswered,
+      ownCertificates: given.certificates,
+    };
   } finally {
     await Promise.allSettled(entered.map(({ connection }) => connection.close()));
   }
@@ -92,6 +105,26 @@ async function logIn(
     return { facts, isAccepted: true };
   } catch (error) {
     return { facts: refused(facts, error), isAccepted: false };
+  }
+}
+
+/** Adds the further servers to which the given names and balancers lead, so that their routes are tested too. */
+async function enterServersBehind(entered: Entered[], options: GatherOptions): Promise<void> {
+  const named = (url: string, connection: NatsConnection): Entered => ({
+    url: `${url} (${connection.info?.server_name})`,
+    connection,
+  });
+  if (entered.length >= usualServers) return;
+  for (const [at, { url, connection: from }] of [...entered.entries()]) {
+    if (from.info?.cluster === undefined) continue;
+    const open = trialsBeside(from, connectionTo(url, options));
+    await searchServers({ from, servers: [url], open, atOnce: true }, ({ connection, keep }) => {
+      if (entered.some((each) => each.connection.info?.server_id === connection.info?.server_id)) return false;
+      keep();
+      entered[at] = named(url, from);
+      entered.push(named(url, connection));
+      return false;
+    });
   }
 }
 

@@ -29,7 +29,7 @@ export function judgeNats(facts: NatsFacts): readonly Finding[] {
   return [
     ...servers.map(connectionFinding),
     ...versionFindings(servers),
-    countFinding(servers),
+    countFinding(facts),
     ...routeFindings(facts),
     ...servers.flatMap(payloadFinding),
     ...servers.flatMap((server) => limitFindings(server, facts)),
@@ -90,9 +90,10 @@ function versionFindings(servers: readonly ServerFacts[]): readonly Finding[] {
     : [ok(check, `nats-server ${versions[0]} on ${plural(all.length, 'server')}`)];
 }
 
-function countFinding(servers: readonly ServerFacts[]): Finding {
+function countFinding({ servers, serversReached = 0 }: NatsFacts): Finding {
   const check = 'nats-servers';
   const given = servers.length;
+  if (serversReached > given) return ok(check, `${serversReached} servers answer behind the given addresses`);
   const known = new Set(heard(servers).flatMap(({ probe }) => probe.info.connect_urls));
   if (given === 1 && known.size < 2 && heard(servers).some(({ probe }) => probe.info.cluster !== ''))
     return warn(
@@ -115,12 +116,12 @@ function countFinding(servers: readonly ServerFacts[]): Finding {
   return ok(check, `${given} servers are given`);
 }
 
-function routeFindings({ servers, routes }: NatsFacts): readonly Finding[] {
+function routeFindings({ servers, serversReached = 0, routes }: NatsFacts): readonly Finding[] {
   const check = 'nats-routes';
   const all = heard(servers);
-  if (all.length < 2) return [];
+  if (all.length < 2 && (serversReached < 2 || routes === null)) return [];
   const ids = new Set(all.map(({ probe }) => probe.info.server_id));
-  if (ids.size < all.length)
+  if (ids.size < all.length && serversReached <= all.length)
     return [warn(check, 'two of the addresses lead to the same server', 'Name each server once.')];
   if (routes === null) return [gossipFinding(all)];
   const broken = routes.filter(({ ms }) => ms === null);

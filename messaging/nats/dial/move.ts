@@ -80,6 +80,14 @@ export function serversOf(connection: NatsConnection): readonly string[] {
   ];
 }
 
+/** The configured servers, and those that NATS announces. */
+export function knownServersOf(connection: NatsConnection): readonly string[] {
+  return [
+    ...serversOf(connection),
+    ...connection.getServers().flatMap(({ listen, gossiped }) => (gossiped ? listen : [])),
+  ];
+}
+
 /** Gives the connection further servers to fall back on. It stays where it is. */
 export function addServers(connection: NatsConnection, servers: readonly string[]): void {
   const held = connection.getServers().filter(({ listen, gossiped }) => !gossiped || listen === connection.getServer());

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NatsConnection, Status } from 'nats';
-import { serversOf } from '../dial/move.js';
+import { knownServersOf } from '../dial/move.js';
 import { type ServerSearch, searchServers } from './trials.js';
 
 export interface LeaveRule {
@@ -44,11 +44,7 @@ async function leave(
 ): Promise<void> {
   for (let isFound = false; !isFound; ) {
     await sleep(rule.pauseMs(), undefined, { signal, ref: false });
-    const servers = [
-      ...serversOf(from),
-      ...from.getServers().flatMap(({ listen, gossiped }) => (gossiped ? listen : [])),
-    ];
-    await searchServers({ from, servers, open }, ({ connection }, isKnown) => {
+    await searchServers({ from, servers: knownServersOf(from), open }, ({ connection }, isKnown) => {
       isFound = !isKnown && rule.accepts(connection);
       return isFound;
     });

@@ -1,5 +1,8 @@
-/** The view through one NATS server of several is never taken for the whole. Pure. */
+/** The view through some of the NATS servers is never taken for the whole. Pure. */
+
+import type { NodeStatus } from '../../wire/schemas/status.js';
 import { type ClusterFacts, withoutSilent } from './members.js';
+import { natsServersOf } from './nats-servers.js';
 import { statusesOf } from './places.js';
 import type { Reason } from './reason.js';
 import { behindLostRoute } from './route-reasons.js';
@@ -8,16 +11,37 @@ import { serverOfMember } from './routes.js';
 /** The reasons whose advice starts or gives up a controller. */
 const aboutSilence = ['no-quorum', 'member-silent', 'no-cluster', 'nobody-heard', 'all-silent'];
 
+/** Servers that have lost their routes do not announce the others, so a NATS cluster is assumed to have this many. */
+export const usualServers = 3;
+
 /** Whether the silent controller `id`, or any if it is null, may run on a server that the observer has not asked. */
 export function isViewPartial(facts: ClusterFacts, id: string | null): boolean {
-  const [own, second] = facts.connection.serversViewed ?? [];
-  if (own === undefined || second !== undefined) return false;
+  const { serversViewed = [] } = facts.connection;
+  if (serversViewed.length === 0) return false;
   const statuses = statusesOf(facts);
   const server = id === null ? undefined : serverOfMember(statuses, id);
+  if (server === undefined) {
+    const ofPeers = statuses.flatMap(({ peers = [] }) => peers.flatMap((peer) => peer.server ?? []));
+    return (
+      serversViewed.length < Math.max(usualServers, natsServersOf(facts).length) ||
+      ofPeers.some((each) => !serversViewed.includes(each))
+    );
+  }
   // A controller that is heard on the same server proves the route to it.
+  const heardOn = statusesOf(withoutSilent(facts)).map(({ node }) => serverOfMember(statuses, node));
+  return ![...serversViewed, ...heardOn].includes(server);
+}
+
+/** For example `one NATS server of several`. */
+export const partOfServers = ({ length }: readonly string[] = []): string =>
+  length === 1 ? 'one NATS server of several' : `${length} of the NATS servers`;
+
+/** The usual picture of a host that is off: neither the members nor a search have reached its server. */
+function isDownForAll(facts: ClusterFacts, id: string): boolean {
+  const server = serverOfMember(statusesOf(facts), id);
   return (
-    server === undefined ||
-    (server !== own && !statusesOf(withoutSilent(facts)).some(({ node }) => serverOfMember(statuses, node) === server))
+    (facts.connection.serversViewed?.length ?? 0) > 1 &&
+    natsServersOf(facts).some(({ name, state }) => state === 'down' && [name, undefined].includes(server))
   );
 }
 
@@ -27,8 +51,14 @@ export function withPartialView(facts: ClusterFacts, reasons: readonly Reason[])
     ({ code, node }) =>
       aboutSilence.includes(code) &&
       isViewPartial(facts, node) &&
-      (node === null || behindLostRoute(facts, node) === null),
+      (node === null || (behindLostRoute(facts, node) === null && !isDownForAll(facts, node))),
   );
-  const caution = 'This view is through one NATS server of several, so first check the process on its machine.';
+  const caution = `This view is through ${partOfServers(facts.connection.serversViewed)}, so first check the process on its machine.`;
   return reasons.map((each) => (each === first ? { ...each, remedy: `${caution} ${each.remedy}` } : each));
 }
+
+export const leads = ({ state, raft, supersededBy }: NodeStatus): boolean =>
+  supersededBy === undefined && (state === 'standalone' || (state === 'member' && raft?.role === 'leader'));
+
+/** Whether a second leader beside this controller would split the writes. */
+export const leadsWithQuorum = (status: NodeStatus): boolean => leads(status) && status.raft?.hasQuorum !== false;

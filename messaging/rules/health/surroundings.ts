@@ -65,6 +65,16 @@ function natsReasons(facts: ClusterFacts): readonly Reason[] {
   const voters = configurationOf(facts)?.configuration.voters.length ?? 0;
   const survives = voters - majority(voters);
   if (known.length === 0 || servers > survives) return [];
+  if (natsServersOf(facts).some(({ cluster }) => cluster !== undefined) && servers === 1)
+    return [
+      {
+        code: 'few-nats-servers',
+        level: 'info',
+        sentence: 'The controllers see only one server of their NATS cluster, so they cannot watch any others.',
+        remedy: 'Give each controller the addresses of all servers in --nats.',
+        node: null,
+      },
+    ];
   return [
     {
       code: 'few-nats-servers',

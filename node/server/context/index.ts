@@ -16,6 +16,7 @@ import type { LogLevels } from '../log/levels.js';
 import { Alarms } from '../publish/alarms.js';
 import { EventPublisher } from '../publish/events.js';
 import { serviceLimits } from '../routers/index.js';
+import type { ServerView } from '../watch/other-servers.js';
 import { NatsOutage } from './nats-outage.js';
 import { Signals } from './signals.js';
 import { ControllerState } from './state.js';
@@ -49,6 +50,8 @@ export interface ControllerOptions {
     look(members: Member[]): Promise<void>;
     usableServers(): readonly UsableServer[];
   };
+  /** Resolves to null if the controller's NATS server is in no cluster. */
+  readonly viewOtherServers?: () => Promise<readonly ServerView[] | null>;
   /** Called after a fatal error, to end the process. */
   readonly onFatal: (error: unknown) => void;
 }

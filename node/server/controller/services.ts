@@ -28,6 +28,7 @@ import { changeMode } from '../replica/mode-change.js';
 import { endpointsOf, knownRouters, knownRoutersFile, RouterService, readerOf } from '../routers/index.js';
 import type { Watches } from '../watch/index.js';
 import { askForMissedRouters } from '../watch/missed-routers.js';
+import { RouteTest } from '../watch/route-test.js';
 
 /** After a restart, a new leader republishes at most this many of the most recent changes. */
 const republishedMax = 1_000;
@@ -142,6 +143,7 @@ export class Services {
   #createRouterService(replica: Replica, lostHistory: LostHistory): RouterService {
     const { cluster, nodeId, dataDirectory, clock, log, storage, events, state, routerHeartbeatMs } = this.#context;
     const { board, senders } = this.#deps.watches;
+    const routeTest = new RouteTest(this.#context);
     return new RouterService({
       ...this.#context,
       heartbeatMs: routerHeartbeatMs,
@@ -155,7 +157,11 @@ export class Services {
       isCurrent: () => this.#catchUp.leads,
       endpoints: endpointsOf(storage.model, cluster, nodeId),
       isSilent: (id) => clock.monotonicMs() - (board.get(id)?.heardAtMs ?? Number.NEGATIVE_INFINITY) > silentAfterMs,
-      lostElsewhere: () => lostElsewhere(board.facts(cluster, true), nodeId),
+      lostElsewhere: (isAnyOverdue) => [
+        ...lostElsewhere(board.facts(cluster, true), nodeId),
+        // Only a rollout acts on the silence of a router.
+        ...routeTest.lostServers(isAnyOverdue && board.get(nodeId)?.status.rollout !== undefined),
+      ],
       isRouteLost: () => isRouteLostAt(board.facts(cluster, true), nodeId),
       contentsOf: (claim) => (this.#catchUp.leads ? lostHistory.contentsOf(claim) : undefined),
       publishEvent: (event) => events.routerService(event),

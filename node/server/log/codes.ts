@@ -28,6 +28,17 @@ export const logCodes = {
     meaning: 'The controller cannot connect to a NATS server, and keeps trying. The log line states the reason.',
     remedy: 'Check --nats, the server and the network; `quorate check nats` tests everything that is needed.',
   },
+  'nats-scattered': {
+    meaning:
+      "A balancer has led the controller's connections to different NATS servers. After a lost route, the status may name the wrong cause.",
+    remedy: 'Give the controller the addresses of the servers in --nats, and that of the balancer in --advertise.',
+  },
+  'cluster-may-exist': {
+    meaning:
+      'The controller begins a cluster, but one of this name may be running behind a lost route between the NATS servers.',
+    remedy:
+      'Run `quorate check nats` and `quorate status` with all servers in --nats. If they show another cluster, stop this controller.',
+  },
   'bootstrap-waiting': {
     meaning: "No cluster can be started yet, because a client subscribes to the leader's subject and does not answer.",
     remedy:

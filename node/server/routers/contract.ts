@@ -44,7 +44,7 @@ export interface RouterServiceOptions {
   /** Whether a route between NATS servers is known to be lost. By default, none is. */
   readonly isRouteLost?: () => boolean;
   /** The other NATS servers that do not answer, and the silent members on such servers. By default, there are none. */
-  readonly lostElsewhere?: () => readonly string[];
+  readonly lostElsewhere?: (isAnyRouterOverdue: boolean) => readonly string[];
   /** Returns the verdict on a router's contents. By default, the position that a router reports is trusted. */
   readonly contentsOf?: Standing['contentsOf'];
   readonly publishEvent: (event: RouterServiceEvent) => void;

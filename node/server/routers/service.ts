@@ -398,7 +398,7 @@ export class RouterService {
     if (!this.#isConnected) return;
     this.#routeLostAtMs = this.#options.isRouteLost?.() ? (this.#routeLostAtMs ?? this.#now()) : undefined;
     if (this.#now() - (this.#routeLostAtMs ?? -Infinity) < limits.moveGraceMs) this.#presence.listenAgain();
-    this.#presence.noteLost(this.#options.lostElsewhere?.() ?? []);
+    this.#presence.noteLost(this.#options.lostElsewhere?.(this.#presence.isAnyOverdue) ?? []);
     this.#listen();
     for (const id of this.#presence.requests.takeDueProbes())
       this.#tell(id, { v: protocolVersion, what: 'heartbeat-again' });

@@ -37,6 +37,7 @@ import type { BootstrapLock } from './bootstrap-lock.js';
 import { type ClusterPlan, unusedPlan } from './cluster-plan.js';
 import type { EarlierCluster } from './earlier-cluster.js';
 import { successorState } from './initialize.js';
+import { leadersElsewhere } from './leaders-elsewhere.js';
 
 export const promiseAskSchema = z.object({ clusterId: z.string().min(1).max(64) });
 
@@ -229,9 +230,10 @@ export class Bootstrapper {
     if (!isFirst(this.#foundersAmong([own, ...this.#fresh()]), nodeId)) return;
     // Collect fresh statuses, because the known ones may be stale, and those of an existing cluster may not have
     // arrived yet.
-    const heard = new Map(
-      [...this.#fresh(), ...(await client.collectStatus(listenMs))].map((status) => [status.node, status]),
-    );
+    const [here, leaders] = await Promise.all([client.collectStatus(listenMs), leadersElsewhere(this.#context)]);
+    for (const leader of leaders) earlier.heard(leader);
+    if (leaders.length > 0) return;
+    const heard = new Map([...this.#fresh(), ...here].map((status) => [status.node, status]));
     heard.set(nodeId, own);
     const founders = this.#foundersAmong([...heard.values()]);
     if (!isFirst(founders, nodeId)) return;

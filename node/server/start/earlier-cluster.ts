@@ -88,7 +88,7 @@ export class EarlierCluster {
       },
     });
     this.#stopListening = [
-      this.#deps.board.onStatus((status) => this.#heard(status)),
+      this.#deps.board.onStatus((status) => this.heard(status)),
       ...[...subscriptions, keepalives].map((each) => () => each.unsubscribe()),
     ];
     if (config.backup === undefined) this.#hasReadBackups = true;
@@ -134,7 +134,7 @@ export class EarlierCluster {
     });
   }
 
-  #heard({ node, clusterId }: NodeStatus): void {
+  heard({ node, clusterId }: NodeStatus): void {
     if (clusterId === null || node === this.#context.nodeId) return;
     this.#memberHeardAtMs = this.#context.clock.monotonicMs();
     this.#isOverruled = false;

@@ -26,6 +26,7 @@ import { idTakenOver } from '../watch/data-loss.js';
 import { idOfSuccessor, isServed } from '../watch/rival-clusters.js';
 import { type ClusterPlan, isUnused } from './cluster-plan.js';
 import { inspectForRestore, stateFromFile } from './initialize-from-snapshot.js';
+import { leadersElsewhere } from './leaders-elsewhere.js';
 
 /** Coordinates with other controllers that want to start a cluster. */
 interface Founders {
@@ -277,7 +278,13 @@ async function agreeToBegin(context: Context, bootstrapper: Founders, setting: s
       // Wait for the full time. NATS reports immediately if no controller answers, but controllers that are just
       // starting answer later.
       const whole = new Promise<void>((resolve) => context.clock.after(listenMs, resolve));
-      await Promise.all([listenForOthers(context, remedy), whole]);
+      const [leaders] = await Promise.all([leadersElsewhere(context), listenForOthers(context, remedy), whole]);
+      refuseOthers(
+        context.config,
+        leaders,
+        (there) =>
+          `It answers only through another NATS server, so first fix the routes: \`quorate check nats\`. ${remedyFor(there, remedy)}`,
+      );
     });
   } catch (error) {
     const { code, message, details, remedy: given } = toQuorateError(error);

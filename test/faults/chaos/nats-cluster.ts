@@ -33,7 +33,12 @@ export async function startNatsCluster(size: number): Promise<NatsCluster> {
     }
     routes.push(...own);
     const urls = own.map(({ proxy }) => `nats://127.0.0.1:${proxy.port}`);
-    servers.push(await startNatsServer({ cluster: { name: 'chaos', routes: urls, advertise: nowhere } }));
+    servers.push(
+      await startNatsServer({
+        config: 'http: "127.0.0.1:-1"',
+        cluster: { name: 'chaos', routes: urls, advertise: nowhere },
+      }),
+    );
   }
   await eventually(() => routes.every(({ proxy }) => proxy.connections > 0), { what: 'all routes' });
   return {

@@ -204,6 +204,10 @@ for (const [title, here, there, serversViewed, leader, warning] of [
     /^n1 may be.*is lost/,
   ],
   ['one server of several was asked', survivor, [], ['s-n3'], undefined, /^n1 and n2 may be.*only one/],
+  ['two other servers were asked', survivor, [], ['s-n3', 's-n4'], undefined, /^n1 and n2 may be.*only 2 of/],
+  ['the server of one was asked', survivor, [], ['s-n3', 's-n1', 's-n4'], undefined, /^n2 may be/],
+  ['blank controllers see two servers', blankStatus('n4'), [], ['a', 'b'], undefined, /^Members may be/],
+  ['blank controllers see three servers', blankStatus('n4'), [], ['a', 'b', 'c'], undefined, /^$/],
   ['all servers were asked', survivor, [], ['s-n3', 's-n1', 's-n2'], undefined, /^$/],
 ] as const)
   test(`a second leader is judged if ${title}`, (t) => {

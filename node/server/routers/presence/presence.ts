@@ -78,6 +78,7 @@ export class Presence {
   #storedChanges = 0;
   /** Number of known routers that are no longer in service. Counted periodically, because every hello needs it. */
   #longGone = 0;
+  #isAnyOverdue = false;
 
   constructor(options: PresenceOptions) {
     this.#options = options;
@@ -267,16 +268,23 @@ export class Presence {
     this.#model = model;
     this.#liveness.advance(untilMs);
     this.#countLongGone(untilMs);
+    this.#isAnyOverdue = false;
     for (const seen of this.#routers.values()) {
       seen.isOverdue ||= !this.#liveness.isInTime(seen);
       if (!seen.online) continue;
       if (seen.keepaliveMs !== undefined && model !== null)
         this.#liveness.expectReport(seen, this.#lifted(seen, { position: seen.position }).position, model);
+      this.#isAnyOverdue ||= seen.isOverdue;
       if (!this.#liveness.isGone(seen)) continue;
       seen.online = false;
       seen.isLostInOutage = this.#liveness.isUnheardSinceOutage(seen);
       this.#changed(seen);
     }
+  }
+
+  /** Whether a router that still counts as online is late. */
+  get isAnyOverdue(): boolean {
+    return this.#isAnyOverdue;
   }
 
   get census(): Pick<Census, 'isUnknown'> {
