@@ -4,7 +4,8 @@
  */
 
 import * as z from 'zod';
-import { operatorAccesses, type Principal } from '../../messaging/nats/credentials/permissions.js';
+import type { Principal } from '../../messaging/nats/credentials/permissions.js';
+import { accessIn, type RecordedAccess } from '../../messaging/rules/registers/key-register.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../messaging/wire/identifiers.js';
@@ -20,7 +21,8 @@ const identitySchema = z.object({
   role: z.enum([...managedRoles, 'registrar']),
   name: identifierSchema,
   /** Only for operators. */
-  access: z.enum(operatorAccesses).optional(),
+  access: keyEntrySchema.shape.access,
+  deploy: keyEntrySchema.shape.deploy,
   publicKey: keySchema,
   /** The previous key, during a rotation in which both keys are accepted. */
   previousKey: keySchema.nullable().default(null),
@@ -271,8 +273,8 @@ export function principalsOf(
   return [...known, ...enrolling];
 }
 
-export function principalOf({ role, name, access }: Pick<Identity, 'role' | 'name' | 'access'>): Principal {
-  return role === 'operator' ? { role, name, access: access ?? 'read-only' } : { role, name };
+export function principalOf({ role, name, ...recorded }: Pick<Identity, 'role' | 'name'> & RecordedAccess): Principal {
+  return role === 'operator' ? { role, name, access: accessIn(recorded) ?? 'read-only' } : { role, name };
 }
 
 /** @throws QuorateError `not-found` */

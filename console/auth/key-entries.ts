@@ -26,10 +26,11 @@ export function entriesOf(deployment: Deployment, added: readonly KeyEntry[] = [
     ...previous.map((key) => ({ ...earlierEntry(holder, key, at), serial: 0, replacedAt: at })),
   ];
   const listed = [
-    ...identities.flatMap(({ access, publicKey, previousKey, createdAt, ...holder }) =>
+    ...identities.flatMap(({ access, deploy, publicKey, previousKey, createdAt, ...holder }) =>
       keysOf(holder, publicKey, previousKey === null ? [] : [previousKey], createdAt).map((key) => ({
         ...key,
         access,
+        ...(deploy && { deploy }),
       })),
     ),
     ...leaves.flatMap(({ name, linkKey, previousKeys, createdAt }) =>
@@ -84,10 +85,12 @@ function identityWith(valid: readonly KeyEntry[], before: Identity | undefined):
   const current = valid.filter(isCurrent);
   const key = current.find(({ publicKey }) => publicKey === before?.publicKey) ?? current[0] ?? valid[0];
   if (key === undefined) return [];
-  const { role, name, access, publicKey, issuedAt } = key;
+  const { role, name, access, deploy, publicKey, issuedAt } = key;
   if (role === 'leaf' || role === 'system' || role === 'unknown') return [];
   const previousKey = valid.find((each) => each !== key)?.publicKey ?? null;
-  return [{ role, name, access, publicKey, previousKey, createdAt: before?.createdAt ?? issuedAt }];
+  return [
+    { role, name, access, ...(deploy && { deploy }), publicKey, previousKey, createdAt: before?.createdAt ?? issuedAt },
+  ];
 }
 
 /** Gives each leaf node the valid keys of its link, and drops one that has none. */

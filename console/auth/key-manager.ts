@@ -8,7 +8,7 @@ import type { Marked } from './model-mark.js';
 import type { AuthStore, NewDeployment } from './store.js';
 import type { EnrolmentToken } from './token.js';
 
-export interface Who extends Pick<Identity, 'name' | 'access'> {
+export interface Who extends Pick<Identity, 'name' | 'access' | 'deploy'> {
   readonly role: ManagedRole;
 }
 

@@ -9,6 +9,7 @@ import * as z from 'zod';
 import { ownPath } from '../../messaging/files/own-path.js';
 import { readTextFile, reasonOf } from '../../messaging/files/text-file.js';
 import { lastMoveOf, mergeHosts, movedEntry } from '../../messaging/rules/registers/host-register.js';
+import { accessIn } from '../../messaging/rules/registers/key-register.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError, validate } from '../../messaging/wire/errors.js';
@@ -183,7 +184,7 @@ export const hostOperatorOf = (id: string) =>
 /** False also if an administrator has the same name, because such a key must never reach a host. */
 export function hasHostOperator(deployment: Deployment, id: string): boolean {
   const { role, name, access } = hostOperatorOf(id);
-  return identityOf(deployment, role, name)?.access === access;
+  return accessIn(identityOf(deployment, role, name) ?? {}) === access;
 }
 
 export const bundleFileOf = (store: AuthStore, id: string): string =>

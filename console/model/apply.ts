@@ -33,7 +33,7 @@ import { pendingEntities } from '../rollout/pending-entities.js';
 import { readRolloutState, type WritePlan } from '../rollout/plan-write.js';
 import { replacementWarnings, replacing } from '../rollout/replace.js';
 import { unfinishedRollout } from '../rollout/start.js';
-import { refuseReadOnly } from '../session/read-only.js';
+import { requireAccess } from '../session/access.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { type ConfirmFlags, confirm } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, followUp, inTarget, usageError } from '../terminal/context.js';
@@ -110,7 +110,7 @@ export async function applyFiles(context: CommandContext, given: ApplyOptions): 
     const asks = deletions > 0 && !given.yes;
     if (!out.json && (steps.length > 0 || staged))
       out.print([...view.lines(out, asks ? undefined : shownMax), ...stageLines(writePlan)].join('\n'));
-    if (asks) await refuseReadOnly(connection, given);
+    if (asks) await requireAccess('deploy', connection, given);
     const purpose = `apply this, and delete ${plural(deletions, 'entity')}${inTarget(context)}`;
     await confirm(context, { action: 'apply', word: given.cluster, purpose, yes: !asks });
     if (staged !== undefined)

@@ -39,7 +39,7 @@ import { checkedCreations } from '../rollout/flows/plan.js';
 import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
 import { pendingEntities } from '../rollout/pending-entities.js';
 import { unfinishedRollout } from '../rollout/start.js';
-import { refuseReadOnly } from '../session/read-only.js';
+import { requireAccess } from '../session/access.js';
 import { type ClientSettings, withSession } from '../session/session.js';
 import { type ConfirmFlags, confirm, namedInScript, refuseUnnamed, refuseWrongName } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, followUp, inTarget, usageError } from '../terminal/context.js';
@@ -86,7 +86,7 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
     if (missing !== null) throw missing;
     out.noteData(lines.join('\n'));
     const count = sumOf(plan.create);
-    if (count > 0 && !given.yes) await refuseReadOnly(connection, given);
+    if (count > 0 && !given.yes) await requireAccess('deploy', connection, given);
     if (count > 0) await confirmImport(context, given, { count, widensAccess });
     const outcome = await carryOut(context, client, plan);
     if (signal.aborted) return 1;

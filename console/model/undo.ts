@@ -31,7 +31,7 @@ import {
 } from '../rollout/flows/plan.js';
 import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
 import { type RolloutState, readRolloutState, type WritePlan } from '../rollout/plan-write.js';
-import { refuseReadOnly } from '../session/read-only.js';
+import { requireAccess } from '../session/access.js';
 import { undoDifferences } from '../session/recheck.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { type ConfirmFlags, confirm, refuseOutdated, replanning } from '../terminal/confirm.js';
@@ -77,7 +77,7 @@ export async function undoChange(
     if (!plan.mayRun) throw refusal(plan);
     if (out.quiet) for (const warning of undoWarnings(plan)) out.warn(warning);
     await prepareWait(client, given);
-    if (plan.steps.length > 0 && !yes) await refuseReadOnly(connection, given);
+    if (plan.steps.length > 0 && !yes) await requireAccess('deploy', connection, given);
     const recheck = async () => undoDifferences(asked, await ask(through));
     const question = { action: 'undo', word: given.cluster, purpose: `undo it${inTarget(context)}`, recheck };
     if (!yes && !hasAborted)

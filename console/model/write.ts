@@ -24,7 +24,7 @@ import { checkedCreations, checkedWrites, type StageFlags } from '../rollout/flo
 import { rollOutEdits, stagingOfEdits } from '../rollout/flows/staged-edits.js';
 import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
 import { readRolloutState, type WritePlan } from '../rollout/plan-write.js';
-import { refuseReadOnly } from '../session/read-only.js';
+import { requireAccess } from '../session/access.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { confirm } from '../terminal/confirm.js';
 import { type CommandContext, inTarget, usageError } from '../terminal/context.js';
@@ -213,7 +213,7 @@ export async function deleteEntity(context: CommandContext, given: Named, sessio
   const isExpected = (given.version ?? entity.version) === entity.version;
   const inTheWay = isExpected ? await rolloutBlockingDeletion(context, state, given, entity) : null;
   if (inTheWay !== null) context.out.note(abortNotice(inTheWay));
-  if (!given.yes) await refuseReadOnly(connection, given);
+  if (!given.yes) await requireAccess('deploy', connection, given);
   const recheck = async () => {
     const now = (await entityToChange(client, kind, entity.id, { requestId })).entity;
     return now.version === entity.version

@@ -7,8 +7,8 @@ import { newRequestId } from '../../messaging/wire/identifiers.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { listed } from '../presentation/format.js';
 import { successorAmong } from '../presentation/recovery.js';
+import { requireAccess } from '../session/access.js';
 import { roundTripMaxMs } from '../session/cluster-view.js';
-import { refuseReadOnly } from '../session/read-only.js';
 import type { ClientSettings, Session } from '../session/session.js';
 import { type ConfirmFlags, confirm, namedInScript, refuseUnnamed } from '../terminal/confirm.js';
 import { type CommandContext, followUp, inTarget } from '../terminal/context.js';
@@ -29,7 +29,7 @@ export async function recoverFrom(
   const { out } = context;
   const word = given.cluster;
   if (!given.dryRun) refuseUnnamed(given, 'replace a cluster', word);
-  await refuseReadOnly(connection, { ...given, dryRunWrites: true });
+  await requireAccess('admin', connection, { ...given, dryRunWrites: true });
   const blanks = blankAmong(await out.during('Asking the controllers', client.collectStatus(collectMs)));
   const chosen = successorAmong(blanks, given.node);
   if (chosen === undefined)
@@ -74,7 +74,7 @@ export async function beginEmpty(
   { client, connection }: Session,
 ): Promise<void> {
   const { out, signal } = context;
-  await refuseReadOnly(connection, given);
+  await requireAccess('admin', connection, given);
   const replanned = replannedHosts(given.tlsCa);
   const choose = async () => {
     const blanks = blankAmong(await client.collectStatus(roundTripMaxMs));

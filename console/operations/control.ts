@@ -4,7 +4,7 @@ import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { ConfirmedPlan, OperationView } from '../../messaging/wire/schemas/operations.js';
 import { isFinished, resumptionSentences, titleOf } from '../presentation/operation.js';
-import { refuseReadOnly } from '../session/read-only.js';
+import { requireAccess } from '../session/access.js';
 import { recheckForOlderLeader } from '../session/recheck.js';
 import type { Session } from '../session/session.js';
 import { confirm } from '../terminal/confirm.js';
@@ -43,7 +43,7 @@ export async function confirmAndCancel(
     out.result(wanted, () => [...cancelLines(context, wanted), 'Nothing was changed (--dry-run).']);
     return 0;
   }
-  await refuseReadOnly(session.connection, given);
+  await requireAccess('admin', session.connection, given);
   // Only an operator at a terminal is asked to confirm, so that existing scripts keep working without --yes.
   if (!given.yes && out.canAsk && !isFinished(wanted)) {
     out.note(cancelLines(context, wanted).join('\n'));
@@ -89,7 +89,7 @@ export async function confirmAndResume(
     out.result({ ...plan, diffs: undefined }, () => [...planLines(out, plan, inTarget(context), given), mayRun]);
     return plan.mayRun ? 0 : 1;
   }
-  await refuseReadOnly(session.connection, given);
+  await requireAccess('admin', session.connection, given);
   const resume = async (confirmed?: ConfirmedPlan) => {
     await recheckForOlderLeader(session.client, { id, confirmed }, given.timeoutMs);
     return session.client.request('operation.resume', { id, confirmed }, { signal });

@@ -18,7 +18,7 @@ import { revokeKeys } from '../auth/keys.js';
 import { markRevoked, routerEntity } from '../auth/model-mark.js';
 import { AuthStore } from '../auth/store.js';
 import { allOfKind } from '../model-files/cluster/read-routers.js';
-import { refuseReadOnly } from '../session/read-only.js';
+import { requireAccess } from '../session/access.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { type CheckFlags, confirm, replanning } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, inTarget } from '../terminal/context.js';
@@ -39,7 +39,7 @@ export async function retireRouter(context: CommandContext, given: RetireOptions
     ? null
     : { ...accessFor(given.directory, given.cluster, given.nats), acceptsUntested, tlsFirst };
   const attempt = async ({ client, connection }: Session): Promise<ExitCode> => {
-    await refuseReadOnly(connection, given);
+    await requireAccess('admin', connection, given);
     const findings = await out.during('Running the checks', findingsOf(client, access, id));
     const failed = findings.find(({ outcome }) => outcome === 'fail');
     const lines = [

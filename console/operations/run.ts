@@ -16,8 +16,8 @@ import {
 } from '../../messaging/wire/schemas/operations.js';
 import { isFinished, laterWritesTexts, resumptionSentences, titleOf } from '../presentation/operation.js';
 import { operationTitle } from '../presentation/workflow-names.js';
+import { requireAccess } from '../session/access.js';
 import { roundTripMaxMs } from '../session/cluster-view.js';
-import { refuseReadOnly } from '../session/read-only.js';
 import { recheckForOlderLeader } from '../session/recheck.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import {
@@ -55,7 +55,7 @@ export async function runOperation(
 ): Promise<ExitCode> {
   const { out, signal } = context;
   return withSession(context, given, async (session) => {
-    await refuseReadOnly(session.connection, given);
+    await requireAccess('admin', session.connection, given);
     const parameters = typeof wanted === 'function' ? await wanted(session.client) : wanted;
     if (given.requestId !== undefined && (await isBegun(session.client, given.requestId))) {
       // This is a retry of an operation that has already begun. Skip the checks, because they would evaluate the

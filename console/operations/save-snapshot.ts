@@ -14,8 +14,8 @@ import { type ApiResult, sinceOf } from '../../messaging/wire/schemas/api.js';
 import { statusesNearLeader } from '../leader-search/search.js';
 import { collectStatuses } from '../leader-search/statuses.js';
 import { formatBytes } from '../presentation/format.js';
+import { accessOf } from '../session/access.js';
 import { factsOf } from '../session/cluster-view.js';
-import { isReadOnly } from '../session/read-only.js';
 import { type ClientSettings, withSession } from '../session/session.js';
 import { type CommandContext, inTarget } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
@@ -73,7 +73,7 @@ type Download = ApiResult<'snapshot.open'> & { readonly node: string };
 function fetchInto(file: FileHandle, context: CommandContext, given: SaveOptions): Promise<Download> {
   return withSession(context, given, async ({ client, connection }) => {
     const explain = async (error: unknown): Promise<never> => {
-      if (toQuorateError(error).code !== 'nats-refused' || !(await isReadOnly(connection, given)))
+      if (toQuorateError(error).code !== 'nats-refused' || (await accessOf(connection, given)) === 'admin')
         return notSaved(error);
       throw new QuorateError('nats-refused', `the permissions of ${given.as} do not include snapshots`, {
         remedy: 'Renew the permissions with `quorate auth push`, or use the credentials of an administrator.',

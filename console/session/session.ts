@@ -9,6 +9,7 @@ import { lackSentence, lacksOf } from '../../messaging/nats/credentials/security
 import { NoServerAnswers, natsFailureOf } from '../../messaging/nats/failure.js';
 import { withClusterName } from '../../messaging/rules/remedy-placeholders.js';
 import { listed } from '../../messaging/util/words.js';
+import { deployVerbs } from '../../messaging/wire/deploy-verbs.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { folderFlags } from '../auth/folder-flags.js';
@@ -16,8 +17,8 @@ import type { SessionClient } from '../leader-search/search.js';
 import { originOf } from '../local/user.js';
 import { refuseWrongName } from '../terminal/confirm.js';
 import type { CommandContext } from '../terminal/context.js';
+import { requireAccess } from './access.js';
 import { boundNameLookups } from './name-lookups.js';
-import { refuseReadOnly } from './read-only.js';
 
 export interface Session {
   readonly client: SessionClient;
@@ -91,7 +92,10 @@ export async function withSession<T>(
   } catch (error) {
     // NATS does not say why it refuses a request, so the advice would be to check credentials that are correct.
     if (error instanceof QuorateError && error.code === 'nats-refused' && natsFailureOf(error) === 'not-permitted')
-      await refuseReadOnly(connection, { cluster: given.cluster, as: given.as });
+      await requireAccess(deployVerbs.some((verb) => error.message.endsWith(verb)) ? 'deploy' : 'admin', connection, {
+        cluster: given.cluster,
+        as: given.as,
+      });
     throw withClusterName(error, given.cluster);
   } finally {
     await connection.close();

@@ -74,6 +74,10 @@ export const errorTable = {
     'The NATS server refused the connection.',
     'Check the credentials (user, token, NKey seed or creds file), the name given with --as, and the TLS settings.',
   ),
+  'access-denied': entry(
+    'The change needs admin access, and the key has deploy access.',
+    'Use the credentials of an administrator.',
+  ),
   insecure: entry(
     'The connection to NATS would not be secure: authentication or TLS is missing.',
     'Create keys and certificates with `quorate auth init`, and use them: --nkey-seed-file, --tls-ca, tls:// addresses. If nobody else can reach the network, you can use --insecure instead.',

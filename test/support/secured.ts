@@ -5,6 +5,7 @@ import { type Deployment, withEnrolment, withIdentity } from '../../console/auth
 import { AuthStore } from '../../console/auth/store.js';
 import { type ConnectionOptions, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
 import type { Principal } from '../../messaging/nats/credentials/permissions.js';
+import { asRecorded } from '../../messaging/rules/registers/key-register.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { toolPath } from './checkout.js';
 import { reservePort } from './ports.js';
@@ -48,7 +49,13 @@ export async function makeStore(cluster: string, identities: readonly Principal[
         continue;
       }
       const access = who.role === 'operator' ? who.access : undefined;
-      held = withIdentity(held, { role, name, access, publicKey: store.newSeed(role, name), createdAt: now });
+      held = withIdentity(held, {
+        role,
+        name,
+        ...asRecorded(access),
+        publicKey: store.newSeed(role, name),
+        createdAt: now,
+      });
     }
     return held;
   });

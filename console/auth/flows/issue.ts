@@ -2,11 +2,14 @@
 
 import { readFileSync } from 'node:fs';
 import type { OperatorAccess } from '../../../messaging/nats/credentials/permissions.js';
+import { accessIn, asRecorded, heldBy } from '../../../messaging/rules/registers/key-register.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
-import { keyPathOf, withControllers } from '../access.js';
+import { type Access, flagsOf, keyPathOf, withControllers } from '../access.js';
 import { known, type ManagedRole, nameSchemaOf, serversOf } from '../deployment.js';
 import { appliedJson } from '../effect.js';
+import { entriesOf } from '../key-entries.js';
 import type { Who } from '../key-manager.js';
 import { isPortForward } from '../kubernetes-access.js';
 import { modeOf } from '../mode.js';
@@ -15,7 +18,8 @@ import { isCopiedByHand, reloadCommandRemedy } from '../reload.js';
 import { encodeToken } from '../token.js';
 import { appliedLines, connectionFlags, type FolderOptions, openFolder, refuseWithoutEffect } from './outcome.js';
 
-type AddOptions = FolderOptions & Who & { readonly publicKey?: string };
+type AddOptions = FolderOptions &
+  Pick<Who, 'role' | 'name'> & { readonly access?: OperatorAccess; readonly publicKey?: string };
 
 export async function addKey({ out }: CommandContext, given: AddOptions): Promise<void> {
   const { role, name } = given;
@@ -24,13 +28,14 @@ export async function addKey({ out }: CommandContext, given: AddOptions): Promis
     throw usageError('--access is for operators', `Leave out --access: the role of a ${role} decides what it may do.`);
   const access: OperatorAccess | undefined = role === 'operator' ? (given.access ?? 'read-only') : undefined;
   const { keys, access: folder } = await openFolder(out, given, 'use');
-  const applied = await keys.add(folder, { role, name, access }, given.publicKey, Date.now());
+  const applied = await keys.add(folder, { role, name, ...asRecorded(access) }, given.publicKey, Date.now());
   refuseWithoutEffect(folder, applied, `${role} ${name} cannot connect yet`);
   // If the router was revoked earlier, mark it as enrolled again. Otherwise the controllers would keep refusing it.
   if (role === 'router' && folder.deployment.revoked.some((each) => each.role === role && each.name === name)) {
     const failure = await withControllers(folder, (client) => markEnrolled(client, name));
     if (failure !== undefined) out.warn(notEnabled(name, failure));
   }
+  if (role === 'operator' && given.access === undefined) warnOfDefaultAccess(out, folder, name);
   const seedFile = given.publicKey === undefined ? keyPathOf(folder, given) : null;
   const { signsKeys } = modeOf(folder);
   const jwtFile = signsKeys && seedFile === null ? folder.store.jwtFile(given) : undefined;
@@ -43,9 +48,23 @@ export async function addKey({ out }: CommandContext, given: AddOptions): Promis
     ...(signsKeys
       ? [done(out, `${who} has a key; ${applied.reload.sentence}`)]
       : appliedLines(out, folder, applied, outcome)),
-    ...(seedFile === null ? [] : [`  ${connectionFlags(folder, given)}`]),
+    ...(seedFile === null ? [] : [`  ${connectionFlags(folder, { role, name })}`]),
     ...(jwtFile === undefined ? [] : [`  its JWT, for a creds file with its own seed: ${jwtFile}`]),
   ]);
+}
+
+/** A key that replaces a revoked one does not inherit its access. A folder with static keys does not record what that was. */
+function warnOfDefaultAccess(out: CommandContext['out'], folder: Access, name: string): void {
+  const [last] = heldBy(entriesOf(folder.deployment), { role: 'operator', name }).toSorted(
+    (a, b) => b.serial - a.serial,
+  );
+  if (last === undefined || accessIn(last) === 'read-only') return;
+  const before = accessIn(last);
+  const { dirAndNats } = flagsOf(folder);
+  const again = shellOperands(name, ` --access ${before ?? 'LEVEL'}${dirAndNats}`);
+  out.warn(
+    `the new key of ${name} has read-only access, ${before === undefined ? 'whatever the revoked key had' : `but the revoked key had ${before} access`}. To change that: \`quorate auth revoke operator ${shellOperands(name, dirAndNats)}\`, then \`quorate auth add operator ${again}\`.`,
+  );
 }
 
 /** @throws QuorateError `usage` */

@@ -5,6 +5,7 @@ import { readTextFile } from '../../../messaging/files/text-file.js';
 import { fileIdOf } from '../../../messaging/nats/credentials/credential-files.js';
 import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
 import { ok } from '../../../messaging/rules/operations/finding.js';
+import { accessIn } from '../../../messaging/rules/registers/key-register.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
@@ -63,7 +64,7 @@ function refuseForeignKey(access: Access, { role, name, dropOld }: RotateSetting
   const identity = known(access.deployment, role, name);
   if (dropOld || (signsKeys && role === 'controller') || existsSync(keyPathOf(access, identity))) return;
   const { dirAndNats } = flagsOf(access);
-  const level = identity.access === undefined ? '' : ` --access ${identity.access}`;
+  const level = identity.access === undefined ? '' : ` --access ${accessIn(identity)}`;
   const again =
     role === 'router'
       ? `quorate auth enrol router ${shellOperands(name, dirAndNats)}`

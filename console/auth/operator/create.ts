@@ -18,8 +18,8 @@ import { withServers } from '../host-entries.js';
 import { readPlan } from '../plan-file.js';
 import type { AuthStore } from '../store.js';
 import { accountName, beforeAnyPush, clientConnections, scopeOf, signAccount } from './account.js';
+import { withDerivedRoles } from './derived-roles.js';
 import { addIdentity } from './identities.js';
-import { withOwnScopeRole } from './own-scope.js';
 import { createSigningKey, signingSeed, speakers } from './signing-keys.js';
 
 export interface NewOperatorDeployment {
@@ -84,7 +84,7 @@ async function createTrust(store: AuthStore, cluster: string): Promise<Omit<Trus
   const account = identity('account', 'account').publicKey;
   const claims = { signing_keys: [createSigningKey(store, 'operator')], system_account: system };
   const operatorSeed = signingSeed(store, 'operator');
-  const scopes = withOwnScopeRole(
+  const scopes = withDerivedRoles(
     store,
     cluster,
     speakers.map((speaker) => scopeOf(cluster, speaker, createSigningKey(store, speaker))),

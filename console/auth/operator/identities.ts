@@ -25,11 +25,12 @@ import { entriesOf, withEntries } from '../key-entries.js';
 import { fileNames } from '../nats-config.js';
 import type { AuthStore } from '../store.js';
 import { readAccount } from './account.js';
+import { requireDerivedRole } from './derived-roles.js';
 import type { RecordedKey } from './register.js';
 import type { FileText } from './server-files.js';
 import { signingSeed } from './signing-keys.js';
 
-type Who = Pick<Identity, 'role' | 'name' | 'access'>;
+type Who = Pick<Identity, 'role' | 'name' | 'access' | 'deploy'>;
 
 /** Signs the JWT of a key that is recorded. */
 export function signIdentity(store: AuthStore, who: Who, publicKey: string): Promise<string> {
@@ -54,12 +55,12 @@ export async function writeKeyFile(
 /** Records the next key of an identity in the folder, unless `check` throws. */
 export async function recordKey(
   store: AuthStore,
-  { role, name, access }: Pick<KeyEntry, 'role' | 'name' | 'access'>,
+  { role, name, access, deploy }: Pick<KeyEntry, keyof Who>,
   publicKey: string,
   now: number,
   check?: (held: Deployment) => void,
 ): Promise<RecordedKey> {
-  const key = { role, name, access, publicKey, kind: 'key', issuedAt: now } as const;
+  const key = { role, name, access, ...(deploy && { deploy }), publicKey, kind: 'key', issuedAt: now } as const;
   await store.change(now, (held) => {
     check?.(held);
     return withEntries(held, [{ ...key, ...nextOrder(heldBy(entriesOf(held), key)) }]);
@@ -78,6 +79,7 @@ export function recordIdentity(store: AuthStore, who: Who, publicKey: string, no
   // Fail now if the key could not be signed, so that the name stays free.
   signingSeed(store, speakerOf(principalOf(who)));
   return recordKey(store, who, publicKey, now, (held) => {
+    if (who.deploy) requireDerivedRole('deploy', readAccount(trustOf(held).accountJwt).signingKeys);
     const entries = entriesOf(held);
     const other = entries.find((each) => each.publicKey === publicKey);
     if (publicKey in readAccount(trustOf(held).accountJwt).revocations || (other !== undefined && isRevoked(other)))

@@ -14,8 +14,8 @@ import { type Deployment, inOperatorMode, trustOf } from '../deployment.js';
 import { type Applied, isConfirmed, type ServerEffect } from '../effect.js';
 import { entriesOf, withEntries } from '../key-entries.js';
 import { accountName, includesAll, mergeAccounts, readAccount, signAccount, withPresentScopes } from './account.js';
+import { withDerivedRoles } from './derived-roles.js';
 import { deliverHosts } from './host-register.js';
-import { withOwnScopeRole } from './own-scope.js';
 import { deliver } from './register.js';
 import { type Lookup, type Resolvers, withResolvers } from './resolvers.js';
 import {
@@ -136,7 +136,7 @@ async function settle({
     const state = {
       signingKeys:
         wanted.renewsScopes === true
-          ? withOwnScopeRole(store, held.cluster, withPresentScopes(held.cluster, known.signingKeys))
+          ? withDerivedRoles(store, held.cluster, withPresentScopes(held.cluster, known.signingKeys))
           : known.signingKeys,
       revocations: withLevel(known.revocations, revocations, witnessKey(store), recordedLevel),
       // A server that was not read may hold later revocations. Its JWT must then stay the newer one.

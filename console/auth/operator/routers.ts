@@ -23,7 +23,7 @@ import { entriesOf } from '../key-entries.js';
 import type { IssuedToken, NewToken } from '../key-manager.js';
 import { routerEntity } from '../model-mark.js';
 import { readAccount } from './account.js';
-import { requireOwnScopeRole } from './own-scope.js';
+import { requireDerivedRole } from './derived-roles.js';
 import { knownEntries, save, whyUnreached } from './register.js';
 import { signingSeed } from './signing-keys.js';
 
@@ -84,7 +84,7 @@ export async function issueToken(
         'gate-closed',
         `a key with a scope needs the register: ${whyUnreached(access, registerError)}`,
       );
-    if (scope !== undefined) requireOwnScopeRole(signingKeys);
+    if (scope !== undefined) requireDerivedRole('own-router', signingKeys);
     const jwt = await signScopedUser(
       { name: id, publicKey, expiresAt },
       { account, seed: signingSeed(store, 'enrolment') },

@@ -1,14 +1,14 @@
 /** The signing keys in the folder `signing/`. Each key can create users of its own role only. */
 import { join } from 'node:path';
 import { readTextFile } from '../../../messaging/files/text-file.js';
-import { createKeyPair, publicKeyOf } from '../../../messaging/nats/credentials/nkeys.js';
+import { createKeyPair, deriveSeed, publicKeyOf } from '../../../messaging/nats/credentials/nkeys.js';
 import { ownScopeSigningSeed } from '../../../messaging/nats/credentials/own-scope.js';
 import type { Speaker } from '../../../messaging/nats/credentials/permissions.js';
 import { witnessOf } from '../../../messaging/rules/registers/revocation-level.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { AuthStore } from '../store.js';
 
-/** The roles whose signing keys are stored. That of `own-router` is derived. */
+/** The roles whose signing keys are stored. Those of `own-router` and `deploy` are derived. */
 export const speakers = [
   'controller',
   'router',
@@ -35,6 +35,7 @@ export function createSigningKey(store: AuthStore, name: SigningKeyName): string
 /** @throws QuorateError `invalid-config` */
 export function signingSeed(store: AuthStore, name: SigningKeyName): string {
   if (name === 'own-router') return ownScopeSigningSeed(signingSeed(store, 'router'));
+  if (name === 'deploy') return deriveSeed(signingSeed(store, 'admin'), 'quorate deploy');
   const remedy = `Restore it from a backup of ${store.directory}.`;
   const seed = readTextFile(signingKeyFile(store, name), { what: 'the signing key', remedy }).trim();
   if (/^S[AO]/.test(seed) && publicKeyOf(seed) !== null) return seed;

@@ -56,7 +56,7 @@ async function withNameOfCreds(sources: Sources): Promise<Sources> {
   if (sourceOf(as, sources) !== undefined || sourceOf(credsFile, sources) === undefined) return sources;
   const { holderOfCreds } = await import('../../../messaging/nats/credentials/creds.js');
   const holder = holderOfCreds(resolveSettings({ credsFile }, sources).credsFile);
-  if (holder?.speaker !== 'admin' && holder?.speaker !== 'read-only') return sources;
+  if (holder === null || holder.speaker === 'controller' || holder.speaker === 'router') return sources;
   const name = { raw: holder.name, source: 'the creds file' };
   return { ...sources, fallback: new Map(sources.fallback).set(as.env ?? '', name) };
 }

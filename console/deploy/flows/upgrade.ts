@@ -4,7 +4,7 @@ import { worseFindings } from '../../../messaging/rules/operations/confirmed-pla
 import { inOrder, plural } from '../../../messaging/util/words.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { AuthStore } from '../../auth/store.js';
-import { refuseReadOnly } from '../../session/read-only.js';
+import { requireAccess } from '../../session/access.js';
 import { withSession } from '../../session/session.js';
 import { confirm, replanning } from '../../terminal/confirm.js';
 import { type CommandContext, inTarget } from '../../terminal/context.js';
@@ -63,7 +63,7 @@ async function withHosts(
       const session = { client, cluster: given.cluster, hosts: plan.hosts, signal, timeoutMs };
       const current = await checkPlan(session, plan);
       hasAnswered = true;
-      await refuseReadOnly(connection, given);
+      await requireAccess('admin', connection, given);
       if (isFailed(current)) requireChecks(out, [current], given.verbose);
       // Every command locks the hosts in the same order, so one of two simultaneous commands gets all of them.
       for (const host of chosen) hosts.push(await lockHost(context, given, host));

@@ -18,7 +18,7 @@ const nobody = 'quorate-check';
 
 export function principalOf(role: Role, name: string): Principal {
   if (role === 'controller' || role === 'router') return { role, name };
-  return { role: 'operator', name, access: role === 'operator' ? 'admin' : 'read-only' };
+  return { role: 'operator', name, access: role === 'operator' ? 'admin' : role };
 }
 
 export function subjectsTriedOf(role: Role, cluster: string, name: string, hasOwnScope = false): Tried {

@@ -30,7 +30,7 @@ import {
   undoneText,
 } from '../../presentation/stages.js';
 import { clean } from '../../presentation/text.js';
-import { refuseReadOnly } from '../../session/read-only.js';
+import { requireAccess } from '../../session/access.js';
 import type { ClientSettings, Session } from '../../session/session.js';
 import { type ConfirmFlags, confirm, refuseWrongName } from '../../terminal/confirm.js';
 import { type CommandContext, type ExitCode, inTarget } from '../../terminal/context.js';
@@ -57,7 +57,7 @@ export async function confirmAndPromote(
   if (unlessFailing && refusal !== null) refuse(refusal);
   for (const warning of indirectHarmWarnings(progress)) context.out.warn(warning);
   const rest = stages.slice(stage).reduce((sum, count) => sum + count, 0);
-  if (!given.yes) await refuseReadOnly(connection, given);
+  if (!given.yes) await requireAccess('deploy', connection, given);
   const purpose = `give ${clean(title)} to ${plural(rest, 'more router')} at once${inTarget(context)}`;
   await confirm(context, { action: 'promote', word: given.cluster, purpose, yes: given.yes });
   const waiting = { wait: true, undoOnReject: false, waitTimeoutMs: given.waitTimeoutMs };

@@ -25,7 +25,8 @@ export function headerOf(state: State): HeaderProps {
     mark: state.origin.mark,
     crumbs: state.view.places.map((place) => crumbOf(state, place)),
     operator: state.operator,
-    restriction: state.readOnly ? 'read-only' : state.locked ? 'locked' : null,
+    restriction:
+      state.locked && state.access !== 'read-only' ? 'locked' : state.access === 'admin' ? null : state.access,
     health: judgeHealth(state),
     tabs: tabsOf(state),
     height: headerRows(state),

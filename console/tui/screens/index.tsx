@@ -74,7 +74,7 @@ function TooSmall({ state }: { readonly state: State }) {
 
 function targetOf(state: State): Target {
   const { cluster, origin } = state;
-  return { cluster, origin, withheld: withheldBy(state), barred: barredBy(state) };
+  return { cluster, origin, withheld: withheldBy(state), barred: barredBy(state, 'deploy') };
 }
 
 function factsOf({ now, wallOffsetMs, startedAt, cluster, connection, nodes, processes, origin }: State): Facts {

@@ -15,8 +15,8 @@ import { readLocal, upload } from '../../operations/snapshot-upload.js';
 import { checkWrite, prepareEdit } from '../../rollout/check-write.js';
 import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../../rollout/drive.js';
 import { startRollout } from '../../rollout/start.js';
+import { accessOf } from '../../session/access.js';
 import { loginRefusalOf } from '../../session/cluster-view.js';
-import { isReadOnly } from '../../session/read-only.js';
 import type { Clusters, OwnCluster } from '../state/clusters.js';
 import { preparingOf } from '../state/data/snapshots.js';
 import { eventsMax, tickMs } from '../state/limits.js';
@@ -228,8 +228,8 @@ async function collect({ client, connection, initial }: ShellOptions, stepper: S
   const statuses = client
     .collectStatus(collectMs, (status) => stepper.hear({ type: 'status', status }))
     .catch(() => []);
-  const readOnly = await isReadOnly(connection, { cluster: initial.cluster, as: initial.operator });
-  if (readOnly !== stepper.state.readOnly) stepper.hear({ type: 'access', readOnly });
+  const access = await accessOf(connection, { cluster: initial.cluster, as: initial.operator });
+  if (access !== stepper.state.access) stepper.hear({ type: 'access', access });
   await statuses;
 }
 

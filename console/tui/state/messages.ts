@@ -10,6 +10,7 @@ import type {
   UndoPlan,
   WireError,
 } from '../../../messaging/index.js';
+import type { OperatorAccess } from '../../../messaging/nats/credentials/permissions.js';
 import type { LoginRefusal } from '../../../messaging/rules/health/members.js';
 import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
@@ -140,8 +141,7 @@ export type Message =
   | { readonly type: 'connection'; readonly up: boolean; readonly server?: string }
   | { readonly type: 'servers-viewed'; readonly names: readonly string[] }
   | { readonly type: 'login-refused'; readonly cause: LoginRefusal }
-  /** Whether NATS refuses the operator's changes. */
-  | { readonly type: 'access'; readonly readOnly: boolean }
+  | { readonly type: 'access'; readonly access: OperatorAccess }
   | { readonly type: 'status'; readonly status: NodeStatus }
   /** Events in the order in which they arrived. */
   | { readonly type: 'events'; readonly events: readonly QuorateEvent[] }

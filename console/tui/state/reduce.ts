@@ -64,7 +64,7 @@ export function reduce(state: State, message: Message): Step<State> {
     case 'servers-viewed':
       return [{ ...state, connection: { ...state.connection, serversViewed: message.names } }, []];
     case 'access':
-      return [{ ...state, readOnly: message.readOnly }, []];
+      return [{ ...state, access: message.access }, []];
     case 'status':
       return [takeStatus(state, message.status), []];
     case 'events':

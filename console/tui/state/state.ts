@@ -9,6 +9,7 @@ import type {
   SnapshotView,
   WireError,
 } from '../../../messaging/index.js';
+import type { OperatorAccess } from '../../../messaging/nats/credentials/permissions.js';
 import type { ClusterFacts, Connection, HeardStatus } from '../../../messaging/rules/health/members.js';
 import type { Incident } from '../../../messaging/rules/history/incidents.js';
 import type { KeyState } from '../../../messaging/rules/registers/key-register.js';
@@ -339,8 +340,8 @@ export interface State extends Given {
   readonly startedAt: number;
   readonly origin: Origin;
   readonly count: number;
-  /** NATS refuses changes from the operator's credentials. */
-  readonly readOnly: boolean;
+  /** What NATS permits the operator's credentials. */
+  readonly access: OperatorAccess;
   readonly keymap: Keymap;
   /** First line of the last page of the text that was drawn last. Only the screen knows how long its text is. */
   readonly lastPageTop: number;
@@ -389,7 +390,7 @@ export function initialState({
     keymap,
     startedAt: given.now,
     count: 0,
-    readOnly: false,
+    access: 'admin',
     lastPageTop: scrollMax,
     connection: { up: true, since: given.now, lastHeardAt: null },
     nodes: new Map(),

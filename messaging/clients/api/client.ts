@@ -29,6 +29,7 @@ import { type OperationView, operationViewSchema } from '../../wire/schemas/oper
 import { type NodeStatus, nodeStatusSchema } from '../../wire/schemas/status.js';
 import { subjectsOf, subjectToken } from '../../wire/subjects.js';
 import { type Attempt, Batches } from './batches.js';
+import { withDeploySubjects } from './deploy-subjects.js';
 import { leaderWatchOf } from './leader-watch.js';
 import { asUncertain, isUncertainAfter, mayBeDone } from './may-be-done.js';
 
@@ -166,7 +167,7 @@ export function createApiClient(
   const { connection, cluster, from } = options;
   const subjects = subjectsOf(cluster);
   const leader = leaderWatchOf(connection, cluster);
-  const batches = new Batches(attemptOnce, () => leader.moves);
+  const batches = new Batches(withDeploySubjects(attemptOnce), () => leader.moves);
   let undecodable = 0;
   let chosen: { readonly inbox: string | undefined } | undefined;
 

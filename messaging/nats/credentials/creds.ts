@@ -43,7 +43,7 @@ export function userClaimsOf(text: string): UserClaims | null {
 
 export const speakerTag = (speaker: string): string => `quorate:${speaker}`;
 
-const holders = ['controller', 'router', 'admin', 'read-only'] as const;
+const holders = ['controller', 'router', 'admin', 'deploy', 'read-only'] as const;
 
 /**
  * Returns the role and name in a creds file that Quorate has signed, and null for any other file. An unreadable file

@@ -3,6 +3,8 @@
  * error. `quorate auth` writes the rules into the configuration of nats-server, and docs/reference/protocol.md is generated from
  * them.
  */
+
+import { deployPrefix, deployVerbs } from '../../wire/deploy-verbs.js';
 import { type ApiVerb, apiVerbs } from '../../wire/schemas/api.js';
 import {
   anyControllerQueue,
@@ -19,9 +21,9 @@ export type Principal =
   | { readonly role: 'operator'; readonly name: string; readonly access: OperatorAccess }
   | { readonly role: Exclude<Role, 'operator'>; readonly name: string; readonly scope?: 'own' | undefined };
 
-/** Access level of an operator. `read-only` allows only the API verbs that change nothing. */
+/** Access level of an operator. `read-only` allows only the API verbs that change nothing, and `deploy` adds `deployVerbs`. */
 export type OperatorAccess = (typeof operatorAccesses)[number];
-export const operatorAccesses = ['admin', 'read-only'] as const;
+export const operatorAccesses = ['admin', 'deploy', 'read-only'] as const;
 
 export interface Permissions {
   readonly publish: readonly string[];
@@ -87,10 +89,9 @@ const ownInbox =
   (role: Role): Side =>
   (subjects, name) => [`${subjects.inbox(role, name)}.>`];
 
-const watching = (pattern: (subjects: Subjects) => string): Rule['subscribe'] => ({
-  admin: (subjects) => [pattern(subjects)],
-  'read-only': (subjects) => [pattern(subjects)],
-});
+const everyOperator = (side: Side): Rule['publish'] => Object.fromEntries(operatorAccesses.map((each) => [each, side]));
+
+const watching = (pattern: (subjects: Subjects) => string) => everyOperator((subjects) => [pattern(subjects)]);
 
 const everyRouter = (side: Side): Rule['publish'] => ({ router: side, 'own-router': side });
 
@@ -109,6 +110,7 @@ export const rules: Readonly<Record<SubjectName, Rule>> = {
     publish: {
       controller: asked(verbsOfControllers),
       admin: asked(['>']),
+      deploy: asked([...readOnlyVerbs, ...deployVerbs.map((verb) => deployPrefix + verb)]),
       'read-only': asked(readOnlyVerbs),
       registrar: asked(verbsOfRegistrar),
     },
@@ -195,8 +197,7 @@ export const rules: Readonly<Record<SubjectName, Rule>> = {
     subscribe: {
       ...Object.fromEntries(roles.map((role) => [role, ownInbox(role)])),
       'own-router': ownInbox('router'),
-      admin: ownInbox('operator'),
-      'read-only': ownInbox('operator'),
+      ...everyOperator(ownInbox('operator')),
     },
   },
   // No publish rule is needed, because this inbox matches the controllers' permission for all operator inboxes.
@@ -205,7 +206,7 @@ export const rules: Readonly<Record<SubjectName, Rule>> = {
 
 /** The subjects of the NATS service API, on which controllers answer `nats micro` and similar tools. */
 const service: Rule = {
-  publish: { admin: () => ['$SRV.>'], 'read-only': () => ['$SRV.>'] },
+  publish: everyOperator(() => ['$SRV.>']),
   subscribe: { controller: () => ['$SRV.>'] },
 };
 

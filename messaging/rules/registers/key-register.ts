@@ -3,6 +3,7 @@
  * and their fields are never unset, so copies of the register can be merged in any order without losing a revocation.
  */
 import type { ApiClient } from '../../clients/api/client.js';
+import type { OperatorAccess } from '../../nats/credentials/permissions.js';
 import type { KeyEntry, KeyHolder } from '../../wire/schemas/keys.js';
 
 export const holderIdOf = ({ role, name }: KeyHolder): string => `${role}/${name}/`;
@@ -15,6 +16,15 @@ export function heldBy(entries: readonly KeyEntry[], { role, name }: KeyHolder):
 /** An entry that was migrated from a router's tags has no account, and belongs to any. */
 export function isInAccount({ account }: KeyEntry, wanted: string | undefined): boolean {
   return account === undefined || wanted === undefined || account === wanted;
+}
+
+export type RecordedAccess = Pick<KeyEntry, 'access' | 'deploy'>;
+
+export const accessIn = ({ access, deploy }: RecordedAccess): OperatorAccess | undefined =>
+  deploy ? 'deploy' : access;
+
+export function asRecorded(access: OperatorAccess | undefined): RecordedAccess {
+  return access === 'deploy' ? { access: 'read-only', deploy: true } : { access };
 }
 
 export const isRevoked = (entry: KeyEntry): boolean => (entry.revokedAt ?? entry.refusedAt) !== undefined;
@@ -55,6 +65,10 @@ export function keyStateOf(entry: KeyEntry, now: number): KeyState {
   if (entry.replacedAt !== undefined) return 'replaced';
   return entry.expiresAt !== undefined && entry.expiresAt <= now ? 'expired' : 'valid';
 }
+
+/** Whether the key lets its holder connect, or the token can still be exchanged for such a key. */
+export const grantsAccess = (entry: KeyEntry, now: number): boolean =>
+  isValidKey(entry) || keyStateOf(entry, now) === 'valid';
 
 export type KeyOrder = Pick<KeyEntry, 'generation' | 'serial'>;
 

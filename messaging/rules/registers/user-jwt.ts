@@ -49,6 +49,7 @@ const holdersBySpeaker: Readonly<Record<string, Partial<KeyEntry>>> = {
   router: { role: 'router', enrolled: true },
   'own-router': { role: 'router', enrolled: true, scope: 'own' },
   admin: { role: 'operator', access: 'admin' },
+  deploy: { role: 'operator', access: 'read-only', deploy: true },
   'read-only': { role: 'operator', access: 'read-only' },
 } satisfies Partial<Record<Speaker, Partial<KeyEntry>>>;
 

@@ -22,6 +22,8 @@ export const keyEntrySchema = z.object({
   /** The name of a router's entity, if it differs from the router's id. */
   alias: z.string().max(1_024).optional(),
   access: z.enum(['admin', 'read-only']).optional(),
+  /** Set, beside the access `read-only`, for the access `deploy`. A release without that access can thus read the entry. */
+  deploy: z.literal(true).optional(),
   /** Set if the router may read only its own part of the model. A key inherits it from its token or its predecessor. */
   scope: z.literal('own').optional(),
   /** Set if the controllers signed the key. */

@@ -12,6 +12,8 @@ export interface RequestContext {
   readonly overridePolicy?: string | undefined;
   /** Name of the sender, which the NATS permissions bind to the subject. */
   readonly from: string;
+  /** Whether the subject is one for keys with the access `deploy`. */
+  readonly isDeployKey?: boolean | undefined;
   /** The client's own description of where it runs. */
   readonly origin: string | null;
 }

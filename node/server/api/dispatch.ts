@@ -1,5 +1,6 @@
 /** Validates one request against the table of verbs, and passes it to the handler of its verb. */
 
+import { needsAdmin } from '../../../messaging/rules/registers/deploy-access.js';
 import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { QuorateError, validate } from '../../../messaging/wire/errors.js';
 import { supportedVersions, type VersionRange } from '../../../messaging/wire/protocol.js';
@@ -28,7 +29,7 @@ export interface DispatchOptions {
 }
 
 /** The tokens of a request's subject. NATS permissions enforce the sender and the verb. */
-export interface Asked {
+export interface Asked extends Pick<RequestContext, 'isDeployKey'> {
   readonly to: string;
   readonly from: string;
   readonly verb: string;
@@ -38,7 +39,11 @@ export interface Asked {
  * Validates the request, calls its handler, and returns the handler's result.
  * @throws QuorateError `invalid-request` | `unsupported-version` | `unknown-verb`, or the handler's refusal
  */
-export function dispatch(body: unknown, { verb, from }: Asked, { handlers, protocol }: DispatchOptions): unknown {
+export function dispatch(
+  body: unknown,
+  { verb, from, isDeployKey }: Asked,
+  { handlers, protocol }: DispatchOptions,
+): unknown {
   const {
     v,
     requestId,
@@ -57,6 +62,7 @@ export function dispatch(body: unknown, { verb, from }: Asked, { handlers, proto
   if (!isVerb(verb) || sinceOf(verb) > max) throw new QuorateError('unknown-verb', `there is no verb ${verb}`);
   if (apiVerbs[verb].changes && hasProtoKey(params, keyDepthMax))
     throw new QuorateError('invalid-request', '`__proto__` cannot be used as a key', { remedy: 'Choose another key.' });
+  if (isDeployKey && overridePolicy !== undefined) throw needsAdmin('overriding the rollout policy');
   // The cast is safe because each verb's parameters are validated by its own schema, which TypeScript cannot infer from
   // the key.
   const handler = handlers[verb] as (params: unknown, context: RequestContext) => unknown;
@@ -66,6 +72,7 @@ export function dispatch(body: unknown, { verb, from }: Asked, { handlers, proto
     overridePolicy,
     origin,
     from,
+    isDeployKey,
   });
 }
 

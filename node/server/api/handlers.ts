@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import { patched } from '../../../messaging/rules/model/patch.js';
+import { grantsAccess } from '../../../messaging/rules/registers/key-register.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
@@ -57,6 +58,7 @@ import type { RouterService } from '../routers/index.js';
 import type { Bootstrapper } from '../start/bootstrap-expect.js';
 import type { Recovery } from '../start/recovery.js';
 import type { Watches } from '../watch/index.js';
+import { DeployGuard } from './deploy-guard.js';
 import type { ApiHandlers } from './dispatch.js';
 import { hashModel } from './model-hashes.js';
 
@@ -171,6 +173,20 @@ export function createHandlers(
     return resultOf(outcome.change, command);
   }
 
+  const deployGuard = new DeployGuard(storage.model, (name) =>
+    deps.keyRegister.heldBy({ role: 'router', name }).some((entry) => grantsAccess(entry, clock.now())),
+  );
+
+  /** A new leader may not have applied the last enrolments yet. */
+  async function currentGuard(): Promise<DeployGuard> {
+    await readBarrier(replica());
+    return deployGuard;
+  }
+
+  async function writeAs({ isDeployKey }: RequestContext, command: EntityCommand): Promise<ApiResult<'model.create'>> {
+    return write(isDeployKey ? (await currentGuard()).command(command) : command);
+  }
+
   const stamp = (context: RequestContext): Stamp => ({
     requestId: context.requestId,
     at: clock.now(),
@@ -230,26 +246,37 @@ export function createHandlers(
     'routers.rejections': () => counter.rejections(routerService().reports),
     'routers.retry': ({ routers }) => ({ asked: routerService().reports.retry(routers) }),
 
-    'rollout.start': (params, context) => deps.stagedRollouts.start(leading(context), params),
-    'rollout.advance': (params, context) => deps.stagedRollouts.advance(leading(context), params),
-    'rollout.end': (params, context) => deps.stagedRollouts.end(leading(context), params),
+    'rollout.start': async (params, context) => {
+      const plan = context.isDeployKey ? (await currentGuard()).plan(params.plan) : params.plan;
+      return deps.stagedRollouts.start(leading(context), { ...params, plan });
+    },
+    'rollout.advance': async (params, context) => {
+      if (context.isDeployKey) (await currentGuard()).checkDriving(deps.stagedRollouts.plannedWrites(), false);
+      return deps.stagedRollouts.advance(leading(context), params);
+    },
+    'rollout.end': async (params, context) => {
+      if (context.isDeployKey)
+        (await currentGuard()).checkDriving(deps.stagedRollouts.plannedWrites(), params.as === 'undone');
+      return deps.stagedRollouts.end(leading(context), params);
+    },
     'rollout.get': async (params, context) => {
       const view = await deps.stagedRollouts.view(leading(context), params);
       return params.policy && gates.isRaised('rollout-policy') ? { ...view, policy: policy.view() } : view;
     },
     'rollout.set-policy': (params, context) => policy.set(replica(), params.policy, context),
 
-    'model.create': (draft, context) => write(prepareCreate(draft, stamp(context))),
+    'model.create': (draft, context) => writeAs(context, prepareCreate(draft, stamp(context))),
     'model.import': async ({ entity }, context) => {
       if (!gates.isRaised('model-import')) throw new QuorateError('gate-closed');
       const command = prepareImport(entity, stamp(context));
+      if (context.isDeployKey) (await currentGuard()).command(command);
       const outcome = outcomeOf(await writes.propose(replica(), command));
       if (outcome.type === 'unchanged') return { entity: outcome.entity, position: position(), existed: true };
       if (outcome.type !== 'changed') throw refusalOf(outcome);
       return { ...resultOf(outcome.change, command), existed: false };
     },
-    'model.update': (params, context) => write(prepareUpdate(params, stamp(context))),
-    'model.delete': (params, context) => write(prepareDelete(params, stamp(context))),
+    'model.update': (params, context) => writeAs(context, prepareUpdate(params, stamp(context))),
+    'model.delete': (params, context) => writeAs(context, prepareDelete(params, stamp(context))),
 
     'model.get': async ({ kind, id, name, changedBy, stale }) => {
       await linearizable(stale);
@@ -305,9 +332,10 @@ export function createHandlers(
       repeats.once('model.undo', context.requestId, [params.change, params.only], async () => {
         await readBarrier(replica());
         const undo = await planUndo(storage.model, params, stamp(context), writes.schemas);
+        const commands = context.isDeployKey ? undo.commands.map((each) => deployGuard.command(each)) : undo.commands;
         const refusal = undo.plan.mayRun ? policy.refusalOfAll(undo.commands) : null;
         if (refusal !== null) throw refusal;
-        return runUndo(undo, (command) => write(command, true));
+        return runUndo({ ...undo, commands }, (command) => write(command, true));
       }),
 
     'model.hash': (params, { requestId }) =>

@@ -4,6 +4,7 @@
  */
 import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
+import { deployVerbIn } from '../../../messaging/wire/deploy-verbs.js';
 import { QuorateError, toQuorateError, type WireError } from '../../../messaging/wire/errors.js';
 import { protocolVersion } from '../../../messaging/wire/protocol.js';
 import { apiRequestSchema } from '../../../messaging/wire/schemas/api.js';
@@ -142,7 +143,9 @@ export class Replies {
 export const senderOf = ({ subject }: Msg): string => subjectToken(subject, 2);
 
 export function askedBy(message: Msg): Asked {
-  return { to: subjectToken(message.subject, 1), from: senderOf(message), verb: subjectRest(message.subject, 3) };
+  const rest = subjectRest(message.subject, 3);
+  const verb = deployVerbIn(rest) ?? rest;
+  return { to: subjectToken(message.subject, 1), from: senderOf(message), verb, isDeployKey: verb !== rest };
 }
 
 /** Description of a request for the log. */

@@ -3,7 +3,7 @@
 import { readCreds } from '../../../messaging/nats/credentials/credential-files.js';
 import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
 import { changedHosts, noHosts } from '../../../messaging/rules/registers/host-register.js';
-import { isInAccount, isValidKey } from '../../../messaging/rules/registers/key-register.js';
+import { accessIn, isInAccount, isValidKey } from '../../../messaging/rules/registers/key-register.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
@@ -76,7 +76,7 @@ export class KeyRegister {
       const held = [...this.heldBy({ role: 'operator', name }), ...this.heldBy({ role: 'controller', name })];
       if (held.some(isEnded) && !held.some(isValidKey))
         throw new QuorateError('key-revoked', `operator ${name} was revoked`, {
-          remedy: `Create a new key with \`quorate auth add operator ${shellOperands(name)}\`. If that was done while the cluster had no quorum, run \`quorate auth push\` with the same key folder.`,
+          remedy: `Create a new key with \`quorate auth add operator ${shellOperands(name, ` --access ${accessIn(held.reduce((a, b) => (b.serial > a.serial ? b : a))) ?? 'LEVEL'}`)}\`. If that was done while the cluster had no quorum, run \`quorate auth push\` with the same key folder.`,
         });
     }
     this.#admitted.add(name);

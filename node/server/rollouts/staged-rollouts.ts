@@ -90,6 +90,12 @@ export class StagedRollouts {
     };
   }
 
+  /** The planned writes of the unfinished rollout. */
+  plannedWrites(): RolloutPlan['writes'] {
+    const rollout = this.#store.current();
+    return rollout !== undefined && isUnfinished(rollout) ? this.#store.planOf(rollout).writes : [];
+  }
+
   #rolloutSummary(): Pick<NodeStatus, 'rollout' | 'lastRollout'> {
     const rollout = this.#store.current();
     if (rollout === undefined) return {};

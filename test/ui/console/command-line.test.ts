@@ -32,7 +32,10 @@ test('the palette runs only whole typed commands, and none while locked or read-
   const state = healthyState();
   for (const line of ['deploy plan', 'auth push', 'import "My  File.json"']) {
     t.deepEqual([...linesRun(state, line), ...linesRun(state, `quorate ${line}`)], [line, line]);
-    t.deepEqual([...linesRun({ ...state, locked: true }, line), ...linesRun({ ...state, readOnly: true }, line)], []);
+    t.deepEqual(
+      [...linesRun({ ...state, locked: true }, line), ...linesRun({ ...state, access: 'read-only' }, line)],
+      [],
+    );
   }
   for (const text of ['deploy', 'deploy pl', 'auth', 'auth init', 'import', `import ${'x'.repeat(inputLengthMax)}`])
     t.deepEqual(linesRun(state, text), [], text);

@@ -61,7 +61,7 @@ test('the remedy for a lost member is replace if a blank controller exists and r
 });
 
 test('a read-only operator is offered no change, also after :unlock', (t) => {
-  const locked = stateAfter({ ...withBlank('n4'), locked: true }, { type: 'access', readOnly: true });
+  const locked = stateAfter({ ...withBlank('n4'), locked: true }, { type: 'access', access: 'read-only' });
   const state = stateAfter(locked, ...keys(':'), ...typing('unlock'), ...keys('enter'));
   const changing = commandsOf(state).filter(({ changes, id }) => changes || id.startsWith('snapshot '));
   t.deepEqual([...new Set(changing.map(({ blocked }) => blocked))], [`${state.operator} has read-only access`]);

@@ -436,7 +436,7 @@ export const scenes: Readonly<Record<string, (size: Size) => State>> = {
   'new-controller-replacing': (size) =>
     stateAfter(healthyState(size), ...keys(':'), ...typing('replace n3'), ...keys('enter')),
   'read-only': (size) =>
-    stateAfter(degradedState(size), { type: 'access', readOnly: true }, ...keys('2', 'j', 'j', 'a')),
+    stateAfter(degradedState(size), { type: 'access', access: 'read-only' }, ...keys('2', 'j', 'j', 'a')),
   operations: (size) =>
     stateAfter(
       healthyState(size),

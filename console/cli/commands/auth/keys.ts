@@ -40,7 +40,7 @@ export const authAddCommand = defineFolderCommand({
     ...folderSettings,
     access: setting({
       flag: 'access',
-      placeholder: 'admin|read-only',
+      placeholder: 'admin|deploy|read-only',
       describe: 'What an operator may do',
       defaultText: 'read-only',
       ...choiceValue(operatorAccesses),
@@ -56,6 +56,7 @@ export const authAddCommand = defineFolderCommand({
   examples: {
     'A fourth controller': 'quorate auth add controller ctrl4',
     'An operator with read-only access': 'quorate auth add operator bob',
+    'A pipeline, which may change only the model': 'quorate auth add operator ci --access deploy',
     'An administrator, who may change everything': 'quorate auth add operator alice --access admin',
   },
   run: addKey,

@@ -1,7 +1,7 @@
 /** `quorate auth list`: the identities that may connect. */
 
 import { operatorAccesses } from '../../../../messaging/nats/credentials/permissions.js';
-import { heldBy, isValidKey } from '../../../../messaging/rules/registers/key-register.js';
+import { accessIn, heldBy, isValidKey } from '../../../../messaging/rules/registers/key-register.js';
 import type { KeyEntry } from '../../../../messaging/wire/schemas/keys.js';
 import type { Identity } from '../../../auth/deployment.js';
 import { openFolder } from '../../../auth/flows/outcome.js';
@@ -85,7 +85,7 @@ async function identitiesIn(out: Output, { keys, access }: OpenKeys): Promise<Sh
 function accessLevelsOf(identity: Identity, register: readonly KeyEntry[] = []): string | undefined {
   if (identity.access === undefined) return undefined;
   const keys = [identity, ...heldBy(register, identity).filter(isValidKey)];
-  return operatorAccesses.filter((level) => keys.some(({ access }) => access === level)).join();
+  return operatorAccesses.filter((level) => keys.some((key) => accessIn(key) === level)).join();
 }
 
 function stateOf({ previousKey }: Pick<Identity, 'previousKey'>): string {

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { beginEmpty, recoverFrom } from '../../../operations/bootstrap.js';
 import { recoverOnline } from '../../../operations/recover.js';
-import { refuseReadOnly } from '../../../session/read-only.js';
+import { requireAccess } from '../../../session/access.js';
 import { withSession } from '../../../session/session.js';
 import { replanning } from '../../../terminal/confirm.js';
 import { usageError } from '../../../terminal/context.js';
@@ -91,7 +91,7 @@ export const recoverCommand = defineCommand({
     const { dataDirectory } = given;
     if (dataDirectory === undefined)
       return withSession(context, given, async ({ client, connection }) => {
-        await refuseReadOnly(connection, given);
+        await requireAccess('admin', connection, given);
         return replanning(() => recoverOnline(context, given, client));
       });
     const { recoverOffline } = await import('../../../data-directory/recover.js');

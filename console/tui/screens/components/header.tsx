@@ -21,7 +21,7 @@ export interface HeaderProps {
   /** Titles of the screens that lead to the current screen, followed by its own title. */
   readonly crumbs: readonly string[];
   readonly operator: string;
-  readonly restriction: 'read-only' | 'locked' | null;
+  readonly restriction: 'read-only' | 'deploy' | 'locked' | null;
   readonly health: Health;
   readonly tabs: readonly Tab[];
   readonly height: number;

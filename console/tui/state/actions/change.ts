@@ -72,7 +72,7 @@ export function beginDelete(state: State, entity: Entity): Step<State> {
 }
 
 function begin(state: State, what: Pick<ChangeOverlay, 'aim' | 'entityKind' | 'base' | 'text'>): Step<State> {
-  const barred = barredBy(state);
+  const barred = barredBy(state, 'deploy');
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
   const number = state.count + 1;
   const overlay: ChangeOverlay = {
@@ -164,7 +164,7 @@ function nameless(kind: string): WireError {
 /** Handles Enter: writes the change if the typed confirmation matches exactly, and otherwise shows what to type. */
 export function confirmChange(state: State, dialog: ChangeOverlay): Step<State> {
   if (dialog.phase.step !== 'shown') return [state, []];
-  const hint = unconfirmed(state, barredBy(state), dialog.input.text, confirmationOf(dialog, state.cluster));
+  const hint = unconfirmed(state, barredBy(state, 'deploy'), dialog.input.text, confirmationOf(dialog, state.cluster));
   if (hint !== null) return hint;
   const count = state.count + 1;
   return write({ ...state, count }, dialog, `${state.nonce}-${count}`);

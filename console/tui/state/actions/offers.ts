@@ -48,18 +48,21 @@ export function restoreBarredBy(state: State): string | null {
   return successorHost(state) === undefined ? barredBy(state) : withheldBy(state);
 }
 
+type NeededAccess = 'admin' | 'deploy';
+
 /** The reason why no change at all is possible now; null if changes are possible. */
-export function barredBy(state: State): string | null {
-  const withheld = withheldBy(state);
+export function barredBy(state: State, needed: NeededAccess = 'admin'): string | null {
+  const withheld = withheldBy(state, needed);
   if (withheld !== null) return withheld;
   if (!state.connection.up) return 'the console is cut off from NATS';
   return leaderOf(state) === null && !servesAlone(state) ? 'no leader is reachable' : null;
 }
 
 /** The reason why this operator may not make changes, regardless of the cluster's state; null if the operator may. */
-export function withheldBy(state: State): string | null {
-  const { readOnly, locked, operator } = state;
-  if (readOnly) return `${operator} has read-only access`;
+export function withheldBy(state: State, needed: NeededAccess = 'admin'): string | null {
+  const { access, locked, operator } = state;
+  if (access === 'read-only') return `${operator} has read-only access`;
+  if (access === 'deploy' && needed === 'admin') return `it needs admin access, and ${operator} has deploy access`;
   return locked ? `the console is locked; ${paletteHint(state, 'unlock')} first` : null;
 }
 

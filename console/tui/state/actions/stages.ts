@@ -94,7 +94,7 @@ export function rolloutHere(state: State): StagedRollout | null {
 
 export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'abort'): Step<State> {
   const rollout = rolloutHere(state);
-  const barred = barredBy(state);
+  const barred = barredBy(state, 'deploy');
   if (rollout === null && completenessOf(state.rollout).state !== 'complete')
     return flashed(state, 'warn', 'The rollout has not been read yet, so nothing was changed.');
   if (rollout === null) {
@@ -141,7 +141,12 @@ function dialogFor({ view: { overlay } }: State, number: number): StagesOverlay 
 
 export function confirmStages(state: State, dialog: StagesOverlay): Step<State> {
   const { aim, number } = dialog;
-  const hint = unconfirmed(state, barredBy(state), dialog.input.text, stagesConfirmation(dialog, state.cluster));
+  const hint = unconfirmed(
+    state,
+    barredBy(state, 'deploy'),
+    dialog.input.text,
+    stagesConfirmation(dialog, state.cluster),
+  );
   if (hint !== null) return hint;
   const sending = withDialog(state, dialog, { phase: { step: 'sending', since: state.now } });
   if (aim.type === 'start')

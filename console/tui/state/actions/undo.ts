@@ -33,7 +33,7 @@ export function mayOverwrite({ phase }: UndoOverlay): boolean {
 }
 
 export function beginUndo(state: State, change: Position | string, only: boolean): Step<State> {
-  const barred = barredBy(state);
+  const barred = barredBy(state, 'deploy');
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
   return plan(state, { change: typeof change === 'string' ? change : formatPosition(change), only, overwrite: 0 });
 }
@@ -103,7 +103,12 @@ function again(state: State, dialog: UndoOverlay): Step<State> {
 function confirm(state: State, dialog: UndoOverlay): Step<State> {
   const { phase } = dialog;
   if (phase.step !== 'planned' || !mayTypeUndo(dialog)) return close(state, dialog);
-  const hint = unconfirmed(state, barredBy(state), dialog.input.text, undoConfirmation(dialog, state.cluster));
+  const hint = unconfirmed(
+    state,
+    barredBy(state, 'deploy'),
+    dialog.input.text,
+    undoConfirmation(dialog, state.cluster),
+  );
   if (hint !== null) return hint;
   return undo(state, dialog, phase.plan, `${state.nonce}-${dialog.number}`);
 }

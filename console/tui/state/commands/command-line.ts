@@ -20,10 +20,12 @@ const listed = [
   ['import', 'Import entities from a file', 'exchange openziti load'],
 ] as const;
 
+const withheldFor = (state: State, line: string) => withheldBy(state, line.startsWith('import') ? 'deploy' : 'admin');
+
 /** Choosing one of these only puts its name into the palette, because only a typed command may run. */
 export function commandLineCommands(state: State): readonly Command[] {
   return listed.map(([id, title, words]) =>
-    changing(id, title, words, withheldBy(state), (now) => {
+    changing(id, title, words, withheldFor(state, id), (now) => {
       const overlay = { kind: 'palette', input: inputOf(`${id} `), index: 0, recall: 0 } as const;
       return [flash(withView(now, { overlay }), 'info', 'Add the arguments, or --help, and press Enter.'), []];
     }),
@@ -39,7 +41,7 @@ export function typedCommand(state: State, query: string): Command | undefined {
   const tooLong = graphemes(query).length >= inputLengthMax ? 'too long for the palette; use a shell' : null;
   // The id is saved in the palette's history, which must hold no secret.
   const id = line.replace(/\s--(?:token|password|pass|seed)[\s=].*/u, '');
-  return changing(id, `Run on cluster ${state.cluster}`, '', withheldBy(state) ?? tooLong, (now) => [
+  return changing(id, `Run on cluster ${state.cluster}`, '', withheldFor(state, line) ?? tooLong, (now) => [
     now,
     [{ type: 'run', line }],
   ]);

@@ -117,7 +117,7 @@ function undoCommands(state: State): readonly Command[] {
     if (!byId.has(id))
       byId.set(
         id,
-        changing(id, `Undo: ${title}`, 'back', barredBy(state), (now) => beginUndo(now, position, only)),
+        changing(id, `Undo: ${title}`, 'back', barredBy(state, 'deploy'), (now) => beginUndo(now, position, only)),
       );
   }
   return [...byId.values()];
@@ -128,7 +128,7 @@ function rolloutCommands(state: State): readonly Command[] {
   const rollout = rolloutHere(state);
   if (rollout === null) return [];
   const command = (type: 'resume' | 'promote' | 'abort', verb: string): Command =>
-    changing(`rollout ${type}`, `${verb} the rollout of ${rollout.title}`, 'stages', barredBy(state), (now) =>
+    changing(`rollout ${type}`, `${verb} the rollout of ${rollout.title}`, 'stages', barredBy(state, 'deploy'), (now) =>
       beginRolloutAction(now, type),
     );
   const forward =
@@ -150,7 +150,7 @@ function withMarksExplained(state: State, name: string): State {
 }
 
 export function modelCommands(state: State): readonly Command[] {
-  const blocked = barredBy(state);
+  const blocked = barredBy(state, 'deploy');
   const entity = entityHere(state);
   const here: Command[] = [];
   const past = [

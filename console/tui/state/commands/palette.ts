@@ -120,7 +120,10 @@ function commandsHere(state: State, commands: readonly Command[]): readonly Comm
 function undoCommand(state: State, commands: readonly Command[], change: string): Command {
   const id = `undo ${change}`;
   const run: Command['run'] = (now) => beginUndo(now, change, false);
-  return commands.find((each) => each.id === id) ?? changing(id, `Undo the change ${change}`, '', barredBy(state), run);
+  return (
+    commands.find((each) => each.id === id) ??
+    changing(id, `Undo the change ${change}`, '', barredBy(state, 'deploy'), run)
+  );
 }
 
 /** A command whose id is typed in full ranks highest. */

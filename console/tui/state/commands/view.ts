@@ -16,7 +16,7 @@ export function viewCommands(state: State): readonly Command[] {
   const commands: Command[] = [
     state.locked
       ? plain('unlock', 'Unlock: allow changes of the cluster', 'write readonly', (now) =>
-          now.readOnly
+          now.access === 'read-only'
             ? flashed({ ...now, locked: false }, 'warn', `Unlocked, but ${now.operator} has read-only access.`)
             : flashed(
                 { ...now, locked: false },

@@ -1,5 +1,5 @@
 /** The register of keys and tokens, read from the leader in pages while its screen is open. The console never changes it. */
-import { entryIdOf, keyStateOf } from '../../../../messaging/rules/registers/key-register.js';
+import { accessIn, entryIdOf, keyStateOf } from '../../../../messaging/rules/registers/key-register.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { type Cell, type Column, none, sortedText, stateCell } from '../../../presentation/columns/column.js';
 import { formatTime } from '../../../presentation/format.js';
@@ -39,8 +39,8 @@ export function keyStateCell({ state }: RegisterRow): Cell {
   return state === 'revoked' ? stateCell('bad', state) : stateCell('info', state, 'dim');
 }
 
-export function accessText({ access, scope }: RegisterRow): string {
-  return access ?? (scope === 'own' ? 'own part' : '-');
+export function accessText(row: RegisterRow): string {
+  return accessIn(row) ?? (row.scope === 'own' ? 'own part' : '-');
 }
 
 const dateCell = (at: number | undefined): Cell =>
