@@ -14,6 +14,7 @@ import { entityTypeOfKind, type ModelChange } from '../../messaging/wire/schemas
 import { pageLimit } from '../model-files/cluster/read-routers.js';
 import { eventRowOf } from '../presentation/event-row.js';
 import { formatCount, formatTime } from '../presentation/format.js';
+import { cutNotes } from '../presentation/journal-cut.js';
 import { fitted } from '../presentation/text.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { aborted, type CommandContext, usageError } from '../terminal/context.js';
@@ -163,9 +164,10 @@ async function readPast(
   show: (event: QuorateEvent) => void,
 ): Promise<void> {
   const reading = newestEvents(client, { ...query, limit: pageLimit });
-  const { events, keptSince, more, trimmedUntil } = await out.during('Reading the history', reading);
+  const { events, keptSince, more, trimmedUntil, cuts = [] } = await out.during('Reading the history', reading);
   if (query.since > 0 && (keptSince === null || keptSince > query.since))
     out.note(`The history ${keptSince === null ? 'is empty' : `begins at ${formatTime(keptSince)}`}.`);
+  for (const note of cuts.flatMap((cut) => cutNotes(cut, query.since))) out.note(note);
   if (trimmedUntil !== undefined && trimmedUntil >= query.since)
     out.note(
       `Large changes up to ${formatTime(trimmedUntil)} are left out, because their values are not kept. \`quorate model history\` lists them.`,

@@ -9,11 +9,12 @@ import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { commandOfApply, prefixOf } from '../model-files/apply/apply-command.js';
-import { phasesOf, planApply, type Step } from '../model-files/apply/apply-plan.js';
+import { type ApplyOptions as PlanOptions, phasesOf, planApply, type Step } from '../model-files/apply/apply-plan.js';
 import { type Manifest, manifestOf } from '../model-files/apply/manifests.js';
 import { atPlace, closedGate, entityRules } from '../model-files/cluster/entity-rules.js';
 import { onlyInModelNote, onlyInModelOf } from '../model-files/cluster/only-in-model.js';
 import type { WholeModel } from '../model-files/cluster/read-model.js';
+import { enrolledRouters } from '../model-files/cluster/read-routers.js';
 import { type WriteCommand, Writes } from '../model-files/cluster/run-writes.js';
 import { formatCount, plural } from '../presentation/format.js';
 import { clean } from '../presentation/text.js';
@@ -25,14 +26,15 @@ import {
   rolloutInTheWay,
   subjectsOfSteps,
 } from '../rollout/flows/override.js';
-import { checkedPlan, planJson, runStages, type StageFlags, stageLines, stagingOf } from '../rollout/flows/plan.js';
+import { runAndPrint } from '../rollout/flows/parts.js';
+import { checkedPlan, planJson, type StageFlags, stageLines, stagingOf } from '../rollout/flows/plan.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
 import { isWaiting, prepareWait, takeBack, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
 import { lossText, lostServices } from '../rollout/lost-services.js';
 import { pendingEntities } from '../rollout/pending-entities.js';
 import { readRolloutState, type WritePlan } from '../rollout/plan-write.js';
 import { replacementWarnings, replacing } from '../rollout/replace.js';
-import { unfinishedRollout } from '../rollout/start.js';
+import { hasLaterParts, unfinishedRollout } from '../rollout/start.js';
 import { requireAccess } from '../session/access.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { type ConfirmFlags, confirm } from '../terminal/confirm.js';
@@ -73,12 +75,16 @@ export async function applyFiles(context: CommandContext, given: ApplyOptions): 
     const view = await plan(context, stable, manifests, {
       ...given,
       overwrite: given.overwrite || continues || hasAborted,
+      enrolled: given.prune ? await enrolledRouters(client, leader) : undefined,
     });
     const { steps, writes, after } = view.plan;
     if (continues && given.dryRun)
       return showOnly(context, view, ' The unfinished rollout would continue (--dry-run).');
-    if (continues)
-      return printCompleted(context, await continueRollout(context, client, unfinished, staging), view.json());
+    if (continues) {
+      const ended = await continueRollout(context, client, unfinished, staging);
+      const goesOn = ended.rollout.state === 'completed' && hasLaterParts(ended.rollout);
+      return goesOn ? apply({ client, connection }) : printCompleted(context, ended, view.json());
+    }
     const inTheWay = unfinished && rolloutInTheWay(unfinished, given, subjectsOf(view, manifests));
     if (inTheWay !== null && !hasAborted) {
       if (given.dryRun) return showOnly(context, view, ` ${abortNotice(inTheWay)} Nothing was changed (--dry-run).`);
@@ -98,6 +104,7 @@ export async function applyFiles(context: CommandContext, given: ApplyOptions): 
       staging: replacement ? (staging ?? { sizes: [], bakeMs: 0, timeoutMs: given.waitTimeoutMs }) : staging,
       retry: given.retry,
       guardsServices: true,
+      inPartsAs: change.input,
     });
     if (unfinished && replacement)
       for (const warning of replacementWarnings(unfinished, writePlan.staged?.planned)) out.warn(clean(warning));
@@ -114,10 +121,15 @@ export async function applyFiles(context: CommandContext, given: ApplyOptions): 
     const purpose = `apply this, and delete ${plural(deletions, 'entity')}${inTarget(context)}`;
     await confirm(context, { action: 'apply', word: given.cluster, purpose, yes: !asks });
     if (staged !== undefined)
-      return printCompleted(context, await runStages(context, client, staged), {
-        ...view.json(),
-        lostServices: lost,
-      });
+      return runAndPrint(
+        context,
+        state,
+        { ...writePlan, staged },
+        {
+          ...view.json(),
+          lostServices: lost,
+        },
+      );
     const command = await commandOfApply(client, leader, { ...input, writes: writes.length });
     if (command.written > 0)
       out.note(
@@ -142,11 +154,15 @@ export async function applyFiles(context: CommandContext, given: ApplyOptions): 
 export async function diffFiles(context: CommandContext, given: Input): Promise<ExitCode> {
   try {
     const manifests = await readAll(given);
-    const options = Object.assign({ overwrite: true }, given);
-    const { held, unfinished } = await withSession(context, given, async ({ client }) => {
+    const { held, unfinished, enrolled } = await withSession(context, given, async ({ client }) => {
       const model = await readWhole(context, client);
-      return { held: model, unfinished: await unfinishedRollout(client, model.status) };
+      return {
+        held: model,
+        unfinished: await unfinishedRollout(client, model.status),
+        enrolled: given.prune ? await enrolledRouters(client, model.status) : undefined,
+      };
     });
+    const options = { overwrite: true, ...given, enrolled };
     const isSnapshot = manifests.wholeModel === 'snapshot';
     const absent = manifests.wholeModel === undefined ? [] : undescribed(held.entities, manifests);
     const view = await plan(context, isSnapshot ? withoutNamesakes(held, absent, manifests) : held, manifests, options);
@@ -211,7 +227,7 @@ async function plan(
   { out }: CommandContext,
   held: WholeModel,
   { entities, notes, empty, brokenLinks }: Manifests,
-  options: Input & { readonly overwrite: boolean },
+  options: Input & Pick<PlanOptions, 'overwrite' | 'enrolled'>,
 ): Promise<PlanView> {
   const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
   const made = planApply(entities, held.entities, rules, options);

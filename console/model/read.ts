@@ -5,7 +5,7 @@ import type { Selector } from '../../messaging/rules/model/selector.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition, type Position, parsePosition } from '../../messaging/wire/position.js';
-import type { ApiResult } from '../../messaging/wire/schemas/api.js';
+import type { ApiParsedParams, ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { PastChange } from '../../messaging/wire/schemas/changes.js';
 import { type Entity, entityIdSchema } from '../../messaging/wire/schemas/model.js';
 import { readModel, type WholeModel } from '../model-files/cluster/read-model.js';
@@ -68,15 +68,20 @@ const pageMax = 200;
 
 type History = ApiResult<'model.history'>;
 
+export type HistorySource = (params: ApiParsedParams<'model.history'>) => Promise<History>;
+
 export async function readHistory(
-  client: ApiClient,
-  { kind, ref, limit }: { kind: string | undefined; ref: string | undefined; limit: number },
+  source: HistorySource,
+  { kind, ref, limit, since = 0 }: { kind: string | undefined; ref: string | undefined; limit: number; since?: number },
 ): Promise<History> {
   const changes: PastChange[] = [];
   for (let before: number | undefined; ; ) {
     const wanted = Math.min(pageMax, limit - changes.length);
-    const page = await client.request('model.history', { kind, ref, before, limit: wanted, trimmed: true });
-    changes.push(...page.changes);
+    const page = await source({ kind, ref, before, limit: wanted, trimmed: true });
+    const recent = page.changes.filter(({ at }) => at >= since);
+    changes.push(...recent);
+    // The clocks of leaders may differ, so one older change does not end the search.
+    if (recent.length === 0) return { ...page, changes, next: null };
     if (page.next === null || changes.length >= limit) return { ...page, changes };
     before = page.next;
   }
@@ -127,4 +132,11 @@ function indexOf(change: string): number {
 export function readWhole({ out, signal }: CommandContext, client: ApiClient): Promise<WholeModel> {
   const progress = new ProgressLine(out, 'Reading the model');
   return readModel({ client, kinds, signal, onProgress: progress.show }).finally(() => progress.end());
+}
+
+/** Lets `use` read the journal of a snapshot, and leaves the file as it is. @throws QuorateError `snapshot-invalid`, `newer-schema` */
+export async function withSnapshotHistory(file: string, use: (source: HistorySource) => Promise<void>): Promise<void> {
+  const { withModelOfSnapshot } = await import('../../node/storage/snapshots/as-model.js');
+  const { answerHistory } = await import('../../node/server/changes/past-changes.js');
+  return withModelOfSnapshot(file, (model) => use((params) => answerHistory(model, params)));
 }

@@ -18,19 +18,12 @@ import {
   undoWarnings,
 } from '../presentation/past-changes.js';
 import { stepsOfUndo } from '../rollout/edit-plan.js';
-import { printCompleted } from '../rollout/flows/follow.js';
 import { abortForOverride, abortNotice, rolloutInTheWay } from '../rollout/flows/override.js';
-import {
-  checkedPlan,
-  checkedWrites,
-  planJson,
-  runStages,
-  type StageFlags,
-  stageLines,
-  stagingOf,
-} from '../rollout/flows/plan.js';
+import { runAndPrint } from '../rollout/flows/parts.js';
+import { checkedPlan, checkedWrites, planJson, type StageFlags, stageLines, stagingOf } from '../rollout/flows/plan.js';
 import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
-import { type RolloutState, readRolloutState, type WritePlan } from '../rollout/plan-write.js';
+import type { SeriesPlan } from '../rollout/plan-parts.js';
+import { type RolloutState, readRolloutState } from '../rollout/plan-write.js';
 import { requireAccess } from '../session/access.js';
 import { undoDifferences } from '../session/recheck.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
@@ -51,21 +44,30 @@ export async function undoChange(
   const { requestId = newRequestId() } = given;
   const undo = async ({ client, connection }: Session, hasAborted = false): Promise<0 | 1> => {
     const { out, signal } = context;
-    const ask = (through: number) =>
+    const ask = (through: number, writesFrom?: number) =>
       out.during(
         'Asking the leader',
-        client.request('model.plan-undo', { change, only, overwrite: through, writes: true }, { requestId }),
+        client.request(
+          'model.plan-undo',
+          { change, only, overwrite: through, writes: true, writesFrom },
+          { requestId },
+        ),
       );
     const first = await ask(0);
     const through = overwrite ? first.position.index : 0;
-    const { writes, ...asked } = first.mayRun || !overwrite ? first : await ask(through);
+    const { writes, writeCount, ...asked } = first.mayRun || !overwrite ? first : await ask(through);
     const state = await readRolloutState(client, given);
     const unfinished = state.isOverride && !hasAborted ? state.unfinished : null;
     const inTheWay = asked.obstacles.some(isRolloutLock)
       ? unfinished?.rollout
       : rolloutInTheWay(unfinished, given, asked.steps);
     const plan = inTheWay ? withoutRolloutLocks(asked) : asked;
-    const writePlan = plan.mayRun && !inTheWay ? await planUndo(context, state, given, writes) : { warnings: [] };
+    // Only stages need the writes of a large undo.
+    const mayStage = plan.mayRun && (given.stages != null || (asked.exceedsPolicy === true && state.policy !== null));
+    const all =
+      writeCount !== undefined && mayStage ? await readWrites(writeCount, (from) => ask(through, from)) : writes;
+    const writePlan =
+      plan.mayRun && !inTheWay ? await planUndo(context, state, { ...given, change }, all) : { warnings: [] };
     const { staged, stopping, lostServices } = writePlan;
     const lines = [...planLines(context, plan), ...stageLines(writePlan)];
     if (inTheWay && plan.mayRun) lines.push(abortNotice(inTheWay));
@@ -85,7 +87,7 @@ export async function undoChange(
     if (inTheWay) return abortForOverride(context, state, inTheWay).then(() => undo({ client, connection }, true));
     if (staged !== undefined) {
       const { counts, failedBefore } = plan;
-      printCompleted(context, await runStages(context, client, staged), { counts, failedBefore, lostServices });
+      await runAndPrint(context, state, { ...writePlan, staged }, { counts, failedBefore, lostServices });
       return 0;
     }
     const undoing = client.request('model.undo', { change, only, overwrite: through }, { requestId, signal });
@@ -117,9 +119,9 @@ export async function undoChange(
 async function planUndo(
   context: CommandContext,
   state: RolloutState,
-  given: StageFlags,
+  given: StageFlags & Pick<UndoOptions, 'change'>,
   writes: ApiResult<'model.plan-undo'>['writes'],
-): Promise<WritePlan> {
+): Promise<SeriesPlan> {
   const isLimited = writes?.some(({ kind }) => kind === 'config' || kind === 'router');
   const staging = stagingOf({ ...given, defaultStages: undefined }, isLimited ? state.policy : null);
   if (staging === null) return checkedWrites(context, state, given, writes ?? []);
@@ -130,7 +132,24 @@ async function planUndo(
   return checkedPlan(context, state, await stepsOfUndo(state.client, writes, context.signal), {
     staging,
     retry: given.retry,
+    inPartsAs: `undo ${given.change}`,
   });
+}
+
+/** @throws QuorateError `version-mismatch` */
+async function readWrites(count: number, pageFrom: (from: number) => Promise<ApiResult<'model.plan-undo'>>) {
+  const all: NonNullable<ApiResult<'model.plan-undo'>['writes']> = [];
+  while (all.length < count) {
+    const { writes, writeCount, mayRun } = await pageFrom(all.length);
+    if (!writes?.length || writeCount !== count || !mayRun)
+      throw new QuorateError(
+        'version-mismatch',
+        'the model was changed while the undo was being planned',
+        'Run the undo again.',
+      );
+    all.push(...writes);
+  }
+  return all;
 }
 
 const isRolloutLock = ({ error }: UndoObstacle): boolean => error.code === 'rollout-running';

@@ -64,7 +64,9 @@ function describe(event: QuorateEvent): { readonly level: Level; readonly type: 
       };
     case 'router':
       return {
-        level: ['router-online', 'router-rejection-cleared'].includes(event.event_type) ? 'ok' : 'warn',
+        level: ['router-online', 'router-rejection-cleared', 'router-healthy'].includes(event.event_type)
+          ? 'ok'
+          : 'warn',
         type: event.event_type,
         sentence:
           event.message ?? `${event.router_id} ${event.event_type.replace(/^router-/u, '').replaceAll('-', ' ')}`,

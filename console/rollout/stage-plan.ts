@@ -83,7 +83,7 @@ type Placement =
   | { readonly type: 'own'; readonly router: string }
   | { readonly type: 'shared'; readonly routers: readonly string[] };
 
-interface Placed {
+export interface Placed {
   readonly step: Step;
   readonly placement: Placement;
   readonly concerned: ReadonlySet<string>;
@@ -228,11 +228,15 @@ function firstStageSize({ sizes: [size], before }: StageInput, routers: readonly
   );
 }
 
-function stagedRouters(placement: Placement): readonly string[] {
+export function stagedRouters(placement: Placement): readonly string[] {
   return placement.type === 'shared' ? placement.routers : placement.type === 'own' ? [placement.router] : [];
 }
 
-function placeSteps({ steps, before, after }: StageInput): readonly Placed[] {
+export function placeSteps({
+  steps,
+  before,
+  after,
+}: Pick<StageInput, 'steps' | 'before' | 'after'>): readonly Placed[] {
   const was = new ModelGraph(before);
   const will = new ModelGraph(after);
   const references = after.flatMap((router) =>
@@ -332,7 +336,7 @@ function withLoserFirst(stages: string[][], [loser]: readonly string[], cutOff: 
 }
 
 /** Gives each step its stage. A step never comes before an earlier step that it depends on. */
-function assignStages(placed: readonly Placed[], stages: readonly (readonly string[])[]): PlannedWrite[] {
+export function assignStages(placed: readonly Placed[], stages: readonly (readonly string[])[]): PlannedWrite[] {
   const stageOfRouter = new Map(stages.flatMap((routers, at) => routers.map((id) => [id, at + 1] as const)));
   /** The stage in which an entity was last written, was created, or gave up a name. */
   const [written, created, freed] = [new Map<string, number>(), new Map<string, number>(), new Map<string, number>()];

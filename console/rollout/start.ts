@@ -1,7 +1,7 @@
 /** Finds an unfinished rollout, and starts a new one. */
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { gateRemedy, QuorateError } from '../../messaging/wire/errors.js';
-import { newRequestId, rolloutIdFor } from '../../messaging/wire/identifiers.js';
+import { newRequestId, parsePartId, rolloutIdFor } from '../../messaging/wire/identifiers.js';
 import type { ApiParams } from '../../messaging/wire/schemas/api.js';
 import { isUnfinished, type RolloutView, type StagedRollout } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
@@ -48,13 +48,14 @@ export function startRollout(
   { plan }: StagePlan,
   given: Pick<ApiParams<'rollout.start'>, 'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces'>,
   requestId?: string,
+  partId?: string,
 ): Promise<StagedRollout> {
   // The rollout is named after a shared config if it has one, because that is the change that the stages protect from.
   const shared = plan.writes.findIndex((write) => write.shared === true);
   const step = steps[Math.max(0, shared)];
   const more = steps.length > 1 ? ` and ${plural(steps.length - 1, 'other change')}` : '';
   const title = `${step?.kind} ${step?.entity.name}${more}`;
-  const id = requestId === undefined ? newRequestId() : rolloutIdFor(requestId, newRequestId());
+  const id = partId ?? (requestId === undefined ? newRequestId() : rolloutIdFor(requestId, newRequestId()));
   return client.request('rollout.start', { id, title, plan, ...given });
 }
 
@@ -68,3 +69,5 @@ export async function completedUnder(
   const { rollout } = await client.request('rollout.get', {});
   return rollout?.state === 'completed' && rollout.id === rolloutIdFor(requestId, rollout.id) ? rollout : null;
 }
+
+export const hasLaterParts = ({ id }: StagedRollout): boolean => (parsePartId(id)?.after ?? 0) > 0;

@@ -26,6 +26,7 @@ tests:
               summary: Controller at a:4280 cannot be scraped
               description: Prometheus gets no response from the controller at a:4280. The process is down, or the network path to it is broken.
               remedy: Restart the controller on its data directory; it catches up automatically. If it does not start, read its last log line, and inspect the directory with `quorate doctor --data-dir DIR`.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-machine-has-failed
       - eval_time: 105s
         alertname: QuorateControllerDown
         exp_alerts: []
@@ -53,6 +54,7 @@ tests:
               summary: Cluster c has no leader
               description: No member of cluster c is the leader or can reach one. Writes and linearizable reads are refused; routers keep their current model.
               remedy: Restart or reconnect voters until a majority is running and connected to NATS (`quorate members`). If they are permanently lost, run `quorate recover`.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#the-quorum-is-lost
       - eval_time: 105s
         alertname: QuorateNoLeader
         exp_alerts: []
@@ -81,6 +83,7 @@ tests:
               summary: Cluster three cannot tolerate another failure
               description: In cluster three, led by n1, at most a bare majority of the voters can store entries. One more failure stops all writes.
               remedy: "`quorate status` shows the unhealthy voters. Free space on their disks, restart them, or replace them as it advises."
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-machine-has-failed
       - eval_time: 120s
         alertname: QuorateNoFailureTolerated
         exp_alerts: []
@@ -111,6 +114,7 @@ tests:
               summary: Cluster c cannot tolerate another failure
               description: In cluster c, led by n1, at most a bare majority of the voters can store entries. One more failure stops all writes.
               remedy: "`quorate status` shows the unhealthy voters. Free space on their disks, restart them, or replace them as it advises."
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-machine-has-failed
       - eval_time: 45s
         alertname: QuorateNoWrites
         exp_alerts: []
@@ -122,6 +126,7 @@ tests:
               summary: Cluster c accepts no writes
               description: The cluster has a leader, but writes are refused or not committed. Reads are served; routers keep their current model.
               remedy: "`quorate status` shows which voters are affected, and why. The most common cause is full disks."
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#writes-stall
       - eval_time: 150s
         alertname: QuorateNoWrites
         exp_alerts: []
@@ -164,6 +169,7 @@ tests:
               summary: Prometheus has no Quorate controllers to scrape
               description: The job `quorate` has no targets, so no other Quorate alert can fire.
               remedy: Check that the controllers are running, and check the scrape configuration and service discovery of the job `quorate`.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#no-member-is-reachable
       - eval_time: 4m
         alertname: QuorateClusterMissing
         exp_alerts:
@@ -172,6 +178,7 @@ tests:
               summary: No controller of cluster c is being scraped
               description: The cluster had metrics within the last hour, and has none now.
               remedy: Check that its controllers are running, and that service discovery still lists them.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#no-member-is-reachable
 
   - name: two leaders, two timelines, two versions
     interval: 1m
@@ -206,6 +213,7 @@ tests:
               summary: Cluster c has 2 controllers that claim to be the leader
               description: An isolated leader steps down within a second. If this lasts longer, two clusters use the same name, or a controller was left behind by a recovery.
               remedy: Compare the terms and timelines of the leaders with `quorate status`, and stop the controller that does not belong to the cluster.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#two-clusters-have-the-same-name
       - eval_time: 6m
         alertname: QuorateTwoLeaders
         exp_alerts: []
@@ -220,6 +228,7 @@ tests:
               summary: Members of cluster c are on different timelines
               description: After a restore, a recovery or a migration, every member switches to the new timeline within seconds. At least one member has not switched for five minutes.
               remedy: Find the member with `quorate members`. If it was left behind by a recovery, stop it, make it blank with `quorate reset --data-dir DIR`, and join it again.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#reuse-the-machine-of-a-removed-member
       - eval_time: 12m
         alertname: QuorateTimelinesDiffer
         exp_alerts: []
@@ -234,6 +243,7 @@ tests:
               summary: Controllers of cluster c run different versions
               description: A rolling upgrade normally takes minutes, but the versions have differed for two hours.
               remedy: "`quorate members` shows the version of each member. Upgrade the remaining members with `quorate upgrade`."
+              runbook_url: file:///opt/quorate/docs/guides/upgrades.md
 
   - name: who is not ready, and who only waits to be joined
     interval: 30s
@@ -261,6 +271,7 @@ tests:
               summary: Controller n1 of cluster c is not ready
               description: The controller is running, but cannot serve requests. The metric quorate_ready_condition shows which condition is not met.
               remedy: Request /readyz from the controller; the response explains the cause.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-controller-falls-behind
       - eval_time: 0m
         alertname: QuorateAlarm
         exp_alerts: []
@@ -272,6 +283,7 @@ tests:
               summary: Alarm storage-full on controller n1 of cluster c
               description: The controller has raised an alarm.
               remedy: "`quorate status` shows the message of the alarm and its remedy."
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#alarms
       - eval_time: 2m
         alertname: QuorateNatsDisconnected
         exp_alerts:
@@ -280,6 +292,7 @@ tests:
               summary: Controller n1 of cluster c has lost a connection to NATS
               description: The controller is running, but at least one of its connections is down, which cuts it off from the other controllers or from routers.
               remedy: Check its NATS server and the network path to it. `quorate check nats` tests everything that a controller needs.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#nats-is-down
 
   - name: who is behind
     interval: 1m
@@ -309,6 +322,7 @@ tests:
               summary: Cluster c changes its leader frequently
               description: The leader changed more than five times in 15 minutes. Each change delays writes by a few hundred milliseconds.
               remedy: Check the event-loop delay, the log sync time and the NATS connections of the members. On a slow network, raise `--election-timeout` on all of them.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#the-leader-changes-often
       - eval_time: 40m
         alertname: QuorateLeaderChangesOften
         exp_alerts: []
@@ -320,6 +334,7 @@ tests:
               summary: Controller n2 of cluster c is 20000 entries behind
               description: The follower is reachable, but is not catching up. If the leader fails now, this follower cannot take over.
               remedy: Check the follower's disk (log sync time), CPU and connection to NATS. `quorate members` shows its lag.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-controller-falls-behind
       - eval_time: 4m
         alertname: QuorateApplyBehind
         exp_alerts:
@@ -328,6 +343,7 @@ tests:
               summary: The model of n2 of cluster c is 30000 entries behind its log
               description: Entries are committed faster than this controller applies them.
               remedy: Check the controller's CPU and the disk of its data directory.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-controller-falls-behind
       - eval_time: 6m
         alertname: QuorateApplyBehind
         exp_alerts: []
@@ -342,6 +358,7 @@ tests:
               summary: Controller n2 of cluster c received 10 snapshots in an hour
               description: The controller repeatedly falls so far behind that the leader has already compacted the entries that it needs.
               remedy: Keep more of the log on all members (`--compact-keep`), or find out why the controller is unreachable so often.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-controller-falls-behind
 
   - name: what is slow
     interval: 1m
@@ -379,6 +396,7 @@ tests:
               summary: The disk of n1 of cluster c syncs slowly
               description: More than 1% of log writes take longer than 100 ms. This delays commits, and may cause elections.
               remedy: Move the data directory to a dedicated disk that syncs within a few milliseconds.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-disk-is-slow
       - eval_time: 12m
         alertname: QuorateCommitSlow
         exp_alerts:
@@ -387,6 +405,7 @@ tests:
               summary: Writes through n1 of cluster c are slow
               description: More than 1% of writes take longer than a second from being proposed to being applied.
               remedy: Check the log sync time and the event-loop delay of the members, and the load on NATS.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-disk-is-slow
       - eval_time: 12m
         alertname: QuorateEventLoopBusy
         exp_alerts:
@@ -395,6 +414,7 @@ tests:
               summary: Controller n1 of cluster c is saturating its CPU
               description: Its event loop was busy for more than 90% of the last five minutes.
               remedy: Find the source of the load on the dashboard (requests, events or routers), or give the controller a faster CPU.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-controller-falls-behind
       - eval_time: 12m
         alertname: QuorateOverloaded
         exp_alerts:
@@ -403,6 +423,7 @@ tests:
               summary: Controller n1 of cluster c is rejecting api messages
               description: A queue or a socket buffer is full. The senders retry later.
               remedy: Compare quorate_queue_depth with quorate_queue_limit to find the full queue.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-controller-falls-behind
 
   - name: disk, backups, routers
     interval: 1m
@@ -446,6 +467,7 @@ tests:
               summary: Controller n1 of cluster c has 4.657GiB left on its disk
               description: The free space is below 1 GB, or too small to receive a snapshot of the model. When the disk is full, the controller accepts no writes.
               remedy: Free space on the disk of the data directory, or enlarge the disk. Inside the data directory, delete only files in `backups/`.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-disk-is-full
       - eval_time: 2h
         alertname: QuorateBackupOverdue
         exp_alerts: []
@@ -457,6 +479,7 @@ tests:
               summary: Controller n1 of cluster c has made no backup for 2h 10m 0s
               description: At least two scheduled backups in a row were missed.
               remedy: Find the cause in the controller's log. Check that the backup directory exists, is writable and has free space.
+              runbook_url: file:///opt/quorate/docs/guides/backup-and-restore.md#scheduled-backups
       - eval_time: 10m
         alertname: QuorateRoutersAway
         exp_alerts:
@@ -465,6 +488,7 @@ tests:
               summary: 30% of the routers of cluster c are offline
               description: More than a fifth of the routers known to the leader have stopped sending heartbeats.
               remedy: "`quorate routers --offline` lists them, and shows when each was last seen. Check their NATS servers and leaf nodes."
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#routers-are-offline
       - eval_time: 4m
         alertname: QuorateRoutersRejectChange
         exp_alerts: []
@@ -476,6 +500,7 @@ tests:
               summary: "Routers of cluster c that reject a change: 2"
               description: The programs on these routers could not apply an entity, so their configuration differs from the model.
               remedy: "`quorate status` shows the reason, and the command that undoes the change if that is safe."
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#routers-reject-a-change
       - eval_time: 11m
         alertname: QuorateRoutersRejectChange
         exp_alerts: []
@@ -508,6 +533,7 @@ tests:
               summary: NATS server a:4222 of cluster c is missing
               description: No controller can use this server. It is down, has no route to the others, or has no valid certificate.
               remedy: "`quorate status` shows the cause, and the command that repairs it."
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-nats-server-is-missing
       - eval_time: 10m
         alertname: QuorateNatsServerMissing
         exp_alerts: []
@@ -522,6 +548,7 @@ tests:
               summary: Cluster c has only one NATS server left
               description: If this server fails too, the cluster stops.
               remedy: "Start the NATS servers that `quorate status` names."
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#a-nats-server-is-missing
       - eval_time: 10m
         alertname: QuorateLastNatsServer
         exp_alerts: []
@@ -536,6 +563,7 @@ tests:
               summary: The certificate of NATS server a:4222 of cluster c expires within 30 days
               description: When it has expired, nothing can connect to this server.
               remedy: "Run `quorate deploy renew --ssh USER`. For other setups, `quorate status` names the command."
+              runbook_url: file:///opt/quorate/docs/guides/security.md#certificates
       - eval_time: 10m
         alertname: QuorateCertificateExpires
         exp_alerts: []
@@ -550,6 +578,7 @@ tests:
               summary: The certificate authority of cluster c expires within 30 days
               description: When it has expired, nothing can connect to any NATS server.
               remedy: "Run `quorate auth certificate --authority`, and install the new certificates as it says."
+              runbook_url: file:///opt/quorate/docs/guides/security.md#certificates
       - eval_time: 10m
         alertname: QuorateAuthorityExpires
         exp_alerts: []
@@ -575,6 +604,7 @@ tests:
               summary: "Routers of cluster c that are stuck: 2"
               description: The programs on these routers have neither applied nor rejected a change for more than a minute.
               remedy: "`quorate routers --offline` lists them. Read their logs: an apply handler may hang."
+              runbook_url: file:///opt/quorate/docs/guides/rollouts.md#routers-that-need-attention
       - eval_time: 10m
         alertname: QuorateRoutersStuck
         exp_alerts: []
@@ -589,6 +619,7 @@ tests:
               summary: "Routers of cluster c that are unhealthy: 2"
               description: The health checks of these routers fail.
               remedy: "`quorate routers --offline` lists them with the reason."
+              runbook_url: file:///opt/quorate/docs/guides/rollouts.md#routers-that-need-attention
       - eval_time: 10m
         alertname: QuorateRoutersUnhealthy
         exp_alerts: []
@@ -612,6 +643,28 @@ tests:
               summary: The upgrade of cluster c is not final
               description: The upgrade has been open for two hours. New features stay disabled until it is final.
               remedy: "Run `quorate deploy finalize --ssh USER`, or go back with `quorate deploy rollback --ssh USER`."
+              runbook_url: file:///opt/quorate/docs/guides/upgrades.md
       - eval_time: 2h20m
         alertname: QuorateUpgradeNotFinal
         exp_alerts: []
+
+  - name: one router stays away, and another returns
+    interval: 1m
+    input_series:
+      - series: quorate_router_away_seconds{cluster="c", node="n1", router="shop-1"}
+        values: 3500+60x5
+      - series: quorate_router_away_seconds{cluster="c", node="n1", router="shop-2"}
+        values: 3500 3560 stale
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: QuorateRouterAway
+        exp_alerts: []
+      - eval_time: 4m
+        alertname: QuorateRouterAway
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, router: shop-1 }
+            exp_annotations:
+              summary: Router shop-1 of cluster c has been offline for more than an hour
+              description: The router keeps its last config, but receives no changes.
+              remedy: Check the power and the network of its site. If the site is closed, disable or retire the router.
+              runbook_url: file:///opt/quorate/docs/guides/operations.md#routers-are-offline

@@ -52,6 +52,8 @@ export interface ApplyOptions {
   readonly prune: boolean;
   /** Whether to ignore the versions in the files. */
   readonly overwrite: boolean;
+  /** The routers that have a valid key or token in the register. */
+  readonly enrolled?: ReadonlySet<string>;
 }
 
 /** @throws QuorateError with the place in the files, if a controller would refuse a step */
@@ -79,6 +81,8 @@ class ApplyPlanning {
   readonly #described = new Map<string, Manifest>();
   /** The members of the set that will be deleted, by kind and id. */
   #pruned: ReadonlyMap<string, Entity> = new Map();
+  /** The routers that have left the files, but stay because of their keys. */
+  #unretired: readonly Entity[] = [];
   readonly #steps: Step[] = [];
   readonly #writes: Step[] = [];
 
@@ -124,7 +128,7 @@ class ApplyPlanning {
     const replaced = (kind: string, name: string): Entity | undefined => {
       const held = this.#trial.get(kind, idFromName(kind, name));
       const isSurplus = held !== undefined && this.#mayPrune(held) && !givenNames.has(nameKey(held));
-      return isSurplus && !hasKeyTags(held) ? held : undefined;
+      return isSurplus && !this.#hasKeys(held) ? held : undefined;
     };
     const names = new Map<string, Manifest>();
     return manifests.map((manifest) => {
@@ -234,6 +238,10 @@ class ApplyPlanning {
     return spec;
   }
 
+  #hasKeys(entity: Entity): boolean {
+    return hasKeyTags(entity) || (entity.kind === 'router' && this.#options.enrolled?.has(entity.id) === true);
+  }
+
   #mayPrune({ tags }: Entity): boolean {
     const { set, prune } = this.#options;
     return prune && set !== undefined && tags[applySetTag] === set;
@@ -242,13 +250,14 @@ class ApplyPlanning {
   /** The entities to delete, in the order in which they can be deleted. */
   #surplus(): readonly Entity[] {
     const surplus = this.#trial.all().filter((each) => this.#mayPrune(each) && !this.#described.has(entityKey(each)));
-    // Routers with key tags are not pruned. Controllers accept a router that is not in the model, so deleting its
+    // Routers with keys are not pruned. Controllers accept a router that is not in the model, so deleting its
     // entity would not revoke its keys, and would remove an existing revocation from the model.
-    for (const { id, name } of surplus.filter(hasKeyTags))
+    this.#unretired = surplus.filter((each) => this.#hasKeys(each));
+    for (const router of this.#unretired)
       this.#notes.push(
-        `the router ${name} is not deleted, because its entity records its keys: quorate routers retire ${shellOperands(id)}`,
+        `the router ${router.name} is not deleted, because ${hasKeyTags(router) ? 'its entity records its keys' : 'its key would stay valid'}: ${retireCommand(router)}`,
       );
-    return surplus.filter((each) => !hasKeyTags(each)).sort((a, b) => byReferences(b.kind, a.kind));
+    return surplus.filter((each) => !this.#hasKeys(each)).sort((a, b) => byReferences(b.kind, a.kind));
   }
 
   #prune(): void {
@@ -257,7 +266,12 @@ class ApplyPlanning {
       try {
         this.#trial.deleteUnused(entity);
       } catch (error) {
-        throw atPlace('--prune', toQuorateError(error));
+        const failure = toQuorateError(error);
+        const isHeld =
+          entity.kind === 'config' && this.#unretired.some((each) => configIdsOf(each).includes(entity.id));
+        const commands = this.#unretired.map((each) => `\`${retireCommand(each)}\``).join(', ');
+        const remedy = `Nothing was changed. Let an administrator retire each enrolled router that has left the files, and apply again: ${commands}.`;
+        throw atPlace('--prune', isHeld ? QuorateError.fromWire({ ...failure.toWire(), remedy }) : failure);
       }
       this.#add({ type: 'deleted', kind: entity.kind, entity, before: entity, fields: [], version });
     }
@@ -287,6 +301,8 @@ function inWritingOrder(matched: readonly Match[]): readonly Match[] {
       return chain.reverse();
     });
 }
+
+const retireCommand = ({ id }: Entity): string => `quorate routers retire ${shellOperands(id)}`;
 
 /** Leaves room for the suffix of a temporary name within the 256 characters of a name. */
 const keptNameLengthMax = 200;

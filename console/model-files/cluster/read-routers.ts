@@ -1,9 +1,11 @@
 /** Reads all pages of the lists of routers and entities. */
 import type { ApiClient, RequestOptions } from '../../../messaging/clients/api/client.js';
+import { grantsAccess, listKeys } from '../../../messaging/rules/registers/key-register.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
-import { QuorateError } from '../../../messaging/wire/errors.js';
+import { ignoring, QuorateError } from '../../../messaging/wire/errors.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 
 export const pageLimit = 500;
 
@@ -39,4 +41,15 @@ export async function settledRouters(client: ApiClient): Promise<readonly Router
   const isSettled = async () => !(await client.request('routers.list', { limit: 1 })).provisional || undefined;
   if (await pollUntil(isSettled, { timeoutMs: 120_000, everyMs: 250 })) return allRouters(client);
   throw new QuorateError('timeout', 'the leader is still finding out which routers are online; nothing was changed');
+}
+
+/** The routers with a valid key or token. Without the register, or the permission to read it, only their tags can tell. */
+export async function enrolledRouters(
+  client: ApiClient,
+  { gates }: Pick<NodeStatus, 'gates'>,
+): Promise<ReadonlySet<string>> {
+  const entries = gates.includes('key-register') ? await listKeys(client).catch(ignoring('nats-refused')) : null;
+  return new Set(
+    entries?.flatMap((each) => (each.role === 'router' && grantsAccess(each, Date.now()) ? each.name : [])),
+  );
 }

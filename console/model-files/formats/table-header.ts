@@ -97,3 +97,12 @@ function mayBeEntity(cells: readonly string[]): boolean {
 export function isTable(text: string): boolean {
   return (findHeader(text)?.known ?? 0) >= 2;
 }
+
+/** A key that a title of the form `tags.KEY` may have, as near to `title` as possible. */
+export function tagKeyFor(title: string): string {
+  const words = title
+    .normalize('NFD')
+    .replaceAll(/\p{M}/gu, '')
+    .match(/[\w.:/-]+/g);
+  return words?.join('-').slice(0, 128) ?? 'KEY';
+}

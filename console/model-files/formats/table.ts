@@ -11,7 +11,7 @@ import { idFromName, idLengthMax, isCutOff, isIdOf } from './made-id.js';
 import type { Remark, Source, Wanted } from './source.js';
 import { specValue, typeOfField } from './spec-values.js';
 import { isFooterName, isTotal } from './table-footer.js';
-import { columnsOf, findHeader, type Header, type Meaning, separators } from './table-header.js';
+import { columnsOf, findHeader, type Header, type Meaning, separators, tagKeyFor } from './table-header.js';
 import { repeatedJsonKey } from './typed-json.js';
 
 export interface TableSource extends Source {
@@ -357,7 +357,7 @@ class Table {
     const warnings = [
       ...titles
         .filter((title, at) => title !== '' && meanings[at] === null)
-        .map((title) => `column "${title}" is ignored; to import it as a tag, rename it to tags.${title}`),
+        .map((title) => `column "${title}" is ignored; to import it as a tag, rename it to tags.${tagKeyFor(title)}`),
       ...linesNote('a cell is ignored, because its column has no title', this.#untitledRows),
       ...linesNote('a quoted cell continues in the next lines, which are not rows of their own', this.#longRows),
       ...linesNote('the row is read as an entity; if it is the total of the rows above, delete it', totals),

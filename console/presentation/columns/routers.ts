@@ -100,7 +100,8 @@ export function healthFindings(router: RouterView): readonly Cell[] {
   const { online, applied } = router;
   const found: Cell[] = [];
   if (isNotServing(router)) found.push(stateCell('bad', `not serving: ${applied?.notServing?.join(', ')}`));
-  if (isUnhealthy(router)) found.push(stateCell('bad', `unhealthy: ${healthReasonOf(applied)}`));
+  const since = router.unhealthyForMs === undefined ? '' : ` (for ${formatAge(router.unhealthyForMs)})`;
+  if (isUnhealthy(router)) found.push(stateCell('bad', `unhealthy: ${healthReasonOf(applied)}${since}`));
   if (hasDrifted(router)) found.push(stateCell('warn', `drift: ${applied?.drift?.join(', ')}`));
   return found.length === 0 && online && applied?.health !== undefined ? [stateCell('ok', 'healthy')] : found;
 }

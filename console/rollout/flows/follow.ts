@@ -22,7 +22,7 @@ import { StatusLine } from '../../terminal/progress.js';
 import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultMs } from '../drive.js';
 import { followWrite } from '../follow-write.js';
 import { withRetryFlag } from '../refusal-text.js';
-import { requireStages, type UnfinishedRollout } from '../start.js';
+import { hasLaterParts, requireStages, type UnfinishedRollout } from '../start.js';
 import { ifInterrupted, takeBack } from './wait.js';
 
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
@@ -181,9 +181,12 @@ export function printCompleted(
   context: CommandContext,
   { rollout, routers }: CompletedRollout,
   more: object = {},
+  title = rollout.title,
 ): void {
   const { out } = context;
-  const { position, title } = rollout;
+  const { position } = rollout;
+  if (hasLaterParts(rollout))
+    out.warn('this is one part of a larger change; run the command that began it again for the rest');
   if (out.json) return out.printJson({ ...more, position, routers, rollout });
   if (rollout.excused !== undefined) out.print(`  ${out.style('warn', '!')} ${clean(excusedText(rollout.excused))}`);
   if (isUnfinished(rollout)) {

@@ -2,11 +2,13 @@
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { defaultBakeMs, parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
 import type { PendingWrite } from '../../../messaging/rules/rollout-policy/pending-writes.js';
+import { plural } from '../../../messaging/util/words.js';
 import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
 import type { Draft } from '../../model-files/cluster/entity-rules.js';
 import { clean } from '../../presentation/text.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
 import { type Change, changeOfWrites, creationOf, mayHarm } from '../edit-plan.js';
+import { planInParts, type SeriesPlan } from '../plan-parts.js';
 import { planLines } from '../plan-text.js';
 import {
   planWrite,
@@ -25,9 +27,17 @@ export async function checkedPlan(
   { out, args }: CommandContext,
   state: RolloutState,
   change: Change,
-  options: WriteOptions,
-): Promise<WritePlan> {
-  const plan = await planWrite(state, change, { ...options, args });
+  {
+    inPartsAs,
+    ...options
+  }: WriteOptions & {
+    /** Allows a series of rollouts. A later run with the same text continues it. */
+    readonly inPartsAs?: string;
+  },
+): Promise<SeriesPlan> {
+  const plan = await (inPartsAs === undefined
+    ? planWrite(state, change, { ...options, args })
+    : planInParts(state, change, { ...options, args }, inPartsAs));
   if (plan.note !== undefined) out.note(plan.note);
   for (const warning of plan.warnings) out.warn(clean(warning));
   if (plan.refusal !== undefined) throw plan.refusal;
@@ -56,15 +66,25 @@ export async function checkedCreations(
   return checkedWrites(context, await readRolloutState(client, given), { retry: true }, writes);
 }
 
-export function stageLines({ staged }: WritePlan): readonly string[] {
+export function stageLines({ staged, series }: SeriesPlan): readonly string[] {
+  if (series !== undefined)
+    return [
+      `  ${series.isContinued ? 'continuing an unfinished change' : 'too large for one rollout'}: ${plural(series.parts.length, 'part')}, one after another, each with its own canary`,
+      ...series.parts.flatMap((part, at) =>
+        planLines(part.staged.planned, part.staged).map(
+          (line, place) => `  ${place === 0 ? `part ${at + 1}:` : ' '} ${line}`,
+        ),
+      ),
+    ];
   return staged === undefined ? [] : planLines(staged.planned, staged).map((line) => `  ${line}`);
 }
 
 /** The keys that a plan adds to the JSON of a dry run. */
-export function planJson({ staged, lostServices }: WritePlan): Record<string, unknown> {
+export function planJson({ staged, series, lostServices }: SeriesPlan): Record<string, unknown> {
+  const plans = series?.parts.map((part) => part.staged.planned) ?? (staged && [staged.planned]);
   return {
-    stages: staged?.planned.plan.stages.map((routers) => ({ routers })),
-    unstaged: staged?.planned.unstaged.map(({ kind, entity: { id, name } }) => ({ kind, id, name })),
+    stages: plans?.flatMap(({ plan }, at) => plan.stages.map((routers) => ({ routers, part: series && at + 1 }))),
+    unstaged: plans?.flatMap(({ unstaged }) => unstaged.map(({ kind, entity: { id, name } }) => ({ kind, id, name }))),
     lostServices,
   };
 }
@@ -74,9 +94,17 @@ export async function runStages(
   client: ApiClient,
   staged: StagedWrite,
   requestId?: string,
+  partId?: string,
 ): Promise<CompletedRollout> {
   const { steps, planned, input, bakeMs, tolerate, retry, replaces } = staged;
-  const rollout = await startRollout(client, steps, planned, { input, bakeMs, tolerate, retry, replaces }, requestId);
+  const rollout = await startRollout(
+    client,
+    steps,
+    planned,
+    { input, bakeMs, tolerate, retry, replaces },
+    requestId,
+    partId,
+  );
   return followRollout(context, client, { rollout, stages: planned.plan.stages }, staged);
 }
 

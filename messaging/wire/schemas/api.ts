@@ -10,7 +10,7 @@ import { nodeIdSchema, requestIdSchema } from '../identifiers.js';
 import { positionSchema } from '../position.js';
 import { messageVersionSchema } from '../protocol.js';
 import { changeCountSchema, changeNameSchema, pastChangeSchema, undoPlanSchema } from './changes.js';
-import { historyPageSchema, historyParamsSchema } from './history.js';
+import { historyPageSchema, historyParamsSchema, journalCutSchema } from './history.js';
 import { hostRegisterSchema } from './hosts.js';
 import { keyEntrySchema, keyHolderSchema, keyPageMax } from './keys.js';
 import {
@@ -370,6 +370,7 @@ export const apiVerbs = {
       position: positionSchema,
       /** Changes up to this position are no longer stored. */
       forgotten: positionSchema,
+      cut: journalCutSchema.optional(),
       /** The value of `before` for the next page, or null on the last page. */
       next: z.int().nullable(),
     }),
@@ -383,10 +384,14 @@ export const apiVerbs = {
     params: undoParameters.extend({
       /** Also returns all writes of the undo, unless they are too large for a rollout. */
       writes: z.boolean().default(false),
+      /** With `writes`: skips this many, and returns only as many as fit. */
+      writesFrom: z.int().min(0).optional(),
     }),
     result: undoPlanSchema.extend({
       /** Set if the rollout policy does not allow these changes at once. */
       exceedsPolicy: z.boolean().optional(),
+      /** The number of all writes, if they are too large for one answer. Read them with `writesFrom`. */
+      writeCount: z.int().optional(),
 
       writes: z.array(plannedWriteSchema.omit({ stage: true, shared: true })).optional(),
     }),

@@ -105,8 +105,8 @@ export const routerEventSchema = z.object({
   ...common,
   namespace: z.literal('router'),
   /**
-   * One of `router-online`, `router-offline`, `router-hello-refused`, `router-endpoints-refused`, `router-change-rejected`
-   * and `router-rejection-cleared`.
+   * One of `router-online`, `router-offline`, `router-hello-refused`, `router-endpoints-refused`, `router-change-rejected`,
+   * `router-rejection-cleared`, `router-unhealthy` (at most once a minute for a router) and `router-healthy`.
    */
   event_type: z.string(),
   router_id: z.string(),

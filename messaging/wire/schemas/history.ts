@@ -32,6 +32,22 @@ export const historyParamsSchema = z.object({
   limit: z.int().min(1).max(1000).default(200),
 });
 
+/** Why earlier changes of the model are missing from a list. */
+export const journalCutSchema = z.object({
+  /**
+   * `restore`; `limit` if the journal is full; `unknown` if it begins with a timeline whose operation is no longer recorded;
+   * `timeline` if only `model.history` lists the changes before a migration or a recovery.
+   */
+  cause: z.string(),
+  /** No change before this time is listed. In milliseconds since 1970; null if it is not known. */
+  at: z.number().nullable(),
+  /** The name of the safety backup, which has the journal up to the restore. */
+  backup: z.string().optional(),
+  /** The name of the restored file. */
+  file: z.string().optional(),
+});
+export type JournalCut = z.infer<typeof journalCutSchema>;
+
 export const historyPageSchema = z.object({
   /** The events of this page, newest first. */
   events: z.array(eventSchema),
@@ -40,5 +56,6 @@ export const historyPageSchema = z.object({
   keptSince: z.number().nullable(),
   /** Large changes of the model up to this time may be left out, because their values are no longer kept. */
   trimmedUntil: z.number().optional(),
+  cuts: z.array(journalCutSchema).optional(),
 });
 export type HistoryPage = z.infer<typeof historyPageSchema>;

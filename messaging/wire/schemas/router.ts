@@ -442,6 +442,8 @@ export const routerViewSchema = z.object({
   /** The kept models that no operator has dealt with yet, if there are any. */
   kept: z.array(keptModelSchema).optional(),
   ...appliedByProgram,
+  /** For how long the health check has been failing, counted at most from the start of the controller that answers. */
+  unhealthyForMs: z.number().optional(),
   lastContactMs: z.number(),
   /** Present if the router has asked for a longer interval between its heartbeats. */
   keepaliveMs: z.number().optional(),

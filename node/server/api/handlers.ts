@@ -8,7 +8,6 @@ import { QuorateError } from '../../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { ApiParsedParams, ApiResult, SnapshotView } from '../../../messaging/wire/schemas/api.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import { planBytesMax } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type RequestContext, readBarrier, refusalOf, requireMeta } from '../../member/callers/requests.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
@@ -19,7 +18,6 @@ import {
   type ModelMeta,
   type ModelStore,
   type Outcome,
-  pendingWriteOf,
   prepareCreate,
   prepareDelete,
   prepareImport,
@@ -37,7 +35,7 @@ import { EntityWrites, partOfStamp } from '../changes/entity-writes.js';
 import { failedBefore } from '../changes/failed-changes.js';
 import { Idempotency } from '../changes/idempotency.js';
 import { answerHistory } from '../changes/past-changes.js';
-import { planUndo, runUndo } from '../changes/undo.js';
+import { listedWrites, planUndo, runUndo } from '../changes/undo.js';
 import type { Context } from '../context/index.js';
 import { ControllerKey } from '../enrolment/controller-key.js';
 import type { KeyRegister } from '../enrolment/register.js';
@@ -317,12 +315,10 @@ export function createHandlers(
       const { plan, steps, commands } = await planUndo(storage.model, params, stamp(context), writes.schemas);
       const reports = routerService().reports.progress();
       const past = await pastRejections(deps.history);
-      const listed = params.writes ? commands.map(pendingWriteOf) : undefined;
-      const fits = listed !== undefined && jsonBytes(listed) <= planBytesMax;
       return {
         ...plan,
         failedBefore: await failedBefore(storage.model, steps, reports, past),
-        ...(fits && { writes: listed }),
+        ...(params.writes && listedWrites(commands, params.writesFrom)),
         ...(policy.refusalOfAll(commands) && { exceedsPolicy: true }),
       };
     },

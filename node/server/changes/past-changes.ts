@@ -19,10 +19,11 @@ import {
   positionOfRow,
   spansOf,
 } from '../../model/index.js';
+import { journalCutOf } from '../../model/journal-cut.js';
 
 export type Journal = Pick<
   ModelStore,
-  'meta' | 'changesBefore' | 'outcomeOf' | 'get' | 'idOfName' | 'largeChanges' | 'record'
+  'meta' | 'changesBefore' | 'outcomeOf' | 'get' | 'idOfName' | 'largeChanges' | 'record' | 'records' | 'journalAfter'
 >;
 
 /** Number of indexes searched in one step, which takes a few milliseconds. */
@@ -194,7 +195,14 @@ export async function answerHistory(journal: Journal, params: ApiParsedParams<'m
   const next = found.next === null ? null : cursorOf(found.next);
   if (params.trimmed !== true && found.changes.some(({ trimmed }) => trimmed))
     throw new QuorateError('overloaded', 'the history was trimmed while it was being read');
-  return { changes: found.changes, next, position: meta.position, forgotten: positionOfRow(meta, after) };
+  const cut = next === null ? journalCutOf(journal) : undefined;
+  return {
+    changes: found.changes,
+    ...(cut && { cut }),
+    next,
+    position: meta.position,
+    forgotten: positionOfRow(meta, after),
+  };
 }
 
 type Page = Pick<Answer, 'changes' | 'next'>;
@@ -253,6 +261,6 @@ async function idOf(journal: Journal, kind: string, ref: string): Promise<string
   const last = await firstOf(matching(changesBack(journal, { entityText: text }), isMeant));
   if (last !== undefined) return last.entity.id;
   throw new QuorateError('not-found', `there is no ${kind} ${ref} in the model or in its history`, {
-    remedy: `Changes up to ${formatPosition(journalBeginning(requireMeta(journal)))} are not kept. List the entities: \`quorate model list ${kind}\`.`,
+    remedy: `Changes up to ${formatPosition(journalBeginning(requireMeta(journal)))} are not kept. ${journalCutOf(journal) ? 'The end of `quorate model history` says where they are. ' : ''}List the entities: \`quorate model list ${kind}\`.`,
   });
 }

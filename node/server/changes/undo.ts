@@ -6,12 +6,14 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { ModelOverlay } from '../../../messaging/rules/model/overlay.js';
+import { firstWithin, jsonBytes } from '../../../messaging/util/json-size.js';
 import { isErrorCode, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { nthRequestId } from '../../../messaging/wire/identifiers.js';
+import { nthRequestId, parsePartId, revertIdOf } from '../../../messaging/wire/identifiers.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
 import type { UndoObstacle, UndoPlan, UndoStep } from '../../../messaging/wire/schemas/changes.js';
+import { planBytesMax } from '../../../messaging/wire/schemas/stages.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import {
   applyEntityCommand,
@@ -34,6 +36,7 @@ import {
   type Stamp,
   unfinishedRollout,
 } from '../../model/index.js';
+import { pendingWriteOf } from '../../model/rollout-policy.js';
 import { partOfStamp } from './entity-writes.js';
 import { reusedId } from './idempotency.js';
 import {
@@ -75,7 +78,7 @@ export async function planUndo(
   stamp: Stamp,
   schemas = new SchemaChecks(),
 ): Promise<Undo> {
-  const rows = await rowsOf(store, params);
+  const rows = await rowsOf(store, params, stamp);
   const nets = netChanges(rows, await changeBefore(store, rows)).map(toStableData);
   const undoId = stamp.rollout ?? stamp.requestId;
   const later = new LaterChanges(store, nets, undoId);
@@ -152,6 +155,16 @@ export async function planUndo(
   };
 }
 
+/** All writes of an undo, if they fit into a rollout. With `from`, one page of them. */
+export function listedWrites(
+  commands: Undo['commands'],
+  from: number | undefined,
+): Pick<ApiResult<'model.plan-undo'>, 'writes' | 'writeCount'> {
+  const writes = commands.map(pendingWriteOf);
+  if (from === undefined) return jsonBytes(writes) <= planBytesMax ? { writes } : { writeCount: writes.length };
+  return { writes: [...firstWithin(writes.slice(from), writes.length, planBytesMax)], writeCount: writes.length };
+}
+
 /**
  * Applies a planned undo, or throws its first obstacle.
  * @param propose carries out one change, and throws if the state machine refuses it
@@ -195,7 +208,7 @@ function refusedWith({ code, message }: { readonly code: string; readonly messag
 }
 
 /** The changes that are to be undone, newest first. */
-async function rowsOf(store: Store, { change, only }: Params): Promise<readonly ChangeRow[]> {
+async function rowsOf(store: Store, { change, only }: Params, { rollout }: Stamp): Promise<readonly ChangeRow[]> {
   const row = rowNamed(store, change);
   // A rollout writes a shared config once for each stage, and the config cannot return to one of those stages.
   const followsStage = row.entity.kind === 'config' && row.replaced?.spec?.['next'] != null;
@@ -203,11 +216,27 @@ async function rowsOf(store: Store, { change, only }: Params): Promise<readonly 
   const isWanted = ({ entity, index }: ChangeRow): boolean =>
     !only || (index <= row.index && entityKey(entity) === entityKey(row.entity));
   const command = commandIdOf(row);
+  // A rollout that fails takes back only its own part.
+  const scope = (!only && rollout === undefined && (await seriesOf(store, command))) || {
+    prefix: command,
+    has: (id: string) => id === command,
+  };
   const rows: ChangeRow[] = [];
-  for await (const each of changesBack(store, { requestText: command }))
-    if (commandIdOf(each) === command && isWanted(each)) rows.push(whole(each, change));
-  if (isPartlyPruned(store, command, rows.at(-1) ?? row)) throw notKept(store, `the beginning of the change ${change}`);
+  for await (const each of changesBack(store, { requestText: scope.prefix }))
+    if (scope.has(commandIdOf(each)) && isWanted(each)) rows.push(whole(each, change));
+  const oldest = rows.at(-1) ?? row;
+  if (isPartlyPruned(store, commandIdOf(oldest), oldest)) throw notKept(store, `the beginning of the change ${change}`);
   return rows;
+}
+
+/** The parts of the same change that were not stopped and undone. Undefined unless `command` is such a part. */
+async function seriesOf(store: Store, command: string) {
+  const prefix = parsePartId(command)?.series;
+  if (prefix === undefined) return undefined;
+  const reverts = new Set<string>();
+  for await (const each of changesBack(store, { requestText: revertIdOf(prefix) })) reverts.add(commandIdOf(each));
+  const has = (id: string): boolean => !reverts.has(revertIdOf(id));
+  return has(command) ? { prefix, has } : undefined;
 }
 
 /** Refuses the undo if a row is trimmed, so that a command is never undone in part, or with incomplete values. */

@@ -123,6 +123,7 @@ export class Report {
         syncs: routers.syncs(),
         reports: state.isLeading ? routers.reports.states() : undefined,
         health: state.isLeading ? routers.reports.health() : undefined,
+        longest: state.isLeading ? (trouble) => routers.reports.longest(trouble) : undefined,
         rejections: routers.reports.rejections,
       },
       servesRouters: services.servesRouters(),

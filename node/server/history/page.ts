@@ -6,12 +6,13 @@ import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
 import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import type { HistoryPage } from '../../../messaging/wire/schemas/history.js';
 import type { ChangeRow, ModelStore } from '../../model/index.js';
+import { timelineCutsOf } from '../../model/journal-cut.js';
 import type { HistoryRow, HistoryStore } from '../../storage/index.js';
 import { pageBytesMax, type Reading } from '../limits/answers.js';
 import { changeEvent } from '../publish/events.js';
 
 export interface PageSources {
-  readonly model: Pick<ModelStore, 'meta' | 'changesBefore' | 'largeChanges'>;
+  readonly model: Pick<ModelStore, 'meta' | 'changesBefore' | 'largeChanges' | 'records' | 'journalAfter'>;
   readonly nodeId: string;
   events(query: Parameters<HistoryStore['page']>[0]): readonly HistoryRow[];
   keptSince(): number | null;
@@ -45,8 +46,10 @@ export function readPage(params: ApiParsedParams<'history.list'>, sources: PageS
     );
     const events = firstWithin(merged, limit, pageBytesMax);
     const trimmedUntil = kinds.includes('model') ? lastTrimmed(sources.model)?.at : undefined;
+    const cuts = kinds.includes('model') && merged.length === events.length ? timelineCutsOf(sources.model) : [];
     return {
       events,
+      ...(cuts.length > 0 && { cuts }),
       more: merged.length > events.length,
       ...(trimmedUntil !== undefined && { trimmedUntil }),
       keptSince: sources.keptSince(),

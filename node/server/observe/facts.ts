@@ -47,6 +47,8 @@ export interface ControllerFacts {
         readonly reports?: Readonly<Record<ApplyState, number>>;
         /** Leader only. */
         readonly health?: Readonly<Record<'healthy' | 'unhealthy', number>>;
+        /** Leader only: seconds by router. */
+        readonly longest?: (state: 'away' | 'unhealthy') => Readonly<Record<string, number>>;
         readonly rejections?: number;
       }
     | undefined;

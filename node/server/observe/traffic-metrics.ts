@@ -143,6 +143,16 @@ export const routerMetrics: MetricTable = {
     of(({ routers }) => (routers?.health === undefined ? null : byLabel('state', routers.health))),
     ['state'],
   ),
+  quorate_router_away_seconds: gauge(
+    'Leader only: time since an enabled router that is offline was last heard. Only the 500 longest have a series',
+    of(({ routers }) => (routers?.longest === undefined ? null : byLabel('router', routers.longest('away')))),
+    ['router'],
+  ),
+  quorate_router_unhealthy_seconds: gauge(
+    'Leader only: time for which the health check of an online router has been failing. Only the 500 longest have a series',
+    of(({ routers }) => (routers?.longest === undefined ? null : byLabel('router', routers.longest('unhealthy')))),
+    ['router'],
+  ),
   quorate_router_rejections_total: counter(
     'Number of new rejections that routers reported while this controller was the leader',
     of(({ routers }) => routers?.rejections ?? null),

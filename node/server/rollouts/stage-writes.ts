@@ -3,6 +3,7 @@
  * from the plan, so another leader or another command can repeat them safely.
  */
 
+import { grantsAccess } from '../../../messaging/rules/registers/key-register.js';
 import { keyTags, revokedTag } from '../../../messaging/rules/registers/revocation.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { automaticIdOf, nthRequestId, revertIdOf } from '../../../messaging/wire/identifiers.js';
@@ -28,6 +29,7 @@ import {
   subjectOf,
   writerOf,
 } from '../../model/index.js';
+import { keyEntries } from '../../model/keys.js';
 import { partOfStamp } from '../changes/entity-writes.js';
 import { changesBack, firstOf } from '../changes/past-changes.js';
 import { needsSchemaCheck, type SchemaChecks } from '../changes/schema-checks.js';
@@ -127,8 +129,7 @@ export class StageWrites {
     );
     const revert = async (command: EntityCommand): Promise<unknown> => {
       const router = command.type === 'delete' && command.kind === 'router' && model.get('router', command.id);
-      if (!router || !keyTags.some((tag) => Object.hasOwn(router.tags, tag)))
-        return this.#writeUnlessRetired(this.#keepingRevocation(command));
+      if (!router || !this.#hasKeys(router)) return this.#writeUnlessRetired(this.#keepingRevocation(command));
       throw new QuorateError('still-referenced', `the new router ${router.name} stays, because it records keys`);
     };
     for (let from = 0; from < commands.length; from += inFlightMax)
@@ -138,6 +139,13 @@ export class StageWrites {
       if (kind === 'config' && model.get('config', id)?.spec['next'] !== undefined)
         await write(this.#setNext(id, null, at));
     return kept.slice(0, keptListedMax);
+  }
+
+  #hasKeys({ id, tags }: Entity): boolean {
+    return (
+      keyTags.some((tag) => Object.hasOwn(tags, tag)) ||
+      keyEntries(this.#deps.model, { role: 'router', name: id }).some((entry) => grantsAccess(entry, this.#author.at))
+    );
   }
 
   /** @param keep is called with the cause of each write that has no inverse */

@@ -18,6 +18,7 @@ import type { Rejection } from '../../../messaging/wire/schemas/rollout.js';
 import type { RouterDirect } from '../../../messaging/wire/schemas/router.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { ChangeSet } from './directed/part-log.js';
+import { HealthEvents } from './health-events.js';
 import { serviceLimits as limits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';
 import type { Presence } from './presence/presence.js';
@@ -47,7 +48,11 @@ const promptsAtOnceMax = 1_000;
 /** Number of affected routers that the status names. */
 const namedInStatusMax = 3;
 
+/** Bounds the series of each metric that names routers. */
+const namedInMetricsMax = 500;
+
 export class RouterReports {
+  readonly healthEvents = new HealthEvents();
   readonly #options: RouterReportsOptions;
   /** The published rejections of each router that has any. A new leader publishes unresolved rejections again. */
   readonly #published = boundedCache<string, readonly Rejection[]>(limits.routersMax);
@@ -114,6 +119,14 @@ export class RouterReports {
     return counts;
   }
 
+  /** The enabled routers that have been in this state longest, with the seconds. */
+  longest(state: 'away' | 'unhealthy'): Record<string, number> {
+    const { presence, model, now } = this.#options;
+    const all = presence.views.durations(state, now()).sort(([, one], [, other]) => other - one);
+    const enabled = all.values().filter(([id]) => model.entity('router', id)?.spec['disabled'] !== true);
+    return Object.fromEntries(enabled.take(namedInMetricsMax).map(([id, forMs]) => [id, Math.round(forMs / 1_000)]));
+  }
+
   /** Asks those of the online routers that reject a change, have drifted or are unhealthy agents, and returns their ids. */
   retry(routers: readonly string[]): string[] {
     const asked = [...new Set(routers)].filter((id) => {
@@ -144,12 +157,14 @@ export class RouterReports {
   }
 
   /**
-   * Publishes an event if the router has new rejections, or none any more. The leader calls this after each heartbeat.
+   * Publishes an event if the router's health or its rejections have changed. The leader calls this after each heartbeat.
    */
   heard(router: string): void {
     const applied = this.#options.presence.appliedOf(router);
     // A program that is still applying its first model has not yet reported whether its earlier rejections persist.
     if (applied === undefined || applied.position === null) return;
+    const event = this.healthEvents.take(router, applied, this.#options.now());
+    if (event !== undefined) this.#publish(router, event.type, event.message);
     const before = this.#published.get(router);
     if (applied.rejected.length === 0) {
       if (before === undefined) return;

@@ -284,6 +284,8 @@ export class RouterService {
     const isPresence =
       event.success && (event.data.event_type === 'router-online' || event.data.event_type === 'router-offline');
     if (isPresence) this.#presence.published(event.data.router_id, event.data.router_online);
+    else if (event.success && !this.#options.isLeader())
+      this.reports.healthEvents.note(event.data.router_id, event.data.event_type, this.#now());
   }
 
   #onHello(message: Msg): void {

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import { moveConnection } from '../../../messaging/nats/dial/move.js';
+import { moveConnection, serversOf } from '../../../messaging/nats/dial/move.js';
 import { hangUp, redialsMax, type ServerSearch } from '../../../messaging/nats/search/trials.js';
 import type { Connections } from '../context/index.js';
 import type { Log } from '../log/index.js';
@@ -12,7 +12,8 @@ import type { Log } from '../log/index.js';
 const lookEveryMs = 4_000;
 const moveMaxMs = 2_000;
 /** Round robin comes back to a server within this many attempts. */
-const plainAttempts = 5;
+const plainAttempts = 6;
+const attemptsMax = 9;
 
 const idOf = ({ info }: NatsConnection): string | undefined => info?.server_id;
 
@@ -48,23 +49,31 @@ export class ConnectionGatherer {
   }
 
   async #fetch(connection: NatsConnection): Promise<void> {
-    const server = connection.getServer();
-    const held: (NatsConnection | null)[] = [];
+    const { service } = this.#connections;
+    const server = service.getServer();
+    const held: NatsConnection[] = [];
     try {
-      for (let attempt = 0; attempt < plainAttempts + redialsMax && this.#strays().includes(connection); attempt += 1) {
-        // Further connections make a balancer that picks the least busy server pick another.
-        if (attempt >= plainAttempts) held.push(await this.#open({ server }));
+      for (let attempt = 0; attempt < attemptsMax && this.#strays().includes(connection); attempt += 1) {
+        // Further connections to the other servers make the wanted one the least busy.
+        const trials = Array.from({ length: attempt < plainAttempts ? 0 : redialsMax }, () =>
+          this.#open({ server }).catch(() => null),
+        );
+        held.push(...(await Promise.all(trials)).filter((each) => each !== null));
+        await Promise.allSettled(held.filter((each) => idOf(each) === idOf(service)).map((each) => each.close()));
         await moveConnection(connection, server, moveMaxMs);
       }
     } finally {
-      for (const each of held) if (each !== null) hangUp(each);
+      for (const each of held) hangUp(each);
     }
   }
 
-  /** The connections that the address of `service` has led to another server. */
+  /** The connections on another server than `service`. Between configured addresses, `returnHome` moves them instead. */
   #strays(): readonly NatsConnection[] {
     const { control, bulk, service } = this.#connections;
-    return [control, bulk].filter((each) => each.getServer() === service.getServer() && idOf(each) !== idOf(service));
+    const hasOneAddress = serversOf(service).length === 1;
+    return [control, bulk].filter(
+      (each) => idOf(each) !== idOf(service) && (hasOneAddress || each.getServer() === service.getServer()),
+    );
   }
 
   #servers(): string {

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { checkoutRoot } from '../../support/checkout.js';
+import { alertRules } from '../../system/observe/alert-rules.js';
 import { anchorsIn, brokenLinks, documents, linksIn, tracesOfTheWorkplace } from './links.js';
 
 test('no document has a broken link', (t) => {
@@ -55,4 +56,11 @@ test('links and anchors are read as GitHub reads them', (t) => {
     [...anchorsIn('# One, two & `three`\n## Same\n## Same\n```\n# no\n```\n<a id="own"></a>')],
     ['own', 'one-two--three', 'same', 'same-1'],
   );
+});
+
+test('each alert links to a procedure that exists', (t) => {
+  for (const { alert, annotations } of alertRules()) {
+    const [, target] = annotations.runbook_url.split('file:///opt/quorate/');
+    t.deepEqual(brokenLinks({ name: 'README.md', text: `[${alert}](${target})` }), []);
+  }
 });

@@ -85,6 +85,7 @@ withHaproxy('no way of beginning a cluster overlooks a leader behind a lost rout
   await startNode('n0', first, '--bootstrap');
   await statusSays(/1 of 1 voter/);
   const file = path.join(temporaryDirectory('backup'), 'a.snapshot');
+  await quorate('model create service --name web');
   t.like(await quorate(`snapshot save ${file}`), { code: 0 });
   t.regex((await quorate('check nats --verbose')).stdout, /3 servers answer.*messages pass/s);
   for (const { name, proxy } of nats.routes) if (name.endsWith('2')) proxy.cut();

@@ -18,7 +18,12 @@ const rulesSchema = z.object({
           expr: z.string(),
           for: z.string().optional(),
           labels: z.object({ severity: z.string() }),
-          annotations: z.object({ summary: z.string(), description: z.string(), remedy: z.string() }),
+          annotations: z.object({
+            summary: z.string(),
+            description: z.string(),
+            remedy: z.string(),
+            runbook_url: z.string(),
+          }),
         }),
       ),
     }),

@@ -93,3 +93,13 @@ withPromtool('promtool finds nothing wrong with the rules, and their tests pass'
     t.regex(`${stdout}${stderr}`, /SUCCESS/);
   }
 });
+
+test('each tile shows the present, and is red without data', (t) => {
+  const { panels } = JSON.parse(readFileSync(path.join(rulesPath, '../../grafana/quorate.json'), 'utf8'));
+  for (const { title, type, targets, fieldConfig } of panels) {
+    if (type !== 'stat') continue;
+    t.like(targets, [{ instant: true }], title);
+    t.like(fieldConfig.defaults.thresholds.steps[0], { color: 'red' }, title);
+    t.notRegex(targets[0].expr, /vector\(/, title);
+  }
+});

@@ -32,6 +32,7 @@ const principals = {
   'router edge-1 with the scope own': { role: 'router', name: 'edge-1', scope: 'own' },
   'admin alice': { role: 'operator', name: 'alice', access: 'admin' },
   'read-only bob': { role: 'operator', name: 'bob', access: 'read-only' },
+  'deploy ci': { role: 'operator', name: 'ci', access: 'deploy' },
   registrar: { role: 'registrar', name: 'registrar' },
   'token of edge-3': { role: 'enrolment', name: 'edge-3' },
   'controller of another cluster': { role: 'controller', name: 'ctrl1' },
@@ -42,7 +43,8 @@ const s = subjectsOf('demo');
 const changing = Object.keys(apiVerbs).filter((verb) => !(readOnlyVerbs as readonly string[]).includes(verb));
 const ctrl1: readonly Who[] = ['controller ctrl1'];
 const controllers: readonly Who[] = ['controller ctrl1', 'controller ctrl2'];
-const operators: readonly Who[] = ['admin alice', 'read-only bob'];
+const operators: readonly Who[] = ['admin alice', 'read-only bob', 'deploy ci'];
+const deploying = /^(model\.(create|update|delete|import|undo)|rollout\.(start|advance|end)|routers\.retry)$/;
 
 /** One subject of each kind, and the roles that may publish there. */
 const publishing: Readonly<Record<Exclude<keyof Subjects, 'cluster'>, readonly (readonly [string, readonly Who[]])[]>> =
@@ -64,6 +66,11 @@ const publishing: Readonly<Record<Exclude<keyof Subjects, 'cluster'>, readonly (
       ...readOnlyVerbs.map((verb) => [s.api('leader', 'bob', verb), ['read-only bob']] as const),
       ...changing.map((verb) => [s.api('leader', 'bob', verb), []] as const),
       ...Object.keys(apiVerbs).map((verb) => [s.api('leader', 'alice', verb), ['admin alice']] as const),
+      ...Object.keys(apiVerbs).flatMap((verb): [string, Who[]][] => [
+        [s.api('leader', 'ci', verb), changing.includes(verb) ? [] : ['deploy ci']],
+        [s.api('leader', 'ci', `deploy.${verb}`), deploying.test(verb) ? ['deploy ci'] : []],
+        [s.api('leader', 'bob', `deploy.${verb}`), []],
+      ]),
       [s.api('ctrl1', 'alice', 'snapshot.create'), ['admin alice']],
       [s.api('ctrl1', 'bob', 'snapshot.create'), []],
       [s.api('all', 'ctrl1', 'status.get'), ctrl1],

@@ -3,12 +3,14 @@
  * correction.
  */
 import test from 'ava';
+import * as fc from 'fast-check';
 import { makeExport, writeExport } from '../../../console/model-files/formats/export-file.js';
 import { readTable } from '../../../console/model-files/formats/table.js';
 import { isTable } from '../../../console/model-files/formats/table-header.js';
 import { isSame } from '../../../console/model-files/import/import-plan.js';
 import type { Entity } from '../../../messaging/index.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import { drawn } from '../../support/texts.js';
 
 const rows = [
   ['Name', 'Role Attributes', 'cost', 'disabled', 'tags.site', 'Bemerkung'],
@@ -202,4 +204,12 @@ test('a CSV export contains no formula, keeps leading zeros, and is read back un
     const wanted = back.find(({ kind, id }) => kind === held.kind && id === held.id);
     t.true(wanted !== undefined && isSame(wanted, held), `${held.name}: ${JSON.stringify(wanted)}`);
   }
+});
+
+test('the name that is advised for an ignored column makes it a tag', async (t) => {
+  const property = fc.property(fc.stringMatching(/^Öffnung [a-z ()€#é]{0,150}x$/), (title) => {
+    const [advised] = /tags\.\S+$/m.exec(read(`name,${title}\na,b`, 'router').notes.join('\n')) ?? [];
+    return advised !== undefined && !read(`name,${advised}\na,b`, 'router').notes.join().includes('ignored');
+  });
+  await t.notThrowsAsync(fc.assert(property, drawn(50)));
 });

@@ -5,11 +5,12 @@ import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import { changeNameSchema, type PastChange } from '../../../../messaging/wire/schemas/changes.js';
-import { findChange, readHistory } from '../../../model/read.js';
+import { findChange, type HistorySource, readHistory, withSnapshotHistory } from '../../../model/read.js';
 import { undoChange } from '../../../model/undo.js';
 import { changeColumns } from '../../../presentation/columns/changes.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { formatTime } from '../../../presentation/format.js';
+import { cutNotes } from '../../../presentation/journal-cut.js';
 import { fieldsOf, shownFieldsOf, shownValue, whyNoBefore } from '../../../presentation/past-changes.js';
 import { withSession } from '../../../session/session.js';
 import { type CommandContext, usageError } from '../../../terminal/context.js';
@@ -25,7 +26,7 @@ import {
   watchSetting,
   yesSetting,
 } from '../../config/common.js';
-import { countValue, text } from '../../config/setting.js';
+import { integer, pastTime, path, text } from '../../config/setting.js';
 import { kindArgument, optionalKindArgument, optionalRefArgument, refArgument } from '../../flags/model.js';
 import { stageSettings, waitSettings } from '../../flags/rollout.js';
 import { always, argument, defineCommand, defineSessionCommand, requiredArgument } from '../../framework/command.js';
@@ -37,7 +38,7 @@ export const modelHistoryCommand = defineCommand({
   path: ['model', 'history'],
   summary: 'Show who changed the model, what, and when',
   description:
-    'Newest first. Without KIND and NAME, it lists all changes, with one line for each command. A deleted entity has a history too. The cluster keeps the last 100,000 changes, and the newest 64 MiB of large values; a restore clears the history.',
+    'Newest first. Without KIND and NAME, it lists all changes, with one line for each command. A deleted entity has a history too. The cluster keeps the last 100,000 changes, and the newest 64 MiB of large values; a restore clears the history, and the output then names the backup that has it.',
   args: {
     kind: optionalKindArgument,
     ref: optionalRefArgument,
@@ -46,7 +47,22 @@ export const modelHistoryCommand = defineCommand({
     limit: setting({
       flag: 'limit',
       describe: 'Show at most this many',
-      ...countValue({ min: 1, max: limitMax, byDefault: limitDefault }),
+      placeholder: 'N',
+      schema: integer(1, limitMax).optional(),
+      defaultText: `${limitDefault}, or all with --since`,
+    }),
+    since: setting({
+      flag: 'since',
+      placeholder: 'TIME',
+      describe: 'Only changes since this time: 2h, 90d, or a time such as 2026-12-20T09:30',
+      schema: pastTime().optional(),
+    }),
+    from: setting({
+      flag: 'from',
+      placeholder: 'FILE',
+      completes: 'file',
+      describe: 'Read the history in this snapshot instead of asking the cluster',
+      schema: path.optional(),
     }),
     watch: watchSetting,
     ...clientSettings,
@@ -54,24 +70,37 @@ export const modelHistoryCommand = defineCommand({
   examples: {
     'The last changes': 'quorate model history',
     'Who changed this router?': 'quorate model history router edge-1',
+    'Before a restore, without a cluster': 'quorate model history --since 90d --from backup.snapshot',
     'What alice did': 'quorate model history --limit 1000 --json | jq \'.changes[] | select(.by == "alice")\'',
   },
-  async run(context, { kind, ref, limit, ...given }) {
+  async run(context, { kind, ref, since, from, limit = since === undefined ? limitDefault : limitMax, ...given }) {
     if (kind !== undefined && ref === undefined)
       throw usageError('NAME is missing: which entity?', `Name it: \`quorate model history ${kind} NAME\`.`);
-    return withSession(context, given, async ({ client }) => {
-      await printList(context, given, async () => {
-        const { next, ...json } = await readHistory(client, { kind, ref, limit });
-        const { changes, forgotten } = json;
-        const all = `${changes.length === 0 ? 'No changes' : 'These are all changes'} after ${formatPosition(forgotten)}, where the history begins.`;
-        const lines = changes.length === 0 ? [] : tableLines(context.out, changes, columns(context));
-        return {
-          json,
-          lines,
-          notes: [next === null ? all : `To see older changes, give --limit ${Math.min(limit * 5, limitMax)}.`],
-        };
-      });
-    });
+    const print = (source: HistorySource) =>
+      printList(
+        context,
+        given,
+        async () => {
+          const { next, ...json } = await readHistory(source, { kind, ref, limit, since });
+          const { changes, forgotten, cut } = json;
+          const gaps = cut === undefined ? [] : cutNotes(cut, since);
+          const span =
+            since === undefined || gaps.length > 0
+              ? `after ${formatPosition(forgotten)}, where the history begins`
+              : `since ${formatTime(since)} in the history, which begins after ${formatPosition(forgotten)}`;
+          const all = `${changes.length === 0 ? 'No changes' : 'These are all changes'} ${span}.`;
+          return {
+            json,
+            lines: changes.length === 0 ? [] : tableLines(context.out, changes, columns(context)),
+            notes:
+              next === null ? [all, ...gaps] : [`To see older changes, give --limit ${Math.min(limit * 5, limitMax)}.`],
+          };
+        },
+        from && `Reading ${from}`,
+      );
+    return from === undefined
+      ? withSession(context, given, ({ client }) => print((params) => client.request('model.history', params)))
+      : withSnapshotHistory(from, print);
   },
 });
 

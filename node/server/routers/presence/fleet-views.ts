@@ -48,6 +48,14 @@ export class FleetViews {
     return states;
   }
 
+  /** For how many milliseconds each router has been in that state. */
+  durations(state: 'away' | 'unhealthy', nowMs: number): [router: string, forMs: number][] {
+    return [...this.#parts.routers.values()].flatMap(({ id, online, refused, heardAt, unhealthySinceMs }) => {
+      if (state === 'away') return online || refused !== null ? [] : [[id, nowMs - heardAt]];
+      return online && unhealthySinceMs !== undefined ? [[id, nowMs - unhealthySinceMs]] : [];
+    });
+  }
+
   /** The routers that make no progress, with the likely cause. */
   stalled(): { readonly router: string; readonly reason: string }[] {
     return [...this.#parts.troubled].flatMap((seen) => {

@@ -474,6 +474,7 @@ export class Presence {
     seen.settledBy = undefined;
     const { online, incarnation, refused, applied, sessions } = seen;
     sessions.observe({ online, incarnation, refused, ...this.#lifted(seen) }, this.#model, this.#liveness.listenedMs);
+    seen.unhealthySinceMs = applied?.health?.healthy === false ? (seen.unhealthySinceMs ?? seen.heardAt) : undefined;
     const isTroubled =
       sessions.isPending ||
       needsRetry(applied) ||

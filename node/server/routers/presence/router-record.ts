@@ -64,6 +64,8 @@ export interface Seen {
   follows: boolean;
   /** Whether a heartbeat is overdue, in which case the data from the last heartbeat is stale. */
   isOverdue: boolean;
+  /** When this controller first heard of the present failure of the health check. */
+  unhealthySinceMs: number | undefined;
   indexTypes: readonly IndexType[] | null;
   /** The router's last report of its contents. */
   report: ContentsReport | null;
@@ -149,6 +151,7 @@ export function newRecord(id: string, heardAt: number, silentSince: number): See
     told: null,
     follows: false,
     isOverdue: false,
+    unhealthySinceMs: undefined,
     indexTypes: null,
     report: null,
     before: null,

@@ -77,6 +77,8 @@ export function viewOf(
     lastContactMs: Math.max(0, Math.round(nowMs - seen.heardAt)),
     ...(seen.keepaliveMs !== undefined && { keepaliveMs: seen.keepaliveMs }),
     ...(stalled !== undefined && { stalled }),
+    ...(seen.online &&
+      seen.unhealthySinceMs !== undefined && { unhealthyForMs: Math.round(nowMs - seen.unhealthySinceMs) }),
     connectedTo: seen.controller,
     scope: seen.scope,
     ...(seen.directed && { directed: true }),

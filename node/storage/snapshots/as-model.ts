@@ -1,0 +1,23 @@
+import { chmodSync, copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { SqliteModelStore } from '../model/model-store.js';
+import { inspectSnapshot } from './inspect.js';
+
+/** Verifies a snapshot, and opens a private copy of it, because a store writes to its file. */
+export async function withModelOfSnapshot(
+  path: string,
+  use: (model: SqliteModelStore) => Promise<void>,
+): Promise<void> {
+  inspectSnapshot(path);
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-'));
+  try {
+    const copy = join(folder, 'model.db');
+    copyFileSync(path, copy);
+    chmodSync(copy, 0o600);
+    const model = new SqliteModelStore(copy);
+    await use(model).finally(() => model.close());
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}

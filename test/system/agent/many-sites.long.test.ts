@@ -1,0 +1,128 @@
+/**
+ * Follows docs/guides/many-sites.md with 300 enrolled routers. The first is the guide's agent, with a real `nginx -t`, and the
+ * others are clients in this process. Only paths, the bake time, and the reload and health commands differ.
+ */
+import { spawnSync } from 'node:child_process';
+import { appendFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import test from 'ava';
+import { connectRouter } from '../../../messaging/index.js';
+import { blocksOf } from '../../project/hosts/manual.js';
+import { checkoutRoot, findTool, toolPath } from '../../support/checkout.js';
+import { runProcess, startQuorate } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+import { enrol } from '../security/operator-world.js';
+import { auth, startRegisterWorld } from '../security/register-world.js';
+
+const hasTools =
+  findTool('nginx') !== undefined && ['python3', 'jq'].every((name) => spawnSync(name, ['--version']).status === 0);
+const timeoutMs = 300_000;
+const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
+
+(hasTools ? test : test.skip)('300 shops are enrolled, changed by a pipeline, replaced and closed', async (t) => {
+  t.timeout(3 * timeoutMs);
+  const { store, urls, admin } = await startRegisterWorld(1);
+  const cwd = temporaryDirectory('sites');
+  const at = (name: string): string => path.join(cwd, name);
+  const read = (name: string): string => readFileSync(at(name), 'utf8');
+  cpSync(path.join(checkoutRoot, 'deploy/sites'), cwd, { recursive: true });
+  appendFileSync(
+    at('sites.csv'),
+    ids
+      .slice(3)
+      .map((id) => `${id},east,9 to 18\n`)
+      .join(''),
+  );
+  const temporary = ['client_body', 'proxy', 'fastcgi', 'scgi', 'uwsgi']
+    .map((name) => `${name}_temp_path temp;`)
+    .join('');
+  writeFileSync(
+    at('fleet/nginx.conf'),
+    read('fleet/nginx.conf')
+      .replace('/run/nginx.pid;', 'nginx.pid; error_log stderr;')
+      .replace('8080', 'unix:web.sock')
+      .replace('access_log', `${temporary}$&`),
+  );
+  writeFileSync(at('quorate'), `#!/bin/sh\nexec ${process.execPath} ${checkoutRoot}/dist/packed/quorate.js "$@"`, {
+    mode: 0o755,
+  });
+
+  let pipelineKey = 'admin';
+  const run = (line: string) => {
+    const env = {
+      PATH: `${cwd}:${process.env['PATH']}`,
+      QUORATE_AUTH_DIR: store.directory,
+      QUORATE_CLUSTER: 'demo',
+      QUORATE_NATS: urls.join(),
+      QUORATE_TLS_CA: store.authorityFile,
+      QUORATE_CREDS_FILE: store.credsFile({
+        role: 'operator',
+        name: line.startsWith('./pipeline') ? pipelineKey : 'admin',
+      }),
+    };
+    return runProcess('sh', ['-c', line.replace('--bake 1m', '--bake 1s')], { cwd, env, timeoutMs });
+  };
+  const blocks = [...blocksOf('many-sites.md')];
+  const followNext = async (): Promise<string> => {
+    let output = '';
+    for (const { command } of blocks.shift()?.lines ?? []) {
+      const { code, stdout, stderr } = await run(command);
+      t.is(code, 0, `${command}\n${stderr}`);
+      output += stdout;
+    }
+    return output;
+  };
+  const hours = new Map<string, unknown>();
+  const startShop = async (id: string) => {
+    const { creds, directory } = await enrol(read(`tokens/${id}`).trim());
+    const credentials = { credsFile: creds, tls: { caFile: store.authorityFile } };
+    const router = await connectRouter({ cluster: 'demo', id, servers: urls, credentials, dataDirectory: directory });
+    t.teardown(() => router.close());
+    router.onConfig('template.v1', { apply() {} });
+    router.onConfig('shop.v1', { apply: (data) => void hours.set(id, data?.['hours']) });
+    await router.whenLive(timeoutMs);
+    t.is(router.model.list('config').length, 2);
+  };
+
+  await followNext();
+  // Most tokens are issued in this process, which spares as many starts of Node.
+  mkdirSync(at('tokens'));
+  for (const id of ids.slice(3))
+    writeFileSync(at(`tokens/${id}`), (await auth(store, `enrol router ${id} --scope own`)).stdout);
+  await followNext();
+  for (const id of ids.slice(1)) await startShop(id);
+  const { config } = await enrol(read('tokens/shop-1').trim());
+  const rules = read('agent.yaml')
+    .replace('/etc/nginx', cwd)
+    .replace('nginx -t', `${toolPath('nginx')} -p ${cwd} -t`)
+    .replaceAll(/(reload|health): .*/g, '$1: "true"');
+  writeFileSync(
+    config,
+    readFileSync(config, 'utf8').replace(/^router:\n/m, () => rules),
+  );
+  const agent = await startQuorate(['router', '--config', config], { cwd });
+  await eventually(() => read('nginx.conf').includes('shop-1 is open from 9 to 18'), {
+    what: 'the first file',
+    show: agent.logs,
+  });
+
+  await followNext();
+  pipelineKey = 'ci';
+  const longer = `7 to 22${'.'.repeat(2_000)}`;
+  writeFileSync(at('sites.csv'), read('sites.csv').replaceAll('9 to 18', longer));
+  t.regex(await followNext(), /298 changes in 2 parts is complete/);
+  t.is([...hours.values()].filter((each) => each === longer).length, 297);
+  t.true(read('nginx.conf').includes(longer));
+
+  for (const id of ['shop-new', 'shop-2']) {
+    await followNext();
+    await startShop(id);
+  }
+  await run("sed -i '/^shop-3,/d' sites.csv");
+  t.regex((await run('./pipeline')).stderr, /routers retire shop-3/);
+  await followNext();
+  t.like(await admin('model get config shop-3'), { code: 1 });
+  t.regex(await followNext(), /\bci\b.*set the rollout policy/s);
+  t.deepEqual(blocks, []);
+});

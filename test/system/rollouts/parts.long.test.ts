@@ -1,0 +1,99 @@
+/** A change that is too large for one rollout, and the record that it leaves. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { connectRouter } from '../../../messaging/index.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+import { fileOf, startPolicyFleet } from './policy-fleet.js';
+
+const { cluster, quorate, override, leader, lastChange, end } = await startPolicyFleet(1);
+const ids = Array.from({ length: 21 }, (_, at) => `s${at + 10}`);
+const running = new Map<string, unknown>();
+const faulty = { rejects: '', ill: '' };
+const routers = await Promise.all(
+  ids.map(async (id) => {
+    const router = await connectRouter({
+      cluster: cluster.name,
+      servers: [cluster.natsUrl],
+      id,
+      scope: 'own',
+      dataDirectory: temporaryDirectory(id),
+    });
+    router.onConfig('site.v1', {
+      apply(data) {
+        if (faulty.rejects === id && data?.['version'] === 2) throw new Error('bad certificate');
+        running.set(id, data?.['version']);
+      },
+      health: () => faulty.ill !== id,
+      healthIntervalMs: 200,
+      probationMs: 0,
+    });
+    return router;
+  }),
+);
+test.after.always(() => Promise.all(routers.map((each) => each.close())).then(end));
+
+const apply = (version: number): string =>
+  `apply -f ${fileOf(
+    '{kind: configType, name: site.v1, spec: {schema: {}}}',
+    ...ids.flatMap((id) => [
+      `{kind: config, name: ${id}, spec: {type: site.v1, data: {version: ${version}, text: ${'x'.repeat(55_000)}}}}`,
+      `{kind: router, id: ${id}, name: ${id}, spec: {configs: [${id}]}}`,
+    ]),
+  )}`;
+const versions = (): string => ids.map((id) => running.get(id)).join('');
+async function succeed(line: string): Promise<string> {
+  const { code, stdout, stderr } = await quorate(line);
+  if (code !== 0) throw new Error(`${line}: ${stdout}${stderr}`);
+  return stdout + stderr;
+}
+
+test.serial('a failure stops the later parts, the same command continues, and one undo covers all', async (t) => {
+  await eventually(async () => (await leader()).rolloutPolicy === null, { what: 'the feature rollout-policy' });
+  await Promise.all(routers.map((each) => each.whenLive()));
+  await succeed(`${apply(1)} --wait`);
+  await succeed('rollout policy set --stages 1,100% --bake 200ms');
+  const line = `${apply(2)} --stages @s10,100%`;
+  t.regex(await succeed(`${line} --dry-run`), /3 parts.*part 3: 2 stages \(1 \+ 6/s);
+  for (const flag of ['--detach', '--until-stage 1']) t.regex((await quorate(`${line} ${flag}`)).stderr, /too-large/);
+
+  faulty.rejects = 's20';
+  t.regex((await quorate(line)).stderr, /part 2 of 3.*Part 1 stays/s);
+  t.is(versions(), '2'.repeat(7) + '1'.repeat(14));
+  faulty.rejects = '';
+  t.is(JSON.parse((await quorate(`${line} --json`)).stdout).parts.length, 2);
+  t.is(versions(), '2'.repeat(21));
+
+  t.regex(await succeed(`model undo ${await lastChange()} --yes`), /21 changes in 3 parts/);
+  t.is(versions(), '1'.repeat(21));
+});
+
+test.serial('the events show changes of health and of the policy', async (t) => {
+  const recorded = (pattern: RegExp) =>
+    eventually(async () => pattern.test(await succeed('events --since 1h --kind router,operation --no-follow')), {
+      what: `${pattern}`,
+    });
+  faulty.ill = 's11';
+  await recorded(/s11 is unhealthy/);
+  t.regex(await succeed('routers'), /s11.*unhealthy: .*\(for /);
+  faulty.ill = '';
+  await recorded(/s11 is healthy again/);
+  await succeed(`rollout policy clear --yes ${override}`);
+  await recorded(/cleared the rollout policy/);
+});
+
+test.serial('after a restore, the record names the backup that has its earlier part', async (t) => {
+  const [restored = '', saved = ''] = ['a', 'b'].map((name) => join(temporaryDirectory('record'), name));
+  await succeed(`snapshot save ${restored}`);
+  await succeed('model create service --name late');
+  t.notRegex(await succeed('model history --since 1h'), /not listed/);
+  await succeed(`restore ${restored} --yes ${override}`);
+  const [backup] = /before-restore-\S+\.snapshot/.exec(await succeed('model history')) ?? ['none'];
+  t.true((await succeed('events --since 90d --kind model --no-follow')).includes(backup));
+  await succeed(`snapshot save ${saved} --name ${backup}`);
+  const bytes = readFileSync(saved);
+  t.regex(await succeed(`model history --since 1h --from ${saved}`), /service late/);
+  t.notRegex(await succeed(`model history --since 2099-01-01 --from ${saved}`), /service late/);
+  t.true(readFileSync(saved).equals(bytes));
+});

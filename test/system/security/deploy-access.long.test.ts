@@ -1,0 +1,71 @@
+/** A key with the access `deploy`, on a real server in operator mode. */
+import ava from 'ava';
+import { createApiClient } from '../../../messaging/clients/api/client.js';
+import { openConnection } from '../../../messaging/nats/connection.js';
+import { adminTags } from '../../../messaging/rules/registers/deploy-access.js';
+import { newRequestId } from '../../../messaging/wire/identifiers.js';
+import { fileOf } from '../rollouts/policy-fleet.js';
+import { enrol } from './operator-world.js';
+import { auth, startRegisterWorld } from './register-world.js';
+
+const test = ava.serial;
+const { store, as, admin, urls } = await startRegisterWorld(1);
+await auth(store, 'add operator ci --access deploy');
+const credsFile = store.credsFile({ role: 'operator', name: 'ci' });
+const ci = (line: string) => as(credsFile, line);
+const apply = (...names: string[]) =>
+  ci(`apply --applyset all --prune --yes -f ${fileOf(...names.map((name) => `{kind: router, name: ${name}}`))}`);
+
+test('it writes the model, and prunes no router with a key of either scope', async (t) => {
+  t.like(await apply('own', 'whole', 'plain', 'kept'), { code: 0 });
+  for (const scope of ['own', 'whole'])
+    await enrol((await auth(store, `enrol router ${scope} --scope ${scope}`)).stdout.trim());
+  t.regex((await apply('kept')).stderr, /routers retire own.*routers retire whole/s);
+  t.is((await ci('model list router -o name')).stdout, 'kept\nown\nwhole\n');
+  t.like(await ci('check nats'), { code: 0 });
+});
+
+test('a refusal names the access that is needed', async (t) => {
+  await admin('rollout policy set --stages 1,100% --bake 1s');
+  for (const line of [
+    'rollout policy clear --yes --i-understand demo',
+    'members remove ctrl1 --yes',
+    'snapshot create',
+    'routers retire kept --keep-key --yes',
+    'model delete router own --yes',
+    'model update router kept --tag a=b --i-understand demo',
+  ])
+    t.regex((await ci(line)).stderr, /needs\s+admin\s+access/, line);
+});
+
+test('no verb changes a tag of keys, and an unchanged value passes', async (t) => {
+  const connection = await openConnection({
+    servers: urls,
+    name: 'test',
+    credsFile,
+    tls: { caFile: store.authorityFile },
+  });
+  t.teardown(() => connection.close());
+  const { request } = createApiClient({ connection, cluster: 'demo', from: 'ci' });
+  const { entity } = await request('model.get', { kind: 'router', id: 'whole' });
+  const { kind, id } = entity;
+  const denied = (attempt: Promise<unknown>) => t.throwsAsync(attempt, { code: 'access-denied' });
+  for (const tag of adminTags) {
+    const tags = { [tag]: 'x' };
+    const plan = { stages: [[id]], writes: [{ stage: 1, type: 'updated' as const, kind, id, patch: { tags } }] };
+    await denied(request('model.create', { kind, name: 'new', tags }));
+    await denied(request('model.import', { entity: { ...entity, id: 'new', name: 'new', tags } }));
+    await denied(request('model.update', { kind, id, patch: { tags } }));
+    await denied(request('rollout.start', { id: newRequestId(), title: 't', input: 'i', bakeMs: 1_000, plan }));
+  }
+  await denied(request('model.update', { kind, id, patch: { tags: { 'quorate.key': null } } }));
+  const [creation] = (await request('model.history', { kind, ref: id })).changes.slice(-1);
+  await denied(request('model.undo', { change: creation?.requestId ?? '', only: true, overwrite: 2 ** 40 }));
+  const tags = { ...entity.tags, site: 'a' };
+  t.deepEqual((await request('model.update', { kind, id, patch: { tags } })).entity.tags, tags);
+});
+
+test('a key that replaces a revoked one says which access it has', async (t) => {
+  await auth(store, 'revoke operator ci --yes');
+  t.regex((await auth(store, 'add operator ci')).stderr, /read-only access, but the revoked key had deploy/);
+});
