@@ -45,6 +45,18 @@ export class EditKeeper {
     this.expected = [files];
   }
 
+  /** Copies originals that cannot return to their place. Unlike edits, they are never deleted. */
+  async keepOriginals(files: FileSet): Promise<void> {
+    const { folder, log, name } = this.#context;
+    for (const [path, version] of Object.entries(await withContents(folder, files))) {
+      if (version?.bytes === undefined) continue;
+      const copy = join(folder, 'originals', version.sha256.slice(0, 12), path);
+      await replaceFile(copy, [version.bytes]);
+      const code = 'router.file.original' satisfies RouterLogCodeName;
+      log('warn', `the original of ${path} was not put back, and is kept as ${copy}`, { code, type: name });
+    }
+  }
+
   readonly #inherit = (from: string, descriptor: number): void => {
     const { shell, log, name } = this.#context;
     // An agent with a shell of its own starts no real programs.

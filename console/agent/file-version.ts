@@ -1,19 +1,11 @@
 /** Reads and writes the file that the agent manages, with its mode and owner. */
 import assert from 'node:assert';
 import { createHash } from 'node:crypto';
-import {
-  chmodSync,
-  existsSync,
-  lstatSync,
-  promises,
-  readFileSync,
-  readlinkSync,
-  realpathSync,
-  statSync,
-} from 'node:fs';
+import { chmodSync, existsSync, lstatSync, promises, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { replaceFile, syncFolder } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
+import { mountPoints } from '../../messaging/files/mounts.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { outputBytesMax } from './shell.js';
 
@@ -70,15 +62,9 @@ export async function writeVersion(
   try {
     await replaceFile(target, [bytes], { mode, owner, prepare });
   } catch (error) {
-    if (!isMountPoint(target)) throw error;
+    if (!mountPoints().includes(target)) throw error;
     await overwrite(target, bytes, { mode, ...owner });
   }
-}
-
-function isMountPoint(path: string): boolean {
-  const escaped = path.replaceAll(/[ \t\n\\]/g, (each) => `\\${each.charCodeAt(0).toString(8).padStart(3, '0')}`);
-  const mounts = tryOr(() => readFileSync('/proc/self/mountinfo', 'utf8'), '');
-  return mounts.split('\n').some((line) => line.split(' ')[4] === escaped);
 }
 
 /** A mount point cannot be replaced. If this write is interrupted, the agent repairs the file from its saved copy. */
@@ -96,6 +82,9 @@ async function overwrite(path: string, bytes: Buffer, { mode, uid, gid }: Omit<F
     await file.close();
   }
 }
+
+/** Where the path points; empty if it is no link. */
+export const linkAt = (path: string): string => tryOr(() => readlinkSync(path), '');
 
 /** Follows symbolic links, even to a file that does not exist yet. */
 export function targetOf(path: string): string {

@@ -16,7 +16,15 @@ import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { abortAfter, CommandError, endingOf, RuleCommands, type RuleContext, succeeds } from './commands.js';
 import { EditKeeper } from './edit-keeper.js';
 import { effectsOf, effectsOfOneType } from './effects.js';
-import { differingPaths, type FileSet, type FileVersion, hasOtherContents, readSet, sha256Of } from './file-version.js';
+import {
+  differingPaths,
+  type FileSet,
+  type FileVersion,
+  hasOtherContents,
+  linkAt,
+  readSet,
+  sha256Of,
+} from './file-version.js';
 import {
   emptyRecord,
   legacyKeyOf,
@@ -181,6 +189,7 @@ export class ManagedFiles {
     const previous = (await this.#withContents(loaded)) ?? { revision: '', files: present };
     this.#record = await writeRecord(this.#context.folder, {
       originals: { ...present, ...this.#record.originals },
+      links: { ...Object.fromEntries(commands.paths.map((path) => [path, linkAt(path)])), ...this.#record.links },
       sets: { ...setsToKeep(this.#record.sets, passed), [previousKey]: previous, [key]: set },
       loaded: previousKey,
       isReloadDue: isNew || this.#record.isReloadDue,
@@ -305,10 +314,15 @@ export class ManagedFiles {
 
   /** Ends the management of the files. After a failed first config, they return to what that config found. */
   async #release({ reason, passed }: Call): Promise<void> {
-    const { originals, sets } = this.#record;
+    const { originals, sets, links } = this.#record;
     if (Object.keys(originals).length === 0) return;
     const found = reason === 'change' ? undefined : sets[noConfig.key];
-    await this.#restore(noConfig.key, found ?? { revision: '', files: originals });
+    // A path that has become a link to another file no longer names the one that the agent took over.
+    const { paths } = this.#commands;
+    const relinked = paths.filter((path) => !['', links?.[path] ?? linkAt(path)].includes(linkAt(path)));
+    const homeless = Object.entries(originals).filter(([path]) => !paths.includes(path) || relinked.includes(path));
+    await this.#keeper.keepOriginals(Object.fromEntries(homeless));
+    await this.#restore(noConfig.key, found ?? { revision: '', files: { ...originals, ...(await readSet(relinked)) } });
     const { [noConfig.key]: _released, ...others } = setsToKeep(sets, passed);
     await this.#saveIfPossible({ ...emptyRecord, sets: others, suspects: this.#record.suspects });
   }

@@ -34,6 +34,8 @@ export type SavedSet = Readonly<z.infer<typeof savedSetSchema>>;
 const recordSchema = z.object({
   /** Each file before the agent first changed it. It returns when the router has no config for the rule. */
   originals: fileSetSchema,
+  /** Where each of those paths pointed at that time; empty if it was no link. */
+  links: z.record(z.string(), z.string()).optional(),
   /** By the key of their content. */
   sets: z.record(z.string(), savedSetSchema),
   /** The key of the set that the program has loaded last; null while the agent manages no file. */

@@ -1,11 +1,12 @@
 /** The router's side of an enrolment: creates a key pair, submits the public key, and waits until NATS accepts it. */
 
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { renameDurably } from '../../messaging/files/atomic-file.js';
+import { keepAside } from '../../messaging/files/keep-aside.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { asRequestError, type Msg, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
-import { laterAuthority, withRenewals } from '../../messaging/nats/credentials/authority-renewal.js';
+import { laterAuthority, losesAuthority, withRenewals } from '../../messaging/nats/credentials/authority-renewal.js';
 import { formatCreds, userClaimsOf, writeSecretFile as write } from '../../messaging/nats/credentials/creds.js';
 import { createKeyPair, publicKeyOf } from '../../messaging/nats/credentials/nkeys.js';
 import { moveConnection, otherServersOf } from '../../messaging/nats/dial/move.js';
@@ -45,10 +46,10 @@ export async function enrol(token: EnrolmentToken, directory: string, now: numbe
   // Write the CA certificate to a temporary file, because a router may be running from this directory and must keep its
   // current CA certificate if the enrolment fails.
   const tls = { caFile: `${files.authority}.next`, handshakeFirst: token.tlsFirst };
-  const authority = laterAuthority(
-    existsSync(files.authority) ? readFileSync(files.authority, 'utf8') : null,
-    token.authority,
-  );
+  const heldAuthority = statSync(files.authority, { throwIfNoEntry: false })?.isFile()
+    ? readFileSync(files.authority, 'utf8')
+    : null;
+  const authority = laterAuthority(heldAuthority, token.authority);
   const servers = await currentServers(token.servers, directory, token.cluster);
   write(tls.caFile, authority);
   try {
@@ -57,6 +58,7 @@ export async function enrol(token: EnrolmentToken, directory: string, now: numbe
       token.jwt === undefined
         ? await enrolSeed(token, { ...own, nkeySeedFile: files.seed }, now)
         : await enrolCreds(token, { ...own, credsFile: files.creds }, now);
+    if (losesAuthority(heldAuthority ?? '', authority)) keepAside(files.authority);
     write(files.authority, withRenewals(authority));
     write(files.config, config);
     return { router: token.router, publicKey, configFile: files.config };

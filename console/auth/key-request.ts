@@ -2,6 +2,7 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { routerLimits } from '../../messaging/clients/router/limits.js';
+import { keepAside } from '../../messaging/files/keep-aside.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { addressOf } from '../../messaging/nats/address.js';
 import {
@@ -11,12 +12,13 @@ import {
   openConnection,
 } from '../../messaging/nats/connection.js';
 import { readSeed } from '../../messaging/nats/credentials/credential-files.js';
-import { formatCreds, parseCreds, writeSecretFile } from '../../messaging/nats/credentials/creds.js';
+import { formatCreds, parseCreds, userClaimsOf, writeSecretFile } from '../../messaging/nats/credentials/creds.js';
 import { createKeyPair, publicKeyOf, signText } from '../../messaging/nats/credentials/nkeys.js';
 import { moveConnection, otherServersOf } from '../../messaging/nats/dial/move.js';
 import { isUnanswered } from '../../messaging/nats/failure.js';
 import { requestAnswer } from '../../messaging/nats/requests/request.js';
 import { retryWhile } from '../../messaging/util/poll.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import { isRetryable, QuorateError, validate } from '../../messaging/wire/errors.js';
 import { protocolVersion } from '../../messaging/wire/protocol.js';
 import {
@@ -87,6 +89,7 @@ export async function obtainCreds({ cluster, router, connection, seed, own }: Ke
   } finally {
     rmSync(trialFile, { force: true });
   }
+  if (tryOr(() => userClaimsOf(readTextFile(own.credsFile)), null) === null) keepAside(own.credsFile);
   writeSecretFile(own.credsFile, creds);
   rmSync(seedFile);
   if (needsConfirmation === true) await submit();

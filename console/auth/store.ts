@@ -6,6 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { keepAside } from '../../messaging/files/keep-aside.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { ownPath } from '../../messaging/files/own-path.js';
 import { readTextFile, reasonOf } from '../../messaging/files/text-file.js';
@@ -41,6 +42,8 @@ export interface NewDeployment extends Pick<Deployment, 'cluster' | 'hosts' | 'p
 
 export class AuthStore {
   readonly directory: string;
+  /** For a new deployment, the files that it has written. All others in the folder are somebody else's. */
+  #written: Set<string> | undefined;
 
   constructor(directory: string) {
     this.directory = resolve(directory);
@@ -87,6 +90,7 @@ export class AuthStore {
       throw new QuorateError('already-exists', `${this.directory} already contains a deployment`, {
         remedy: `Choose another folder with --dir. To list the identities in this one: \`quorate auth list --dir ${shellWord(this.directory)}\`.`,
       });
+    this.#written = new Set();
     const authority = makeAuthority(authorityNamePrefix + cluster, now);
     this.write(this.#authorityKeyFile, authority.privateKey);
     this.write(this.authorityFile, authority.certificate);
@@ -122,9 +126,10 @@ export class AuthStore {
     this.write(join(this.natsFolder, fileNames.certificate), server.certificate);
   }
 
-  /** Creates a key pair, replaces the stored seed, and returns the public key. */
+  /** Creates the key pair of a new identity, stores the seed, and returns the public key. */
   newSeed(role: Identity['role'], name: string): string {
     const pair = createKeyPair();
+    keepAside(this.seedFile({ role, name }));
     this.write(this.seedFile({ role, name }), `${pair.seed}\n`);
     return pair.publicKey;
   }
@@ -187,6 +192,8 @@ export class AuthStore {
   write(path: string, text: string): void {
     try {
       makeDirectory(dirname(path), 0o700);
+      if (this.#written?.has(path) === false) keepAside(path);
+      this.#written?.add(path);
       writeSecretFile(path, text);
     } catch (error) {
       throw unwritable(path, error);

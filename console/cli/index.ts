@@ -3,6 +3,7 @@
  * The commands themselves are in commands/.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { keptFiles } from '../../messaging/files/keep-aside.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { toQuorateError } from '../../messaging/wire/errors.js';
@@ -118,6 +119,8 @@ async function runCommand(line: ParsedLine, out: Output, args: readonly string[]
   });
   const interrupted = (): ExitCode | undefined =>
     signalled === undefined || command.runsUntilStopped === true ? undefined : exitOnSignal[signalled];
+  const warnOfKept = (sentence: string): void => out.warn(sentence);
+  keptFiles.on('kept', warnOfKept);
   try {
     const sources = await sourcesOf(command, flags, env, {
       knownKeys,
@@ -148,6 +151,7 @@ async function runCommand(line: ParsedLine, out: Output, args: readonly string[]
     if (env['POD_NAME'] === undefined) throw error;
     throw (await import('../deploy/pod-errors.js')).withPodRemedy(error, env, command.path[0] === 'node');
   } finally {
+    keptFiles.off('kept', warnOfKept);
     for (const { signal, listener } of listeners) process.off(signal, listener);
   }
 }

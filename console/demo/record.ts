@@ -1,11 +1,21 @@
 /** The directory of a demo, with a record of its processes. The record is used to find and stop a kept demo later. */
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
+import { keepAside } from '../../messaging/files/keep-aside.js';
 import { isAlive } from '../../messaging/testing/children.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
-import { tryOr } from '../../messaging/util/try-or.js';
+import { ignoringErrors, tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { commandLineOf } from '../local/command-line.js';
 import { userFolder } from '../local/user-folders.js';
@@ -52,6 +62,7 @@ export class DemoDirectory {
       natsUrl: before?.natsUrl ?? null,
       temporary: given === undefined,
     });
+    if (before === undefined) for (const file of [directory.configFile, join(path, recordName)]) keepAside(file);
     directory.#write();
     return directory;
   }
@@ -135,8 +146,11 @@ export class DemoDirectory {
   cleanUp(): void {
     if (this.#data.temporary) rmSync(this.path, { recursive: true, force: true, maxRetries: 5 });
     else {
+      for (const id of tryOr(() => readdirSync(this.pidFile('')), []))
+        if (this.#data.pids.includes(tryOr(() => Number(readFileSync(this.pidFile(id), 'utf8')), 0)))
+          rmSync(this.pidFile(id));
+      ignoringErrors(() => rmdirSync(this.pidFile('')));
       this.#setPids([]);
-      rmSync(join(this.path, 'pids'), { recursive: true, force: true });
     }
   }
 

@@ -5,6 +5,7 @@
 
 import { chmodSync, lchownSync, lstatSync, readFileSync, type Stats, statSync, utimesSync } from 'node:fs';
 import { replaceFileSync, syncFolder } from '../../messaging/files/atomic-file.js';
+import { keepAside } from '../../messaging/files/keep-aside.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
@@ -105,6 +106,7 @@ export function fileChanges(file: HostFile): readonly Change[] {
   if (found !== undefined && text === present && isOwnedAs(found, file)) return [];
   const write = (): void => {
     const [uid, gid] = idsOf(file);
+    if (present !== null && file.isForeign?.(present, text)) keepAside(file.path);
     replaceFileSync(file.path, text, { mode: file.mode, owner: { uid, gid } });
   };
   return [onFiles(file, `${text === present ? 'protect' : 'write'} ${described(file)}`, write)];

@@ -1,8 +1,10 @@
 /** Lists the changes that remove the controller and the NATS server from a host. A router on the host is not affected. */
-import { existsSync, lchownSync, lstatSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, lchownSync, lstatSync, readdirSync, realpathSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { renameDurably } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
+import { mountPoints } from '../../messaging/files/mounts.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import { type Change, onFiles, statOf } from './changes.js';
 import * as at from './layout.js';
 import { outputOf, run } from './system.js';
@@ -34,11 +36,20 @@ export function deletions(): readonly Change[] {
     .map((path) => step(path, `delete ${path}`, () => remove(path)));
 }
 
+/** What is mounted inside the data folder, such as a share for backups, may hold the files of others, and is left alone. */
+export function mountsInData(): readonly string[] {
+  return mountsBelow(at.dataFolder);
+}
+
+function mountsBelow(folder: string): readonly string[] {
+  const real = tryOr(() => realpathSync(folder), folder);
+  return mountPoints().flatMap((path) => (path.startsWith(`${real}/`) ? folder + path.slice(real.length) : []));
+}
+
 /** The names in the data folder that belong to the present controller. */
 export function dataEntries(): readonly string[] {
   const names = existsSync(at.dataFolder) ? readdirSync(at.dataFolder) : [];
-  const isOurs = (path: string): boolean =>
-    path !== at.dataAsideFolder && !(existsSync(path) && isMountPoint(path) && readdirSync(path).length === 0);
+  const isOurs = (path: string): boolean => path !== at.dataAsideFolder && !mountsInData().includes(path);
   return names.filter((name) => name !== 'lost+found' && isOurs(join(at.dataFolder, name)));
 }
 
@@ -104,9 +115,15 @@ function unitRemoval(unit: string): Change {
   return { key: `remove:${unit}`, title: `stop and remove ${unit}`, stops: unit, apply };
 }
 
-/** A folder on which a disk is mounted is only emptied. */
+/** A folder on which a disk is mounted is only emptied, and nothing is deleted from a mount below it. */
+export function removeWithinDisk(path: string, mounts = mountsBelow(path), isTop = true): void {
+  if (mounts.includes(path)) return;
+  if (mounts.some((each) => each.startsWith(`${path}/`)) || (isTop && isMountPoint(path)))
+    for (const name of readdirSync(path)) removeWithinDisk(join(path, name), mounts, false);
+  else rmSync(path, { recursive: true, force: true });
+}
+
 function remove(path: string): void {
-  const doomed = isMountPoint(path) ? readdirSync(path).map((name) => join(path, name)) : [path];
-  for (const each of doomed) rmSync(each, { recursive: true, force: true });
+  removeWithinDisk(path);
   if (path === at.recordFile && readdirSync(at.configFolder).length === 0) rmdirSync(at.configFolder);
 }

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readTextFile } from '../../messaging/files/text-file.js';
-import { laterAuthority } from '../../messaging/nats/credentials/authority-renewal.js';
+import { laterAuthority, losesAuthority } from '../../messaging/nats/credentials/authority-renewal.js';
 import { userClaimsOf } from '../../messaging/nats/credentials/creds.js';
 import { routerConfig } from '../auth/router-config.js';
 import type { EnrolmentToken } from '../auth/token.js';
@@ -25,6 +25,8 @@ export interface Ownership {
 export interface HostFile extends Ownership {
   /** Returns the desired content, given the current content. `present` is null if the file does not exist. */
   content(present: string | null): string;
+  /** Whether the present content is the operator's, and must be kept under another name. */
+  isForeign?(present: string, next: string): boolean;
   /** True if a change to this file takes effect without a restart of the service. */
   readonly isLive?: boolean;
 }
@@ -91,7 +93,12 @@ export function controllerService(bundle: Bundle): Service {
     home: at.dataFolder,
     folders: [configFolder, { path: at.keysFolder, mode: 0o700, owner: user, group: user }, unit.folder],
     files: [
-      { path: at.authorityFile, mode: 0o644, content: (present) => laterAuthority(present, bundle.authority) },
+      {
+        path: at.authorityFile,
+        mode: 0o644,
+        content: (present) => laterAuthority(present, bundle.authority),
+        isForeign: losesAuthority,
+      },
       ...bundle.keyFiles.map(({ name, text }) => ({
         path: join(at.keysFolder, name),
         mode: 0o600,

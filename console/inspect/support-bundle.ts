@@ -1,13 +1,14 @@
 /** Collects everything that remote support needs in one archive, without secrets. */
 
 import { Buffer } from 'node:buffer';
-import { open, stat, writeFile } from 'node:fs/promises';
+import { open, rm, stat, writeFile } from 'node:fs/promises';
 import os from 'node:os';
 import { basename, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { type Destination, destinationOf, writeBinary } from '../../messaging/files/destination.js';
 import { incidentsOf } from '../../messaging/rules/history/incidents.js';
 import { readHistory } from '../../messaging/rules/history/read.js';
 import { withoutIssuedSecrets } from '../../messaging/util/secret-shapes.js';
@@ -18,7 +19,6 @@ import { historyKinds } from '../../messaging/wire/history-kinds.js';
 import { supportedVersions } from '../../messaging/wire/protocol.js';
 import type { QuorateEvent } from '../../messaging/wire/schemas/events.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
-import { type Destination, destinationOf, writeBinary } from '../local/destination.js';
 import { allRouters, pageLimit } from '../model-files/cluster/read-routers.js';
 import { clockStamp, formatBytes, plural } from '../presentation/format.js';
 import { readCluster } from '../session/cluster-view.js';
@@ -98,7 +98,13 @@ class Bundle {
   async write(path: string, destination: Destination) {
     if (this.#missing.length > 0) this.addJson('missing.json', this.#missing);
     const packed = await promisify(gzip)(tarOf(this.#files, Date.now()));
-    if (destination.type === 'file') await writeFile(destination.path, packed, { flag: 'wx', mode: 0o600 });
+    if (destination.type === 'file')
+      await writeFile(destination.path, packed, { flag: 'wx', mode: 0o600 }).catch(
+        async (error: NodeJS.ErrnoException) => {
+          if (error.syscall === 'write') await rm(destination.path);
+          throw error;
+        },
+      );
     else await writeBinary(destination, () => [packed]);
     const files = this.#files.map(({ name, content }) => ({ name, sizeBytes: content.length }));
     return { path, sizeBytes: packed.length, files, missing: this.#missing };

@@ -3,8 +3,8 @@ import { createReadStream, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { renameDurably } from '../../messaging/files/atomic-file.js';
+import { type Destination, destinationOf, writeBinary } from '../../messaging/files/destination.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
-import { type Destination, destinationOf, writeBinary } from '../local/destination.js';
 
 export interface SnapshotTarget {
   readonly destination: Destination;

@@ -3,9 +3,9 @@
  * contains nothing but JSON.
  */
 import { stripVTControlCharacters, styleText } from 'node:util';
+import type { Destination } from '../../messaging/files/destination.js';
 import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
 import { type QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
-import type { Destination } from '../local/destination.js';
 import { toJson, toYaml } from '../model-files/formats/serialize.js';
 import { type Aim, aimedText, shellLines } from '../presentation/aimed-commands.js';
 import type { Emphasis } from '../presentation/operation.js';

@@ -4,10 +4,10 @@
 import { existsSync, promises, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { replaceFile } from '../../messaging/files/atomic-file.js';
+import { fileBehind } from '../../messaging/files/destination.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { fileBehind } from '../local/destination.js';
 import { userFolder } from '../local/user-folders.js';
 import { invisibleCause, parseYaml, yamlError } from '../model-files/yaml/typed-yaml.js';
 import { YamlProblem } from '../model-files/yaml/yaml-checks.js';

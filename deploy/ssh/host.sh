@@ -51,6 +51,11 @@ locate() {
   [ -f $drop_in ] && [ -f /etc/quorate/installed.json ] || refuse 'no bundle is installed on this host'
   eval "set -- $(sed -n 's/^ExecStart=\(.\)/\1/p' $drop_in)"
   node=$1 package=${2%/$main}
+  # The folder of an archive that was moved to another disk stays there.
+  if [ "$node" = "$package/$runtime" ] && [ -L "$package" ] && ! mountpoint -q "$package/"; then
+    package=$(readlink -m "$package")
+    node=$package/$runtime
+  fi
   # Other versions are kept next to the package, so that switching takes only renames.
   previous=$(dirname "$package")/.quorate-previous
   staging=$(dirname "$package")/.quorate-staged
@@ -96,12 +101,18 @@ retire() {
   mv -T "$1" "$own"
   flush
   what='the whole replaced installation, which has no list of its files'
-  if [ -f "$own/$listed" ]; then
+  if [ -L "$own" ]; then
+    what='the link to the replaced installation'
+  elif [ -f "$own/$listed" ]; then
     what="the files that were added to $package, or changed there"
     (
       cd "$own" &&
         find . -xdev -type f -exec sha256sum {} + | grep -aFxf $listed | cut -c 67- | xargs -r -d '\n' rm -f -- &&
-        rm -f $listed $checksums $switched && find "$own" -xdev -type d -empty -delete
+        folders=$(cut -c 67- $listed | sed 's,^\./,,' | sed -n 's,/[^/]*$,,p' | sort -ru) &&
+        rm -f $listed $checksums $switched && {
+        printf '%s' "$folders" | xargs -r -d '\n' rmdir -p --
+        rmdir "$own"
+      } 2>/dev/null
     ) || :
   fi
   [ ! -e "$own" ] || printf '\nKept in %s: %s\n' "$own" "$what"

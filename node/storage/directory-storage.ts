@@ -7,7 +7,7 @@ import { withDescriptor } from '../../messaging/files/atomic-file.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { HashedModel } from '../model/hash.js';
 import type { Index } from '../raft/index.js';
-import { emptyFolder } from './directory/files.js';
+import { removeWorkFiles } from './directory/files.js';
 import type { DirectoryLock } from './directory/lock.js';
 import { modelFileName } from './directory/names.js';
 import type { SqliteRaftStore } from './log/raft-store.js';
@@ -192,7 +192,7 @@ export class DirectoryStorage implements ControllerStorage {
   async adoptSnapshot(staged: StagedSnapshot): Promise<void> {
     const { index, term } = staged.snapshot;
     await this.#file.exchangeModel(incomingName, index, term);
-    emptyFolder(this.#stagingFolder);
+    removeWorkFiles(this.#stagingFolder);
   }
 
   initialise(state: InitialState): Promise<void> {

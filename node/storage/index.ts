@@ -22,7 +22,7 @@
 
 import { join } from 'node:path';
 import { hasWriteAheadLog } from './directory/better-copies.js';
-import { emptyFolder } from './directory/files.js';
+import { removeWorkFiles } from './directory/files.js';
 import { lockDirectory } from './directory/lock.js';
 import { modelFileName, raftFileName, restoreFolderName } from './directory/names.js';
 import { finishReset } from './directory/reset.js';
@@ -94,6 +94,6 @@ function openModel(directory: string, raft: SqliteRaftStore): SqliteModelStore {
     throw error;
   }
   raft.finishInstall();
-  if (pending.file === restoredName) emptyFolder(join(directory, restoreFolderName));
+  if (pending.file === restoredName) removeWorkFiles(join(directory, restoreFolderName));
   return model;
 }

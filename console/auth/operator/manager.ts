@@ -1,5 +1,6 @@
 /** Keys in operator mode. Each key is recorded in the folder and in the register before it is handed out. */
 
+import { keepAside } from '../../../messaging/files/keep-aside.js';
 import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import {
   heldBy,
@@ -52,6 +53,7 @@ export const operatorKeys: KeyManager = {
     const pair = publicKey === undefined ? createKeyPair() : { publicKey };
     if (pair.publicKey in (access.serverRevocations ?? {})) throw keyWasRevoked();
     await deliverNewKey(access, await recordIdentity(access.store, who, pair.publicKey, now), now);
+    keepAside('seed' in pair ? access.store.credsFile(who) : access.store.jwtFile(who));
     await writeKeyFile(access.store, who, pair);
     return nothingToApply;
   },

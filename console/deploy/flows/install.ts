@@ -27,7 +27,7 @@ import * as at from '../layout.js';
 import { hostConfigPaths } from '../layout.js';
 import { programChangeFindings } from '../program-change.js';
 import { findNatsProgram } from '../programs.js';
-import { type Aside, asideOf, deletions, movesAside, unitRemovals } from '../removal.js';
+import { type Aside, asideOf, deletions, mountsInData, movesAside, unitRemovals } from '../removal.js';
 import { controllerConfig, controllerService, natsService } from '../services.js';
 import { awaitController } from '../started.js';
 import { controllerEnvironment } from '../system.js';
@@ -118,7 +118,10 @@ export async function uninstall(
     `the keys of ${id} will be deleted, and so will its log, model and backups in ${at.dataFolder}${earlierData}`,
     'To free the host and keep them, give --set-aside instead.',
   );
-  report.check([...quorum, ...(deletesData ? [loss] : [])]);
+  const mounted = (deletesData || aside ? mountsInData() : []).map((path) =>
+    warn('mount-kept', `${path} is a mount point, so its files stay`, 'Delete those that you no longer need yourself.'),
+  );
+  report.check([...quorum, ...(deletesData ? [loss] : []), ...mounted]);
   if (!given.dryRun && changes.length > 0) {
     refuseUnnamed({ ...given, yes: yes && deletesData }, 'delete the data of a controller', id);
     const purpose = `uninstall ${id}, and ${deletesData ? 'delete' : 'keep'} its data`;

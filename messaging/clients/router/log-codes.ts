@@ -77,6 +77,11 @@ export const routerLogCodes = {
       'The controllers do not accept this router: it is disabled or revoked, or its protocol version is not supported.',
     remedy: 'The log line states the reason. The router retries automatically.',
   },
+  'router.file.original': {
+    meaning:
+      'The router has lost its config, but a file that the agent took over has left the rule, or its link points elsewhere.',
+    remedy: 'If you need the original, copy it from the path in the log line.',
+  },
   'router.file.attributes': {
     meaning: 'The agent cannot keep the ACL and the extended attributes of a file that it replaces.',
     remedy: 'Install GNU coreutils, or set the attributes again in the `reload` command.',

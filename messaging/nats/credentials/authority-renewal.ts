@@ -94,3 +94,13 @@ function ownAuthorities(file: string | undefined): readonly X509Certificate[] {
     return all.filter(({ ca, subject }) => ca && subject.startsWith(`CN=${authorityNamePrefix}`));
   }, []);
 }
+
+/** Whether replacing the text of an authority file would lose anything but an authority of Quorate. */
+export function losesAuthority(present: string, next: string): boolean {
+  const [held = [], given = []] = [present, next].map((text) => tryOr(() => certificatesOf(text), []));
+  if (held.length === 0) return present.trim() !== '';
+  return held.some(
+    (old) =>
+      !old.subject.includes(`CN=${authorityNamePrefix}`) && !given.some((each) => each.publicKey.equals(old.publicKey)),
+  );
+}

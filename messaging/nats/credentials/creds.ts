@@ -3,6 +3,8 @@
 import { readFileSync, statSync } from 'node:fs';
 import * as z from 'zod';
 import { replaceFileSync } from '../../files/atomic-file.js';
+import { fileBehind } from '../../files/destination.js';
+import { keepAside } from '../../files/keep-aside.js';
 import { tryOr } from '../../util/try-or.js';
 import type { ConnectionOptions } from '../options.js';
 import { publicKeyOf } from './nkeys.js';
@@ -72,8 +74,11 @@ function hasOwnScope(claims: UserClaims | null): boolean {
   return claims?.nats.tags?.includes(speakerTag('own-router')) === true;
 }
 
-/** Replaces a file that only its owner can read. */
-export function writeSecretFile(path: string, text: string): void {
+/** Replaces a file that only its owner can read. A link of root or the caller is followed. */
+export function writeSecretFile(given: string, text: string): void {
+  const behind = tryOr(() => fileBehind(given), undefined);
+  if (behind === undefined) keepAside(given);
+  const path = behind ?? given;
   // Under sudo, the file must stay readable for the service that owned it.
   const before = process.getuid?.() === 0 ? statSync(path, { throwIfNoEntry: false }) : undefined;
   replaceFileSync(path, text, { isShared: true, owner: before?.uid === 0 ? undefined : before });

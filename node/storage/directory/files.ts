@@ -11,14 +11,17 @@ import {
   openSync,
   readdirSync,
   readSync,
+  rmdirSync,
   rmSync,
   type Stats,
   statSync,
   writeFileSync,
 } from 'node:fs';
 import { constants } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { withDescriptor } from '../../../messaging/files/atomic-file.js';
+import { ignoringErrors } from '../../../messaging/util/try-or.js';
+import { transferFolderName } from './names.js';
 
 /** Whether the file system is full, or the quota of the user or project is used up. */
 export function isNoRoom(error: unknown): boolean {
@@ -100,7 +103,23 @@ export function removeDatabase(path: string): void {
   rmSync(path, { force: true });
 }
 
-export function emptyFolder(path: string): void {
-  if (!existsSync(path)) return;
-  for (const name of readdirSync(path)) rmSync(join(path, name), { force: true, recursive: true });
+const withSideFiles = (names: RegExp) =>
+  new RegExp(`^\\.?(${names.source})(\\.[\\w.-]*unfinished)?(-wal|-shm|-journal)?$`);
+const stagedName = withSideFiles(/incoming\.json|(incoming|initial|mode|recovered|restored)\.db/);
+const transferName = withSideFiles(/(\d+|download-\d+|scheduled)\.snapshot/);
+
+/** Deletes what a controller puts into `staging`, `transfer` or `restore`. An operator's folder may have one of these names. */
+export function removeWorkFiles(folder: string, kept: ReadonlySet<string> = new Set()): void {
+  const workFileName = basename(folder) === transferFolderName ? transferName : stagedName;
+  for (const entry of existsSync(folder) ? readdirSync(folder, { withFileTypes: true }) : []) {
+    const path = join(folder, entry.name);
+    if (workFileName.test(entry.name)) rmSync(path, { force: true, recursive: true });
+    else if (entry.isDirectory() && entry.name.startsWith('file-') && !kept.has(path)) removeWorkFolder(path);
+  }
+}
+
+/** The folder stays if it holds other files. */
+export function removeWorkFolder(folder: string): void {
+  removeWorkFiles(folder);
+  ignoringErrors(() => rmdirSync(folder));
 }

@@ -21,6 +21,7 @@ import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Position } from '../../../messaging/wire/position.js';
 import { stagingFolderName } from '../model-swap/install.js';
 import type { DirectoryFacts } from './facts.js';
+import { removeWorkFolder } from './files.js';
 import type { DirectoryLock } from './lock.js';
 import {
   backupsFolderName,
@@ -162,8 +163,9 @@ const droppedNames = [...databaseNames.map((name) => `${name}-shm`), transferFol
 
 function clear(from: string, to: string | null): void {
   if (!existsSync(from)) return;
-  if (to === null) rmSync(from, { recursive: true, force: true });
-  else renameSync(from, to);
+  if (to !== null) renameSync(from, to);
+  else if (statSync(from).isDirectory()) removeWorkFolder(from);
+  else rmSync(from);
 }
 
 function makeResetFolder(directory: string, now: number): string {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { ModelMeta } from '../../model/store.js';
 import type { Index, Term } from '../../raft/index.js';
-import { emptyFolder } from '../directory/files.js';
+import { removeWorkFiles } from '../directory/files.js';
 import { lockFileName } from '../directory/lock.js';
 import { modelFileName, raftFileName } from '../directory/names.js';
 import { OpenFiles } from '../directory/open-files.js';
@@ -107,7 +107,7 @@ export class ModelFile {
     onStep?.('exchange');
     checkInstalled(pending, this.#parts.model.meta());
     this.#parts.raft.finishInstall();
-    emptyFolder(this.#parts.stagingFolder);
+    removeWorkFiles(this.#parts.stagingFolder);
     onStep?.('done');
   }
 

@@ -1,11 +1,9 @@
 /** Stages the file of a restore, compares it with the model, and makes it the model. */
 
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { emptyFolder } from '../directory/files.js';
+import { removeWorkFiles } from '../directory/files.js';
 import { modelFileName, restoreFolderName } from '../directory/names.js';
-import { namesIn } from '../snapshots/catalogue.js';
 import { folderOfRestore, openStaging, stagedRestoreIn } from '../snapshots/staging.js';
 import type { ChunkSource, RestoreComparison, RestoreRequest, Staging, StagingMeta } from '../types.js';
 import { restoredName } from './install.js';
@@ -22,8 +20,7 @@ export class Restores {
   beginRestore(meta: StagingMeta, kept: readonly string[] = []): Staging {
     const folder = folderOfRestore(this.#restoreFolder, meta.sha256);
     const wanted = new Set([folder, ...kept.map((sha256) => folderOfRestore(this.#restoreFolder, sha256))]);
-    for (const path of namesIn(this.#restoreFolder).map((name) => join(this.#restoreFolder, name)))
-      if (!wanted.has(path) && !wanted.has(this.#restoreFolder)) rmSync(path, { force: true, recursive: true });
+    if (!wanted.has(this.#restoreFolder)) removeWorkFiles(this.#restoreFolder, wanted);
     return openStaging(folder, meta, (path, name) => this.#parts.worker.run({ job: 'inspect-snapshot', path, name }));
   }
 
@@ -32,7 +29,7 @@ export class Restores {
   }
 
   discardRestore(sha256?: string): void {
-    emptyFolder(sha256 === undefined ? this.#restoreFolder : folderOfRestore(this.#restoreFolder, sha256));
+    removeWorkFiles(sha256 === undefined ? this.#restoreFolder : folderOfRestore(this.#restoreFolder, sha256));
   }
 
   compareRestore(sha256: string): Promise<RestoreComparison> {

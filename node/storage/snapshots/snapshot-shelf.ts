@@ -6,7 +6,7 @@ import { QuorateError } from '../../../messaging/wire/errors.js';
 import { comparable } from '../../../messaging/wire/position.js';
 import type { ModelMeta } from '../../model/store.js';
 import type { Index } from '../../raft/types.js';
-import { emptyFolder, removeDatabase } from '../directory/files.js';
+import { removeDatabase, removeWorkFiles } from '../directory/files.js';
 import { snapshotsFolderName, transferFolderName } from '../directory/names.js';
 import type { SnapshotFile, SnapshotOrigin } from '../types.js';
 import type { StorageWorker } from './worker.js';
@@ -55,7 +55,7 @@ export class SnapshotShelf {
     this.#worker = worker;
     this.#modelPath = modelPath;
     this.#meta = meta;
-    emptyFolder(this.#transferFolder);
+    removeWorkFiles(this.#transferFolder);
   }
 
   async create(path?: string, origin: SnapshotOrigin = 'manual', sequence?: number): Promise<SnapshotFile> {

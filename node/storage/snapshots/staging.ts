@@ -19,7 +19,7 @@ import * as z from 'zod';
 import { syncFile, syncFolder } from '../../../messaging/files/atomic-file.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { emptyFolder, isNoRoom, sizeOf } from '../directory/files.js';
+import { isNoRoom, removeWorkFiles, sizeOf } from '../directory/files.js';
 import type { ChunkSource, SnapshotFile, StagedSnapshot, Staging, StagingMeta } from '../types.js';
 import { isVerdictOnFile } from './inspect.js';
 
@@ -41,7 +41,7 @@ export function openStaging(
   const found = readMeta(folder);
   const path = join(folder, incomingName);
   if (found?.sha256 !== meta.sha256 || found.sizeBytes !== meta.sizeBytes || sizeOf(path) > meta.sizeBytes) {
-    emptyFolder(folder);
+    removeWorkFiles(folder);
     refuseWithoutRoom(folder, meta.sizeBytes);
     writeFileSync(join(folder, metaName), JSON.stringify(meta));
   }
@@ -146,7 +146,7 @@ class FileStaging implements Staging {
 
   discard(): void {
     this.#close();
-    emptyFolder(this.#folder);
+    removeWorkFiles(this.#folder);
     this.#receivedBytes = 0;
   }
 

@@ -45,6 +45,8 @@ onLinux('added and changed files are kept whatever their names, and only those',
 
 onLinux('an untouched archive leaves nothing, one without a list stays whole, and no link is followed', (t) => {
   t.is(inInstallation('retire "$package"; ls -A "$OPT"'), '');
+  t.regex(inInstallation('mkdir docs/empty; retire "$package"; ls "$own/docs"'), /\nempty\n$/);
+  t.regex(inInstallation('ln -s "$package" ../link; retire "$OPT/link"; cat docs/page'), /the link.*\nours\n$/);
   t.regex(inInstallation('rm $listed; retire "$package"; cat "$own/docs/page"'), /whole replaced.*\nours\n$/);
   t.regex(inInstallation('mv docs ..; ln -s ../docs; retire "$package"; cat "$own/docs/page"'), /\nours\n$/);
 });

@@ -335,7 +335,7 @@ const appliedFields = {
   /** For a revocation, what could not be checked. */
   unchecked: z.array(z.string()).optional(),
 };
-const accessSchema = z.enum(['admin', 'read-only']);
+const accessSchema = z.enum(['admin', 'deploy', 'read-only']);
 
 export const routerEnrolSchema = z.object({ router: z.string(), publicKey: z.string(), configFile: z.string() });
 
@@ -422,6 +422,8 @@ export const authListSchema = z.object({
       role: roleSchema,
       name: z.string(),
       access: accessSchema.optional(),
+      /** True for the access `deploy`. */
+      deploy: z.boolean().optional(),
       publicKey: z.string(),
       /** The previous key, while both are accepted during a rotation; otherwise null. */
       previousKey: z.string().nullable(),

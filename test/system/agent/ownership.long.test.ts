@@ -3,8 +3,10 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
+import { sha256Of } from '../../../console/agent/file-version.js';
+import { noConfig } from '../../../messaging/clients/router/config/guard-state.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { machine } from './support/machine.js';
+import { machine, never } from './support/machine.js';
 
 const withPython = spawnSync('python3', ['-c', 'import os; os.setxattr']).status === 0 ? test : test.skip;
 const withMounts = process.getuid?.() === 0 && spawnSync('unshare', ['-m', 'true']).status === 0 ? test : test.skip;
@@ -50,4 +52,28 @@ test('a write that fails causes no reload, for new data and for data that has pa
   rmdirSync(obstacle);
   await agent.apply('three');
   t.deepEqual(loads(), ['one', 'two', 'three']);
+});
+
+test('an original whose path has left the rule is kept', async (t) => {
+  const { start, at, file, read, writeByHand } = machine();
+  writeByHand('by hand');
+  await start().apply('one');
+  await start({ path: at('other.conf') }).apply(undefined);
+  t.is(read(path.join('data/originals', sha256Of('by hand').slice(0, 12), file)), 'by hand');
+});
+
+test('the end of a config leaves alone the file to which its path now points', async (t) => {
+  const { start, at, file, read } = machine();
+  const agent = start();
+  await agent.apply('one');
+  writeFileSync(at('shared'), 'mine');
+  execFileSync('ln', ['-sf', at('shared'), file]);
+  await agent.managed.apply(undefined, {
+    signal: never,
+    key: noConfig.key,
+    passed: [],
+    reason: 'change',
+    revision: '',
+  });
+  t.is(read('shared'), 'mine');
 });

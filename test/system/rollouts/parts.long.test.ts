@@ -79,7 +79,7 @@ test.serial('the events show changes of health and of the policy', async (t) => 
   t.regex(await succeed('routers'), /s11.*unhealthy: .*\(for /);
   faulty.ill = '';
   await recorded(/s11 is healthy again/);
-  await succeed(`rollout policy clear --yes ${override}`);
+  await succeed('rollout policy clear --yes');
   await recorded(/cleared the rollout policy/);
 });
 

@@ -28,7 +28,7 @@ test('it writes the model, and prunes no router with a key of either scope', asy
 test('a refusal names the access that is needed', async (t) => {
   await admin('rollout policy set --stages 1,100% --bake 1s');
   for (const line of [
-    'rollout policy clear --yes --i-understand demo',
+    'rollout policy clear --yes',
     'members remove ctrl1 --yes',
     'snapshot create',
     'routers retire kept --keep-key --yes',

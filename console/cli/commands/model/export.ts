@@ -1,12 +1,12 @@
 /** `quorate export`: writes the whole model as text. */
 
 import { replaceFileSync } from '../../../../messaging/files/atomic-file.js';
+import { destinationOf, writeStream } from '../../../../messaging/files/destination.js';
 import { reasonOf } from '../../../../messaging/files/text-file.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { withoutStagedData } from '../../../../messaging/wire/kinds/config.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
-import { destinationOf, writeStream } from '../../../local/destination.js';
 import { readWhole } from '../../../model/read.js';
 import { type ExportSyntax, exportOf, writeExport } from '../../../model-files/formats/export-file.js';
 import { countsInWords, plural } from '../../../presentation/format.js';

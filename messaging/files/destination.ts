@@ -18,9 +18,10 @@ import { basename, dirname, isAbsolute, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { promisify } from 'node:util';
-import { reasonOf } from '../../messaging/files/text-file.js';
-import { tryOr } from '../../messaging/util/try-or.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
+import { tryOr } from '../util/try-or.js';
+import { QuorateError } from '../wire/errors.js';
+import { mountPoints } from './mounts.js';
+import { reasonOf } from './text-file.js';
 
 export type Destination =
   /** `path` has no link at its end. */
@@ -62,6 +63,12 @@ export function destinationOf(given: string): Destination {
     const found = (ofProcess === undefined ? lstatSync : statSync)(path, { throwIfNoEntry: false });
     const problem = found && problemOf(found, process.geteuid?.());
     if (problem) throw refusal(path, problem);
+    if (found?.isFile() && mountPoints().includes(join(folder, basename(path))))
+      throw new QuorateError(
+        'invalid-path',
+        `${path} is a mount point, which cannot be replaced`,
+        'Mount its folder instead.',
+      );
     if (found === undefined || (found.isFile() && ofProcess === undefined))
       return { type: 'file', path: join(folder, basename(path)), exists: found !== undefined };
     if (!found.isSymbolicLink()) return { type: 'device', path, found };
