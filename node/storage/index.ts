@@ -66,13 +66,13 @@ export function openStorage(options: StorageOptions): DirectoryStorage {
     const model = openModel(options.directory, raft);
     dropDamagedTail({ raft, model });
     noteLostWrites(options.directory, raft, model, hadLog);
-    if (raft.isCopy()) {
+    if (raft.file.isCopy()) {
       markCopyAsRecovering({ raft, model });
       // Discard any promise to found a cluster. Since the copy was made, the controller may have founded that cluster
       // on the original directory, and voted in it.
       raft.note({ copiedIn: model.meta()?.position.timeline.id, promisedPlan: undefined });
     }
-    raft.noteOrigin();
+    raft.file.noteOrigin();
     return new DirectoryStorage(options, lock, raft, model);
   } catch (error) {
     raft?.close();

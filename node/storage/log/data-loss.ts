@@ -47,11 +47,11 @@ export function noteLostWrites(
   const facts = {
     identity: raft.identity(),
     lastIndex: raft.lastIndex(),
-    writeCount: raft.writeCount(),
+    writeCount: raft.file.writeCount(),
     notes: raft.notes(),
   };
   const held = { directory, raft: facts, model: { meta } };
-  const newer = raft.isCopy() ? newerSnapshot(held) : undefined;
+  const newer = raft.file.isCopy() ? newerSnapshot(held) : undefined;
   const lostWrites =
     newer === undefined ? lostWritesOf(held, hadLog) : `The snapshot ${newer.path} has writes that the databases lack.`;
   if (lostWrites !== facts.notes.lostWrites) raft.note({ lostWrites, synced: undefined });

@@ -3,10 +3,12 @@
  * log is truncated between and inside all frames, and corrupted in the middle. Synced data must survive, and no
  * transaction may survive in part.
  */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
+import { settingsOf } from '../../../node/storage/database.js';
 import { SqliteRaftStore } from '../../../node/storage/log/raft-store.js';
 import { SqliteModelStore } from '../../../node/storage/model/model-store.js';
 import { seededRandom } from '../../support/random.js';
@@ -175,11 +177,11 @@ test('control case: truncating the synced part of the write-ahead log does lose 
   store.close();
 });
 
-test('both databases use WAL mode, and raft.db syncs each commit', (t) => {
+test('both databases use WAL mode, and SQLite syncs their checkpoints', (t) => {
   const folder = temporaryDirectory('settings');
   const raft = new SqliteRaftStore(join(folder, 'raft.db'));
   const model = new SqliteModelStore(join(folder, 'model.db'));
-  t.deepEqual(raft.settings(), { journalMode: 'WAL', synchronous: 'FULL' });
+  t.deepEqual(settingsOf(raft.file.database), { journalMode: 'WAL', synchronous: 'NORMAL' });
   t.deepEqual(model.settings(), { journalMode: 'WAL', synchronous: 'NORMAL' });
   raft.close();
   model.close();
