@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
-import { pageReading } from '../../../node/server/api/handlers.js';
+import { pageReading } from '../../../node/server/api/verbs/reads.js';
 import { MemoryModelStore } from '../../support/memory-model-store.js';
 
 const timeline = { id: 'a', epoch: 1 };

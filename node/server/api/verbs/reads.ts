@@ -1,0 +1,123 @@
+/** Verbs that read the model and its journal. */
+
+import { jsonBytes } from '../../../../messaging/util/json-size.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { Position } from '../../../../messaging/wire/position.js';
+import type { ApiParsedParams, ApiResult } from '../../../../messaging/wire/schemas/api.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import { readBarrier, requireMeta } from '../../../member/callers/requests.js';
+import type { ModelStore } from '../../../model/index.js';
+import type { Storage } from '../../../storage/index.js';
+import { answerHistory } from '../../changes/past-changes.js';
+import type { Context } from '../../context/index.js';
+import { pageBytesMax, type Reading } from '../../limits/answers.js';
+import type { ApiHandlers } from '../dispatch.js';
+import type { Serving } from './serving.js';
+import type { Writer } from './writer.js';
+
+/** Number of rows searched in one step. A step takes a few milliseconds, even with a filter. */
+const pieceRows = 2_000;
+
+export function readVerbs({ storage }: Context, { replica, position }: Serving, { resultOf }: Writer) {
+  /** Waits until the model reflects everything that was committed before the call, unless a stale read is allowed. */
+  function linearizable(stale: boolean): Promise<void> {
+    const current = replica();
+    return stale ? Promise.resolve() : readBarrier(current);
+  }
+
+  return {
+    'model.get': async ({ kind, id, name, changedBy, stale }) => {
+      await linearizable(stale);
+      return () => {
+        if (changedBy !== undefined) {
+          const change = storage.model.outcomeOf(changedBy);
+          if (change === undefined || change.type === 'refused' || change.entity.kind !== kind)
+            throw new QuorateError(
+              'not-found',
+              `the journal has no ${kind} that was changed by the request ${changedBy}`,
+            );
+          return resultOf(change);
+        }
+        const found = id ?? (name === undefined ? undefined : storage.model.idOfName(kind, name));
+        const entity = found === undefined ? undefined : storage.model.get(kind, found);
+        if (entity === undefined)
+          throw new QuorateError('not-found', `there is no ${kind} ${id ?? name ?? ''}`.trimEnd());
+        return { entity, position: position() };
+      };
+    },
+
+    'model.list': async (params) => {
+      await linearizable(params.stale);
+      return pageReading(storage.model, params, position);
+    },
+
+    'model.changes':
+      ({ after, limit }) =>
+      () =>
+        changesAfter(storage, after, limit),
+
+    'model.history': async (params) => {
+      await readBarrier(replica());
+      return answerHistory(storage.model, params);
+    },
+  } satisfies Partial<ApiHandlers>;
+}
+
+function changesAfter(storage: Storage, after: Position | null, limit: number): ApiResult<'model.changes'> {
+  const meta = requireMeta(storage.model);
+  const { timeline, indexType } = meta.position;
+  const sameHistory =
+    after === null ||
+    (after.timeline.id === timeline.id && after.timeline.epoch === timeline.epoch && after.indexType === indexType);
+  const start = Math.max(meta.journalStart, storage.model.largeChanges().trimmedThrough);
+  const from = after?.index ?? start;
+  if (!sameHistory || from < start) throw new QuorateError('snapshot-required');
+  const rows = storage.model.changesAfter(from, limit + 1, pageBytesMax);
+  const changes = rows.slice(0, limit).map(({ index, ...change }) => ({
+    position: { timeline, indexType, index },
+    previousIndex: change.previousIndex,
+    type: change.type,
+    entity: change.entity,
+    at: change.at,
+    by: change.by,
+  }));
+  const wasCut = rows.length > 0 && (rows.at(-1)?.index ?? 0) < meta.lastChangeIndex;
+  return { changes, position: meta.position, more: rows.length > limit || wasCut };
+}
+
+/**
+ * Reads a page of entities in steps, so that neither a selective filter on many entities nor very large entities block
+ * the event loop for more than a few milliseconds. Changes made between the steps may or may not be in the page. The
+ * page carries the position at which the read began, so a client that follows the changes from there misses none.
+ */
+export function pageReading(
+  model: Pick<ModelStore, 'list' | 'idFurther'>,
+  { kind, filter, after, limit }: Omit<ApiParsedParams<'model.list'>, 'stale'>,
+  position: () => Position,
+): Reading<ApiResult<'model.list'>> {
+  const entities: Entity[] = [];
+  let begun: Position | undefined;
+  let from = after ?? '';
+  let bytesMax = pageBytesMax;
+  return () => {
+    begun ??= position();
+    const through = model.idFurther(kind, from, pieceRows);
+    const wanted = limit + 1 - entities.length;
+    const found = model.list(kind, { filter, after: from, through, limit: wanted, bytesMax });
+    entities.push(...found);
+    const more = found.length === wanted;
+    const last = found.at(-1);
+    // A step that returns fewer entities than requested has either no more matches or reached the size limit. Find out
+    // which.
+    const isCut =
+      !more &&
+      last !== undefined &&
+      model.list(kind, { filter, after: last.id, through, limit: 1, bytesMax: 1 }).length > 0;
+    if (!more && !isCut && through !== undefined) {
+      from = through;
+      if (found.length > 0) bytesMax -= jsonBytes(found);
+      return bytesMax > 0 ? undefined : { entities, position: begun, more: true };
+    }
+    return { entities: entities.slice(0, limit), position: begun, more: more || isCut };
+  };
+}

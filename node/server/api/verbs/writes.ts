@@ -1,0 +1,78 @@
+/** Verbs that change entities, or undo such a change. */
+
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
+import { type RequestContext, readBarrier, refusalOf } from '../../../member/callers/requests.js';
+import {
+  type EntityCommand,
+  prepareCreate,
+  prepareDelete,
+  prepareImport,
+  prepareUpdate,
+} from '../../../model/index.js';
+import { failedBefore } from '../../changes/failed-changes.js';
+import type { Idempotency } from '../../changes/idempotency.js';
+import { listedWrites, planUndo, runUndo } from '../../changes/undo.js';
+import type { Context } from '../../context/index.js';
+import type { History } from '../../history/index.js';
+import { pastRejections } from '../../history/past-rejections.js';
+import type { ApiHandlers } from '../dispatch.js';
+import type { Serving } from './serving.js';
+import type { Writer } from './writer.js';
+
+export function writeVerbs({ position }: Serving, writer: Writer) {
+  const { gates, currentGuard, stamp, propose, write, resultOf } = writer;
+
+  async function writeAs({ isDeployKey }: RequestContext, command: EntityCommand): Promise<ApiResult<'model.create'>> {
+    return write(isDeployKey ? (await currentGuard()).command(command) : command);
+  }
+
+  return {
+    'model.create': (draft, context) => writeAs(context, prepareCreate(draft, stamp(context))),
+    'model.import': async ({ entity }, context) => {
+      if (!gates.isRaised('model-import')) throw new QuorateError('gate-closed');
+      const command = prepareImport(entity, stamp(context));
+      if (context.isDeployKey) (await currentGuard()).command(command);
+      const outcome = await propose(command);
+      if (outcome.type === 'unchanged') return { entity: outcome.entity, position: position(), existed: true };
+      if (outcome.type !== 'changed') throw refusalOf(outcome);
+      return { ...resultOf(outcome.change, command), existed: false };
+    },
+    'model.update': (params, context) => writeAs(context, prepareUpdate(params, stamp(context))),
+    'model.delete': (params, context) => writeAs(context, prepareDelete(params, stamp(context))),
+  } satisfies Partial<ApiHandlers>;
+}
+
+export function undoVerbs(
+  { storage }: Context,
+  { replica, routerService }: Serving,
+  { policy, schemas, deployGuard, stamp, write }: Writer,
+  repeats: Idempotency,
+  history: History,
+) {
+  return {
+    'model.plan-undo': async (params, context) => {
+      await readBarrier(replica());
+      const { plan, steps, commands } = await planUndo(storage.model, params, stamp(context), schemas);
+      const reports = routerService().reports.progress();
+      const past = await pastRejections(history);
+      return {
+        ...plan,
+        failedBefore: await failedBefore(storage.model, steps, reports, past),
+        ...(params.writes && listedWrites(commands, params.writesFrom)),
+        ...(policy.refusalOfAll(commands) && { exceedsPolicy: true }),
+      };
+    },
+    'model.undo': (params, context) =>
+      // `overwrite` is not compared, because the command line derives it from the model's position, which differs on a
+      // retry.
+      repeats.once('model.undo', context.requestId, [params.change, params.only], async () => {
+        await readBarrier(replica());
+        const undo = await planUndo(storage.model, params, stamp(context), schemas);
+        const commands = context.isDeployKey ? undo.commands.map((each) => deployGuard.command(each)) : undo.commands;
+        const refusal = undo.plan.mayRun ? policy.refusalOfAll(undo.commands) : null;
+        if (refusal !== null) throw refusal;
+        return runUndo({ ...undo, commands }, (command) => write(command, true));
+      }),
+  } satisfies Partial<ApiHandlers>;
+}
