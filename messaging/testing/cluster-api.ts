@@ -1,6 +1,6 @@
 /** The interface of a test cluster, for use in the tests of a router. */
 import type { ApiClient } from '../clients/api/client.js';
-import type { RouterOptions } from '../clients/router/client-api.js';
+import type { RouterOptions } from '../clients/router/options.js';
 import type { EntityDraft } from '../wire/schemas/model.js';
 import type { Rollout } from '../wire/schemas/rollout.js';
 

@@ -31,6 +31,7 @@ import { answerAsNatsService } from './api/nats-service.js';
 import type { ControllerConfig } from './config.js';
 import type { Connections, ControllerOptions } from './context/index.js';
 import { type ConnectionName, connectionNames } from './context/nats-outage.js';
+import { viewOtherServers } from './context/other-servers.js';
 import { Controller } from './controller/index.js';
 import { Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
@@ -40,7 +41,6 @@ import { returnHome, serversOfPod } from './start/preferred-nats-server.js';
 import { openWhenAccepted } from './start/refused-key.js';
 import { decideStartMode, type StartMode } from './start/start-mode.js';
 import { HostWatch } from './watch/host.js';
-import { viewOtherServers } from './watch/other-servers.js';
 
 export { timingOf } from '../member/timing.js';
 

@@ -1,7 +1,8 @@
 /** The reference router: follows the model and logs what happens, without routing any traffic. */
 import { once } from 'node:events';
 import { connectRouter } from './client.js';
-import type { RouterClient, RouterLog, RouterOptions } from './client-api.js';
+import type { RouterClient } from './client-api.js';
+import type { RouterLog, RouterOptions } from './options.js';
 
 export interface RouterAgentConfig extends Omit<RouterOptions, 'log'> {
   readonly log: RouterLog;

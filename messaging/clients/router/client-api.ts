@@ -1,79 +1,15 @@
 /** The router client as an application sees it. */
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import type { ConnectionOptions } from '../../nats/connection.js';
 import type { JsonMap } from '../../wire/kinds/document.js';
-import type { IndexType } from '../../wire/position.js';
-import type { VersionRange } from '../../wire/protocol.js';
 import type { EndpointList } from '../../wire/schemas/router.js';
-import type { RouterAlarm } from './alerts.js';
 import type { ApplyHandler } from './apply/applier.js';
-import type { RouterClock } from './clock.js';
 import type { ConfigHandler } from './config/config-handler.js';
 import type { ModelView, RouterChange } from './model-view.js';
-import type { RouterCounter, RouterPhase } from './sync/router-state.js';
-
-export type RouterLog = (
-  level: 'info' | 'warn' | 'error',
-  message: string,
-  fields?: Readonly<Record<string, unknown>>,
-) => void;
-
-export interface RouterOptions {
-  /** Name of the cluster whose controllers the router belongs to. */
-  readonly cluster: string;
-  /** Id of the router: 1 to 64 of the characters A-Z a-z 0-9 _ -. No two routers of one cluster may share an id. */
-  readonly id: string;
-  /** Addresses of NATS servers for the first connection, and as a fallback: `nats://host:port`. At least one. */
-  readonly servers: readonly string[];
-  /** User, token, NKey, creds file and TLS settings, as for every connection. */
-  readonly credentials?: Omit<ConnectionOptions, 'servers' | 'name' | 'waitForServer'>;
-  /** Directory for the model and the last good list of controllers; created if missing. Each router needs its own. */
-  readonly dataDirectory: string;
-  /** If false, the router keeps the model only in memory, and fetches all of it at each start. Default: true. */
-  readonly saveModel?: boolean;
-  /** At the start, a saved model that is older than this is ignored, with an alarm. Default: no limit. */
-  readonly modelAgeMaxMs?: number;
-  /**
-   * For a metered link: the interval at which the router reports that it is alive while nothing changes, up to 5 minutes.
-   * It counts as offline after three such intervals. Default: the controllers' interval of 5 s.
-   */
-  readonly keepaliveMs?: number;
-  /** Version of the router's software, shown to operators. At most 64 characters. */
-  readonly version?: string;
-  /** Range of protocol versions to offer. Default: all that this client understands. */
-  readonly protocol?: VersionRange;
-  /**
-   * How much of the model the router holds. `whole` (the default) is everything. `own` is the part that the controllers
-   * select for this router: its own entity, the policies that select it, the services and identities that those
-   * policies select, and the configs that the router and those services refer to.
-   */
-  readonly scope?: 'whole' | 'own';
-  /** Types of index that this router understands. Default: both. */
-  readonly indexTypes?: readonly IndexType[];
-  readonly log?: RouterLog;
-  readonly clock?: RouterClock;
-}
-
-/** Events for `on`. */
-export type RouterEvents = {
-  /** The model changed; `client.model` already shows the change. */
-  change: RouterChange;
-  /** A new list of controllers was accepted. */
-  endpoints: EndpointList;
-  /** A problem that an operator should know of; the controllers receive it too. */
-  alarm: RouterAlarm;
-  phase: RouterPhase;
-};
-
-export type RouterCounters = Readonly<Record<RouterCounter | 'handlerErrors', number>>;
-
-/** A model that may be outdated, because it was read from disk or the controllers have stopped answering. */
-export interface StaleModel {
-  /** When a controller last confirmed this model, in milliseconds since 1970. */
-  readonly liveAt: number;
-  readonly ageMs: number;
-}
+import type { StaleModel } from './program/local-model.js';
+import type { RouterEvents } from './program/program-events.js';
+import type { RouterCounters } from './sync/counters.js';
+import type { RouterPhase } from './sync/router-state.js';
 
 /** Why the controllers do not accept a router. */
 export interface RouterRefusal {

@@ -16,8 +16,8 @@ import type { LogLevels } from '../log/levels.js';
 import { Alarms } from '../publish/alarms.js';
 import { EventPublisher } from '../publish/events.js';
 import { serviceLimits } from '../routers/index.js';
-import type { ServerView } from '../watch/other-servers.js';
 import { NatsOutage } from './nats-outage.js';
+import type { ServerView } from './other-servers.js';
 import { Signals } from './signals.js';
 import { ControllerState } from './state.js';
 

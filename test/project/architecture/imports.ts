@@ -30,6 +30,13 @@ const messagingRooms = [
   'index',
 ].map((room) => `messaging/${room}`);
 
+/** The parts of the router client, from the lowest layer up. Each may import those before it. */
+const routerRooms = [
+  ...['clock', 'limits', 'log-codes', 'alerts', 'options', 'sync', 'model-view', 'connection', 'disk'],
+  ...['apply', 'config', 'program', 'session', 'client-api', 'client', 'agent', 'index'],
+].map((room) => `messaging/clients/router/${room}`);
+const belowRouter = [...messagingRooms.slice(0, messagingRooms.indexOf('messaging/clients')), 'messaging/clients/api'];
+
 /** The folders of `node/server`, from the lowest layer up. Each may import those before it. */
 const serverRooms = [
   ...['log', 'limits', 'config', 'routers', 'publish', 'context', 'watch', 'replica', 'history', 'backups'],
@@ -66,12 +73,14 @@ const loadsController = {
     'console/cli/commands/controller/recover.ts',
     'console/cli/commands/operations/restore.ts',
     'console/model-files/formats/snapshot-file.ts',
+    'console/model/read.ts',
     'console/operations/save-snapshot.ts',
   ],
   folders: ['node', 'console/data-directory'],
 };
 
 export const directions: readonly Direction[] = [
+  ...routerRooms.map((folder, at) => ({ folder, ours: [...belowRouter, ...routerRooms.slice(0, at)], packages: true })),
   ...messagingRooms.map((folder, at) => ({ folder, ours: messagingRooms.slice(0, at), packages: true })),
   { folder: 'node/raft', ours: [], packages: false },
   { folder: 'node/storage', ours: ['messaging', 'node/raft', 'node/model'], packages: true },

@@ -2,8 +2,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import { Applier, type ApplyHandler } from '../../../messaging/clients/router/apply/applier.js';
-import { ReportPacer } from '../../../messaging/clients/router/apply/report-pacer.js';
 import { routerLimits } from '../../../messaging/clients/router/limits.js';
+import { ReportPacer } from '../../../messaging/clients/router/program/report-pacer.js';
 import type { Position, RouterChange } from '../../../messaging/index.js';
 import { applyStateOf, rolloutText } from '../../../messaging/rules/rollout/reports.js';
 import { appliedSchema } from '../../../messaging/wire/schemas/rollout.js';

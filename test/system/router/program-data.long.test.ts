@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { copyOf, handleCopy } from '../../../messaging/clients/router/apply/program-copies.js';
+import { copyOf, handleCopy } from '../../../messaging/clients/router/program/program-copies.js';
 import { configOf, type Entity, type RouterChange } from '../../../messaging/index.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';

@@ -7,9 +7,9 @@ import { urlOf } from '../../../nats/address.js';
 import { learnRenewals, withRenewals } from '../../../nats/credentials/authority-renewal.js';
 import { dayMs } from '../../../util/time-units.js';
 import { toQuorateError } from '../../../wire/errors.js';
-import type { RouterLog, RouterOptions } from '../client-api.js';
 import type { RouterClock } from '../clock.js';
 import type { RouterLogCodeName } from '../log-codes.js';
+import type { RouterLog, RouterOptions } from '../options.js';
 
 /** An authority is renewed once it would shorten the certificates of the servers, which last this long. */
 const aheadMs = 730 * dayMs;

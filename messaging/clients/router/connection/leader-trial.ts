@@ -1,8 +1,8 @@
 /** Finds out whether the leader of the router's own cluster answers over a connection. */
 import { parseOrUndefined } from '../../../util/try-or.js';
 import { controllersMax, leadershipAnswerSchema } from '../../../wire/schemas/router.js';
+import type { Origin } from '../sync/endpoints.js';
 import { senderOf, strangerRule } from '../sync/endpoints.js';
-import type { Origin } from '../sync/origin.js';
 
 /**
  * - `none`: controllers of the router's cluster answer, but no leader does.

@@ -4,7 +4,7 @@ import type { Position } from '../../../wire/position.js';
 import type { RouterDirect } from '../../../wire/schemas/router.js';
 import type { RouterClock } from '../clock.js';
 import type { WireChange } from '../sync/change.js';
-import type { Origin } from '../sync/origin.js';
+import type { Origin } from '../sync/endpoints.js';
 
 /** Opens connections. Without `lookup`, a name counts as one address. */
 export type Opener = typeof openPinned & { readonly lookup?: Lookup };

@@ -6,8 +6,8 @@ import { parseOrUndefined } from '../../../util/try-or.js';
 import type { WireError } from '../../../wire/errors.js';
 import { protocolVersion } from '../../../wire/protocol.js';
 import { type SyncRequest, syncReplySchema } from '../../../wire/schemas/router.js';
+import type { Origin } from '../sync/endpoints.js';
 import { senderOf, strangerRule } from '../sync/endpoints.js';
-import type { Origin } from '../sync/origin.js';
 import type { Route } from './servers.js';
 
 /**

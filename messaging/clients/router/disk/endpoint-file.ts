@@ -2,22 +2,18 @@
  * Keeps the last good list of controllers on disk. A crash while writing leaves either the old file or the new one. A file that
  * cannot be used counts as missing, whatever its contents, so it never harms the router.
  */
+
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import * as z from 'zod';
 import { isNotFound, replaceFile } from '../../../files/atomic-file.js';
 import { parseOrUndefined } from '../../../util/try-or.js';
 import type { EndpointList } from '../../../wire/schemas/router.js';
-import { decideEndpoints, type Skipped } from '../sync/endpoints.js';
+import { decideEndpoints, type EndpointFinding } from '../sync/endpoints.js';
 
 export const endpointFileName = 'endpoints.json';
 
 const fileSchema = z.object({ format: z.literal(1), sha256: z.string(), list: z.unknown() });
-
-export type EndpointFinding =
-  | { readonly found: 'list'; readonly list: EndpointList; readonly skipped?: readonly Skipped[] }
-  /** The file holds no usable list; `sentence` describes the problem. */
-  | { readonly found: 'missing' | 'empty' | 'damaged' | 'unreadable'; readonly sentence: string };
 
 /** Reads the saved list. Never throws: if the file cannot be used, the result gives the reason. */
 export async function readEndpointFile(path: string, cluster: string): Promise<EndpointFinding> {

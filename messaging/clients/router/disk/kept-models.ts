@@ -5,6 +5,7 @@
  * A router reports its `lost` and `differs` files in every heartbeat, until a leader says that an operator has dealt
  * with them. The alarm therefore returns even if the controllers lose their own record of it.
  */
+
 import { readdirSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,10 +13,8 @@ import { ignoringErrors, tryOr } from '../../../util/try-or.js';
 import { type KeptModel, keptReportedMax } from '../../../wire/history-mark.js';
 import { entitiesSha256 } from '../../../wire/model/entity-hash.js';
 import { routerLimits as limits } from '../limits.js';
+import type { Doubt } from '../sync/reload.js';
 import { type ModelCopy, type Owner, writeModelFile, writeModelFileSync } from './model-file.js';
-
-/** Why a model is not known to be a past state of the cluster. */
-export type Doubt = KeptModel['reason'] | 'unverified';
 
 const reportedName = /^model\.(lost|differs)-([0-9a-z-]{1,64})-(\d{1,15})-[0-9a-f]{8}\.json$/;
 const previousName = /^model\.previous-(\d{1,15})\.json$/;

@@ -15,7 +15,8 @@ import type { NewAlarm } from '../alerts.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import type { ModelView, RouterChange } from '../model-view.js';
-import { type Doubt, KeptModels } from './kept-models.js';
+import type { Doubt } from '../sync/reload.js';
+import { KeptModels } from './kept-models.js';
 import { type ModelCopy, type ModelFinding, type Owner, writeConfirmation, writeModelFile } from './model-file.js';
 import { modelPathIn } from './model-path.js';
 

@@ -1,12 +1,12 @@
 /** Reads what an earlier process of the router has saved. */
 
 import { join } from 'node:path';
-import type { RouterOptions } from '../client-api.js';
 import { realClock } from '../clock.js';
-import { readOrigin } from '../sync/origin.js';
+import type { RouterOptions } from '../options.js';
 import { endpointFileName, readEndpointFile } from './endpoint-file.js';
 import { readLastServer } from './last-server.js';
 import { readModelFile } from './model-file.js';
+import { readOrigin } from './origin.js';
 
 export function diskOptionsOf({
   cluster,
@@ -17,6 +17,8 @@ export function diskOptionsOf({
 }: RouterOptions) {
   return { cluster, router: id, scope, directory: dataDirectory, ageMaxMs: modelAgeMaxMs };
 }
+
+export type SavedState = Awaited<ReturnType<typeof readSavedState>>;
 
 export async function readSavedState(options: RouterOptions) {
   const path = join(options.dataDirectory, endpointFileName);

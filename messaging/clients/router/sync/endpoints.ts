@@ -8,7 +8,7 @@ import { sortOutAddresses } from '../../../nats/address.js';
 import { skippedInWords } from '../../../nats/advertised.js';
 import { compiled } from '../../../util/compiled-schema.js';
 import { firstProblem, plainWords } from '../../../util/schema-problem.js';
-import { comparable, formatPosition, relateTimelines } from '../../../wire/position.js';
+import { comparable, formatPosition, type Position, relateTimelines } from '../../../wire/position.js';
 import { supportedVersions } from '../../../wire/protocol.js';
 import {
   addressesMax,
@@ -18,7 +18,17 @@ import {
   endpointListSchema,
   endpointSchema,
 } from '../../../wire/schemas/router.js';
-import type { Origin } from './origin.js';
+
+export type EndpointFinding =
+  | { readonly found: 'list'; readonly list: EndpointList; readonly skipped?: readonly Skipped[] }
+  /** The file holds no usable list; `sentence` describes the problem. */
+  | { readonly found: 'missing' | 'empty' | 'damaged' | 'unreadable'; readonly sentence: string };
+
+export interface Origin {
+  readonly clusterId: string;
+  /** The beginning of the newest timeline that the router has followed. */
+  readonly position: Position;
+}
 
 /** The rule by which a list was refused, or a part of it was skipped. */
 export type EndpointRule =

@@ -1,11 +1,13 @@
 /** Decides when a router gives up a model that the controllers dispute. It first keeps that model in a file. */
-import { isSameMark, markRefusalSchema } from '../../../wire/history-mark.js';
+import { isSameMark, type KeptModel, markRefusalSchema } from '../../../wire/history-mark.js';
 import { isSamePosition, type Position, relateTimelines } from '../../../wire/position.js';
 import type { RouterDirect } from '../../../wire/schemas/router.js';
-import type { Doubt } from '../disk/kept-models.js';
 import * as following from './follow.js';
 import { helloSoon } from './greeting.js';
 import { follow, type RouterState, type Turn } from './turn.js';
+
+/** Why a model is not known to be a past state of the cluster. */
+export type Doubt = KeptModel['reason'] | 'unverified';
 
 export interface Dispute {
   readonly doubt: Doubt;

@@ -9,11 +9,10 @@ import { comparable, type Position, type Timeline } from '../../../wire/position
 import { protocolVersion } from '../../../wire/protocol.js';
 import { type Heartbeat, predecessorsMax } from '../../../wire/schemas/router.js';
 import { answered, type NewAlarm, noAlerts } from '../alerts.js';
-import type { EndpointFinding } from '../disk/endpoint-file.js';
 import { routerLimits as limits } from '../limits.js';
+import type { EndpointFinding, Origin } from './endpoints.js';
 import * as following from './follow.js';
 import { helloSoon, onHelloAnswered, reportSkipped, sayHello, takeEndpoints } from './greeting.js';
-import type { Origin } from './origin.js';
 import type { Part } from './part.js';
 import { outdateEndpoints, startOver } from './reload.js';
 import {

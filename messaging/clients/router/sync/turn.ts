@@ -14,10 +14,9 @@ import type {
   RouterDirect,
 } from '../../../wire/schemas/router.js';
 import { type Alerts, type NewAlarm, nextToSend, type RouterAlarm, raiseAlarm } from '../alerts.js';
-import type { EndpointFinding } from '../disk/endpoint-file.js';
 import type { WireChange } from './change.js';
+import type { EndpointFinding, Origin } from './endpoints.js';
 import type * as following from './follow.js';
-import type { Origin } from './origin.js';
 
 export interface RouterSettings {
   readonly cluster: string;
@@ -200,3 +199,5 @@ export function sendAlert(turn: Turn): void {
   turn.state = { ...turn.state, alerts: { ...alerts, outstanding: true } };
   turn.out.push({ effect: 'alert', alert });
 }
+
+export const originOf = ({ endpoints, origin }: RouterState): Origin | undefined => endpoints ?? origin;

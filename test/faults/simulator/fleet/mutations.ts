@@ -46,7 +46,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'a router does not notice silence',
-    file: 'messaging/clients/router/client.js',
+    file: 'messaging/clients/router/session/session.js',
     find: 'this.#contact.heard();',
     replace: '',
     why: 'Behind a leaf node without its link, a router stays live.',
@@ -74,7 +74,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'programs share the entities of their clients',
-    file: 'messaging/clients/router/apply/program-copies.js',
+    file: 'messaging/clients/router/program/program-copies.js',
     find: 'function clone(value) {',
     replace: 'function clone(value) { return value;',
     why: "A router's program changes the client's model.",
@@ -130,7 +130,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'a snapshot answers any reuse of its request id',
-    file: 'node/server/api/handlers.js',
+    file: 'node/server/api/verbs/snapshots.js',
     find: "'snapshot.create', requestId, name,",
     replace: "'snapshot.create', requestId, null,",
     why: 'A second snapshot under the same request id is acknowledged, and never written.',

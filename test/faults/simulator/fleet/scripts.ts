@@ -133,8 +133,8 @@ export const scripts: readonly Script[] = [
     check: 'last copy discarded',
     bug: {
       name: 'a lost model is not kept',
-      file: 'messaging/clients/router/client.js',
-      find: 'this.#saver?.keep(dispute.doubt) !== true',
+      file: 'messaging/clients/router/session/session.js',
+      find: 'this.#local.saver?.keep(dispute.doubt) !== true',
       replace: 'false',
       why: 'A reload discards the last copy of acknowledged writes.',
     },
@@ -193,7 +193,7 @@ export const scripts: readonly Script[] = [
     check: 'router overlooked',
     bug: {
       name: 'a request for a heartbeat has no effect',
-      file: 'messaging/clients/router/client.js',
+      file: 'messaging/clients/router/session/session.js',
       find: "case 'heartbeat-again':",
       replace: "case 'heartbeat-again': return;",
       why: 'A disabled router serves until its next keepalive.',

@@ -4,7 +4,7 @@ import { isOwnScopeKey } from '../../../nats/credentials/creds.js';
 import { QuorateError } from '../../../wire/errors.js';
 import type { HelloReply } from '../../../wire/schemas/router.js';
 import type { NewAlarm } from '../alerts.js';
-import type { RouterOptions } from '../client-api.js';
+import type { RouterOptions } from '../options.js';
 
 /** Such a key implies the scope `own`. @throws QuorateError `invalid-config` if the program asks for the whole model */
 export function withScopeOfKey(options: RouterOptions): RouterOptions {

@@ -2,14 +2,14 @@
 import { QuorateError } from '../../../wire/errors.js';
 import type { Position } from '../../../wire/position.js';
 import type { Applied } from '../../../wire/schemas/rollout.js';
+import { Applier, type ApplyHandler } from '../apply/applier.js';
+import { CrashMarker } from '../apply/crash-marker.js';
+import { mergeReports, type Subject } from '../apply/verdicts.js';
 import { ConfigRunner, type ConfigRunnerOptions } from '../config/config-runner.js';
-import { CrashMarker } from '../disk/crash-marker.js';
 import { routerLimits as limits } from '../limits.js';
 import type { RouterLogCodeName } from '../log-codes.js';
 import type { RouterChange } from '../model-view.js';
-import { Applier, type ApplyHandler } from './applier.js';
 import { ReportPacer } from './report-pacer.js';
-import { mergeReports, type Subject } from './verdicts.js';
 
 export interface ReporterOptions extends Omit<ConfigRunnerOptions, 'onProgress' | 'onRejected'> {
   readonly sendHeartbeat: () => void;

@@ -5,9 +5,9 @@
  */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ApplyHandler } from '../apply/applier.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
+import type { ApplyHandler } from './applier.js';
 
 const markerFileName = 'quorate-starting';
 

@@ -9,11 +9,11 @@ import { skippedInWords } from '../../../nats/advertised.js';
 import { withoutUserInfo } from '../../../nats/credentials/security.js';
 import type { EndpointList } from '../../../wire/schemas/router.js';
 import type { NewAlarm } from '../alerts.js';
-import type { RouterOptions } from '../client-api.js';
+import { serverListsOf } from '../connection/servers.js';
 import { endpointFileName, writeEndpointFile } from '../disk/endpoint-file.js';
 import { writeLastServer } from '../disk/last-server.js';
 import { NewestWriter } from '../disk/newest-writer.js';
-import { serverListsOf } from './servers.js';
+import type { RouterOptions } from '../options.js';
 
 export class KnownServers {
   readonly #options: RouterOptions;

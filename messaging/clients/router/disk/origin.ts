@@ -7,14 +7,9 @@ import { open, readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import * as z from 'zod';
 import { parseOrUndefined } from '../../../util/try-or.js';
-import { type Position, positionSchema } from '../../../wire/position.js';
-import { modelPathIn } from '../disk/model-path.js';
-
-export interface Origin {
-  readonly clusterId: string;
-  /** The beginning of the newest timeline that the router has followed. */
-  readonly position: Position;
-}
+import { positionSchema } from '../../../wire/position.js';
+import type { Origin } from '../sync/endpoints.js';
+import { modelPathIn } from './model-path.js';
 
 const modelFiles = /^(?:quorate-)?model(?:[.-].+)?\.json$/;
 const headBytesMax = 65_536;

@@ -1,12 +1,24 @@
 import { Emitter } from '../../../util/emitter.js';
 import { QuorateError } from '../../../wire/errors.js';
-import type { RouterEvents } from '../client-api.js';
+import type { EndpointList } from '../../../wire/schemas/router.js';
+import type { RouterAlarm } from '../alerts.js';
+import { ChangeQueue } from '../apply/change-queue.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import type { RouterChange } from '../model-view.js';
 import type { RouterPhase } from '../sync/router-state.js';
-import { ChangeQueue } from './change-queue.js';
 import { copyingIterator, handleCopy } from './program-copies.js';
+
+/** Events for `on`. */
+export type RouterEvents = {
+  /** The model changed; `client.model` already shows the change. */
+  change: RouterChange;
+  /** A new list of controllers was accepted. */
+  endpoints: EndpointList;
+  /** A problem that an operator should know of; the controllers receive it too. */
+  alarm: RouterAlarm;
+  phase: RouterPhase;
+};
 
 interface EventParts {
   readonly id: string;

@@ -1,4 +1,6 @@
-import type { RouterCounter } from './sync/router-state.js';
+import type { RouterCounter } from './router-state.js';
+
+export type RouterCounters = Readonly<Record<RouterCounter | 'handlerErrors', number>>;
 
 export function emptyCounters(): Record<RouterCounter | 'handlerErrors', number> {
   return {
