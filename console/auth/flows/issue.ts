@@ -61,9 +61,9 @@ function warnOfDefaultAccess(out: CommandContext['out'], folder: Access, name: s
   if (last === undefined || accessIn(last) === 'read-only') return;
   const before = accessIn(last);
   const { dirAndNats } = flagsOf(folder);
-  const again = shellOperands(name, ` --access ${before ?? 'LEVEL'}${dirAndNats}`);
+  const again = ` --access ${before ?? 'LEVEL'}${dirAndNats}`;
   out.warn(
-    `the new key of ${name} has read-only access, ${before === undefined ? 'whatever the revoked key had' : `but the revoked key had ${before} access`}. To change that: \`quorate auth revoke operator ${shellOperands(name, dirAndNats)}\`, then \`quorate auth add operator ${again}\`.`,
+    `the new key of ${name} has read-only access, ${before === undefined ? 'whatever the revoked key had' : `but the revoked key had ${before} access`}. To change that: \`quorate auth revoke operator ${shellOperands(name, dirAndNats)}\`, then \`quorate auth add operator ${shellOperands(name, again)}\`.`,
   );
 }
 

@@ -4,7 +4,7 @@
  */
 import { createInbox, type NatsConnection, TimeoutError } from 'nats';
 import type { Subjects } from '../../wire/subjects.js';
-import { multiplexerOf } from '../requests/multiplexer.js';
+import { multiplexerOf, waitOrDefault } from '../requests/multiplexer.js';
 import { holderOfCreds } from './creds.js';
 
 const allowsDefault = new WeakMap<NatsConnection, Promise<boolean>>();
@@ -32,7 +32,7 @@ async function allowsDefaultInbox(connection: NatsConnection, timeoutMs: number)
   allowsDefault.set(connection, answer);
   answer.catch(() => allowsDefault.delete(connection));
   const late = Promise.withResolvers<never>();
-  const timer = setTimeout(() => late.reject(new TimeoutError()), timeoutMs);
+  const timer = setTimeout(() => late.reject(new TimeoutError()), waitOrDefault(timeoutMs));
   return Promise.race([answer, late.promise]).finally(() => clearTimeout(timer));
 }
 

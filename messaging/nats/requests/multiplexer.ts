@@ -22,6 +22,9 @@ interface Pending {
 const noRespondersStatus = 503;
 const byConnection = new WeakMap<object, Multiplexer>();
 
+/** As in the NATS library, a wait that is zero or missing lasts a second. */
+export const waitOrDefault = (waitMs: number | undefined): number => waitMs || 1_000;
+
 export function addMultiplexer(connection: NatsConnection, options: ConnectionOptions): void {
   byConnection.set(connection, new Multiplexer(connection, options));
 }
@@ -60,7 +63,7 @@ export class Multiplexer {
       this.#requests += 1;
       const reply = `${this.#bases.get(inbox) ?? this.#subscribe(inbox)}.${this.#requests}`;
       this.connection.publish(subject, body, { reply });
-      const timer = setTimeout(() => this.#take(reply)?.resolve(undefined), waitMs);
+      const timer = setTimeout(() => this.#take(reply)?.resolve(undefined), waitOrDefault(waitMs));
       this.#pending.set(reply, { subject, timer, isLast, resolve, reject });
     });
   }

@@ -76,11 +76,20 @@ export function missingServerReasons(facts: ClusterFacts, isIsolated: boolean): 
 /** A server tells only new connections that its limit was lowered, so the controllers may have raised no alarm yet. */
 export function payloadReasons(facts: ClusterFacts): readonly Reason[] {
   const code = 'nats-max-payload';
-  const limits = [facts.connection, ...serverReportsOf(facts)].map((each) => each.maxPayloadBytes ?? Infinity);
-  const bytes = Math.min(...limits);
+  const ofControllers = Math.min(...serverReportsOf(facts).map((each) => each.maxPayloadBytes ?? Infinity));
+  const own = facts.connection.maxPayloadBytes ?? Infinity;
   const isSaid = statusesOf(facts).some(({ alarms }) => alarms.some((alarm) => alarm.code === code));
-  if (bytes >= maxPayloadNeededBytes || isSaid) return [];
-  return [{ code, level: 'bad', sentence: `${payloadProblem(bytes)}.`, remedy: limitRemedies.payload, node: null }];
+  if (Math.min(ofControllers, own) >= maxPayloadNeededBytes || isSaid) return [];
+  const reason = { code, level: 'bad', node: null } as const;
+  if (ofControllers < maxPayloadNeededBytes)
+    return [{ ...reason, sentence: `${payloadProblem(ofControllers)}.`, remedy: limitRemedies.payload }];
+  return [
+    {
+      ...reason,
+      sentence: `This command's own connection carries messages of up to ${own} bytes, so its larger requests fail. No controller reports such a limit.`,
+      remedy: `Give a controller's NATS server in --nats, or set max_payload of the present one to at least ${maxPayloadNeededBytes}.`,
+    },
+  ];
 }
 
 /** Describes a server that is not up. */

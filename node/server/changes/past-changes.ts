@@ -151,12 +151,19 @@ export class Counts {
   }
 }
 
-/** Size limit of a list in an answer. It leaves room within the smallest accepted `max_payload`. */
-const listedBytesMax = 448 * 1024;
+/** Size limit of a list in an answer: half of NATS's default `max_payload`. */
+const listedBytesMax = 512 * 1024;
+/** Under a smaller `max_payload`, a page leaves this much for the rest of its answer. */
+const envelopeBytes = 64 * 1024;
 
 /** Keeps a list of entities or changes within the size of an answer. */
 export class AnswerRoom {
   #bytes = 0;
+  readonly #bytesMax: number;
+
+  constructor(payloadBytesMax = Infinity) {
+    this.#bytesMax = Math.min(listedBytesMax, payloadBytesMax - envelopeBytes);
+  }
 
   /**
    * Counts the item and returns whether it fits. The first item always fits. After an item has not fitted, no later one
@@ -165,7 +172,7 @@ export class AnswerRoom {
   takes(item: unknown): boolean {
     const isFirst = this.#bytes === 0;
     this.#bytes += Buffer.byteLength(JSON.stringify(item));
-    return isFirst || this.#bytes <= listedBytesMax;
+    return isFirst || this.#bytes <= this.#bytesMax;
   }
 }
 
@@ -180,7 +187,11 @@ const cursorOf = (row: number): number => (row >= 1 ? row : cursorOfRowZero + ro
 const rowOfCursor = (cursor: number): number =>
   cursor > cursorOfRowZero / 2 && cursor <= cursorOfRowZero ? cursor - cursorOfRowZero : cursor;
 
-export async function answerHistory(journal: Journal, params: ApiParsedParams<'model.history'>): Promise<Answer> {
+export async function answerHistory(
+  journal: Journal,
+  params: ApiParsedParams<'model.history'>,
+  payloadBytesMax?: number,
+): Promise<Answer> {
   const { kind, ref, through, limit, requestIdPrefix } = params;
   const meta = requireMeta(journal);
   const last = through === undefined ? null : rowAt(meta, through);
@@ -188,10 +199,11 @@ export async function answerHistory(journal: Journal, params: ApiParsedParams<'m
   const before = last === null ? given : last.row + 1;
   // A client that does not know of trimmed changes would take their entities for complete.
   const after = params.trimmed === true ? Number.MIN_SAFE_INTEGER : journal.largeChanges().trimmedThrough;
+  const room = new AnswerRoom(payloadBytesMax);
   const found =
     kind === undefined || ref === undefined
-      ? await commandsBefore(journal, { before, after, requestText: requestIdPrefix }, limit)
-      : await entityBefore(journal, { kind, id: await idOf(journal, kind, ref), before, after, limit });
+      ? await commandsBefore(journal, { before, after, requestText: requestIdPrefix }, limit, room)
+      : await entityBefore(journal, { kind, id: await idOf(journal, kind, ref), before, after, limit }, room);
   const next = found.next === null ? null : cursorOf(found.next);
   if (params.trimmed !== true && found.changes.some(({ trimmed }) => trimmed))
     throw new QuorateError('overloaded', 'the history was trimmed while it was being read');
@@ -210,6 +222,7 @@ type Page = Pick<Answer, 'changes' | 'next'>;
 async function entityBefore(
   journal: Journal,
   { kind, id, before, after, limit }: { kind: string; id: string; before?: number; after: number; limit: number },
+  room: AnswerRoom,
 ): Promise<Page> {
   const rows: ChangeRow[] = [];
   const read = new AnswerRoom();
@@ -218,7 +231,6 @@ async function entityBefore(
     // The row that exceeds a limit is not listed. It shows that more follow.
     if (rows.length > limit || !read.takes(row.entity)) break;
   }
-  const room = new AnswerRoom();
   const changes = rows
     .slice(0, limit)
     .map((row, place) => pastChange(journal, row, new Counts().add(row.type, kind).all, rows[place + 1]))
@@ -234,13 +246,13 @@ async function commandsBefore(
   journal: Journal,
   search: Partial<Pick<ChangeSearch, 'before' | 'after' | 'requestText'>>,
   limit: number,
+  room: AnswerRoom,
 ): Promise<Page> {
   const commands = new Map<string, { readonly last: ChangeRow; readonly counts: Counts }>();
   const page = (next: number | null): Page => ({
     changes: [...commands.values()].map(({ last, counts }) => pastChange(journal, last, counts.all)),
     next,
   });
-  const room = new AnswerRoom();
   for await (const row of changesBack(journal, search)) {
     const id = commandIdOf(row);
     const command = commands.get(id) ?? { last: row, counts: new Counts() };

@@ -185,7 +185,7 @@ export const latencyMetrics: MetricTable = {
     of(({ commit }) => commit),
   ),
   quorate_log_sync_duration_seconds: histogram(
-    'Duration of a write to the log, including its sync (fsync)',
+    'Duration of a write to the log, including its sync',
     of(({ sync }) => sync),
   ),
   quorate_event_loop_delay_seconds: histogram(

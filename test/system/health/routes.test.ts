@@ -319,3 +319,14 @@ test('only a router that falls silent together with another server gets time to 
   listenUntil(70_000);
   t.true(isGone(1_000));
 });
+
+test("a small max_payload of the command's own server is not blamed on the cluster", (t) => {
+  const sentenceWith = (more: More) => {
+    const facts = factsOf([member('n1', more), ...members('n2, n3')], 'demo');
+    const { reasons } = judgeHealth({ ...facts, connection: { ...facts.connection, maxPayloadBytes: 1024 } });
+    return reasons.find(({ code }) => code === 'nats-max-payload')?.sentence ?? '';
+  };
+  t.regex(sentenceWith({}), /^This command's own connection carries messages of up to 1024 bytes/);
+  const natsServers = [{ address: 'a:4222', state: 'up' as const, maxPayloadBytes: 2048 }];
+  t.regex(sentenceWith({ natsServers }), /^NATS accepts messages of up to 2048 bytes/);
+});

@@ -80,6 +80,17 @@ for (const name of ['admin', 'foreign'] as const)
     await t.throwsAsync(api.request('status.get', {}, { node: 'absent', retry: false }), { code: 'no-responders' });
   });
 
+for (const wait of [0, undefined, null, Number.NaN])
+  test(`collectStatus(${wait}) waits for the answers, also while the inbox is unknown`, async (t) => {
+    const { key } = await withKeys();
+    const hears = async () => (await (await clientOf(t, key('admin'))).collectStatus(wait as number)).length === 1;
+    await t.notThrowsAsync(
+      eventually(async () => (await Promise.all(Array.from({ length: 10 }, hears))).every(Boolean), {
+        what: 'a status',
+      }),
+    );
+  });
+
 test('a write that NATS does not deliver is refused for certain', async (t) => {
   const api = await clientOf(t, (await withKeys()).key('reader'));
   for (const refusal of ['a', 'b'].map((id) => t.throwsAsync<QuorateError>(create(api, id), { code: 'nats-refused' })))

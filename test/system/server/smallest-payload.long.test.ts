@@ -97,3 +97,23 @@ test('writes, lists, history, undo, joins, snapshots, restores and routers work 
   await cluster.nats.restart();
   await eventually(async () => (await diff()).code === 0, { what: 'the remedy to work', timeoutMs: 60_000 });
 });
+
+test('with the default limit, lists of past changes hold 512 KiB', async (t) => {
+  const cluster = await startCluster({ controllers: 1 });
+  t.teardown(() => cluster.end());
+  const { api } = cluster;
+  const spec = (letter: string) => ({ type: 'list', data: { text: letter.repeat(60_000) } });
+  await api.request('model.create', {
+    kind: 'configType',
+    id: 'list',
+    name: 'list',
+    spec: { schema: { type: 'object' } },
+  });
+  for (const id of 'abcd') await api.request('model.create', { kind: 'config', id, name: id, spec: spec('x') });
+  for (const id of 'abcd')
+    await api.request('model.update', { kind: 'config', id, patch: { spec: spec('y') } }, id === 'a' ? { requestId: 'four-configs' } : { requestId: `four-configs-${id}`, partOf: 'four-configs' });
+  t.is((await api.request('model.plan-undo', { change: 'four-configs' })).steps.length, 4);
+  for (const letter of 'pqrs')
+    await api.request('model.update', { kind: 'config', id: 'a', patch: { spec: spec(letter) } });
+  t.is((await api.request('model.history', { kind: 'config', ref: 'a' })).changes.length, 4);
+});

@@ -18,7 +18,7 @@ import type { Writer } from './writer.js';
 /** Number of rows searched in one step. A step takes a few milliseconds, even with a filter. */
 const pieceRows = 2_000;
 
-export function readVerbs({ storage }: Context, { replica, position }: Serving, { resultOf }: Writer) {
+export function readVerbs({ storage, connections }: Context, { replica, position }: Serving, { resultOf }: Writer) {
   /** Waits until the model reflects everything that was committed before the call, unless a stale read is allowed. */
   function linearizable(stale: boolean): Promise<void> {
     const current = replica();
@@ -58,7 +58,7 @@ export function readVerbs({ storage }: Context, { replica, position }: Serving, 
 
     'model.history': async (params) => {
       await readBarrier(replica());
-      return answerHistory(storage.model, params);
+      return answerHistory(storage.model, params, connections.service.info?.max_payload);
     },
   } satisfies Partial<ApiHandlers>;
 }

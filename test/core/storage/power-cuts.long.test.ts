@@ -1,0 +1,98 @@
+/** Cuts the power of a real ext4 with a journal: the image behind a loop device holds only what has reached the disk. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import fs, { mkdirSync, readFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { join } from 'node:path';
+import test from 'ava';
+import { WriteMark, writeMarkNames } from '../../../node/storage/directory/write-mark.js';
+import { SqliteRaftStore } from '../../../node/storage/log/raft-store.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { entriesFrom } from './raft-store-contract.js';
+
+const withLoops = process.getuid?.() === 0 && spawnSync('losetup', ['--find']).status === 0 ? test.serial : test.skip;
+
+/** Without these options, ext4 would write on its own every five seconds. */
+async function mounted(image: string, use: (folder: string) => unknown): Promise<void> {
+  const folder = `${image}.mounted`;
+  mkdirSync(folder, { recursive: true });
+  execFileSync('mount', ['-o', 'loop,noauto_da_alloc,commit=3600', image, folder]);
+  try {
+    await use(folder);
+  } finally {
+    execFileSync('umount', ['--lazy', folder]);
+  }
+}
+
+const contentsOf = (store: SqliteRaftStore) => ({
+  lastIndex: store.lastIndex(),
+  hardState: store.hardState(),
+  identity: store.identity(),
+  notes: store.notes(),
+  removed: store.removedMark(),
+  install: store.pendingInstall(),
+  damaged: store.damagedEntries(),
+});
+
+/** Each kind of synced transaction. The entries fill the write-ahead log more than twice. */
+function* writes(store: SqliteRaftStore): Generator<unknown> {
+  yield 'opened';
+  yield store.file.noteOrigin();
+  yield store.setIdentity({ clusterName: 'demo', clusterId: 'c1', nodeId: 'n1' });
+  yield store.persist({ hardState: { term: 1, vote: 'n2', commit: 0 } });
+  for (let index = 1; index <= 14; index++) {
+    const entries = entriesFrom(index, index, 1).map((entry) => ({ ...entry, data: Buffer.alloc(1_500_000, index) }));
+    yield (index % 4 === 0 ? store.background : store).persist({ entries });
+  }
+  yield store.note({ promisedPlan: 'plan' });
+  yield store.dropDamagedFrom(14);
+  yield store.markRemoved({ by: 'n2', index: 13 });
+  const point = { index: 20, term: 1, timeline: null };
+  yield store.commitInstall({ point, pending: { file: 'incoming.db', index: 20, term: 1 } });
+  yield store.finishInstall();
+}
+
+for (const layOutLog of [true, false])
+  withLoops(`a power cut keeps every write to a ${layOutLog ? 'preallocated' : 'growing'} log`, async (t) => {
+    t.timeout(300_000);
+    const image = join(temporaryDirectory('power'), 'disk');
+    execFileSync('mkfs.ext4', ['-q', '-b', '4096', '-J', 'size=4', '-N', '256', image, '320M']);
+    let nowMs = 0;
+    await mounted(image, async (folder) => {
+      const store = new SqliteRaftStore(join(folder, 'raft.db'), { layOutLog, now: () => nowMs });
+      t.teardown(() => store.close());
+      for await (const _ of writes(store)) {
+        nowMs += 1_000;
+        // Another program commits the journal, so that the name of the write mark is on disk.
+        if (nowMs % 2_000 === 0) execFileSync('sync', [folder]);
+        execFileSync('cp', ['--sparse=always', '--remove-destination', image, `${image}-cut`]);
+        await mounted(`${image}-cut`, (after) => {
+          const found = new SqliteRaftStore(join(after, 'raft.db'));
+          const seen = { ...contentsOf(found), life: found.incarnationBefore() };
+          const count = found.file.writeCount() ?? 0;
+          found.close();
+          t.deepEqual(seen, { ...contentsOf(store), life: store.incarnation() });
+          t.false(new WriteMark(after).isAheadOf(count));
+        });
+      }
+      const resets = readFileSync(join(folder, 'raft.db-wal')).readUInt32BE(12);
+      t.true(resets >= 2, 'the write-ahead log was checkpointed and reset');
+    });
+  });
+
+test.serial('after a failed sync, the write mark stays, and no later write succeeds', (t) => {
+  const folder = temporaryDirectory('failed');
+  const store = new SqliteRaftStore(join(folder, 'raft.db'));
+  store.file.noteOrigin();
+  const marks = writeMarkNames(folder);
+  const { fdatasyncSync } = fs;
+  fs.fdatasyncSync = () => {
+    fs.fdatasyncSync = fdatasyncSync;
+    syncBuiltinESMExports();
+    throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+  };
+  syncBuiltinESMExports();
+  for (const term of [1, 2])
+    t.throws(() => store.persist({ hardState: { term, vote: 'n1', commit: 0 } }), { code: 'disk-failed' });
+  t.deepEqual(writeMarkNames(folder), marks);
+  store.close();
+});
