@@ -50,7 +50,7 @@ export function upgradeRefusal(
       return fail(
         check,
         `${address} was installed with npm, but this is an archive`,
-        `${give(`quorate-${target.version}.tgz`)} See also "Change a host from npm to the archive" in docs/guides/deployment.md.`,
+        `${give(`quorate-${target.version}.tgz`)} See also "Change a host from npm to the archive" in docs/guides/upgrades.md.`,
       );
     if (!hasNpm) return fail(check, `${address} has no npm`, 'Install npm there.');
     if (folder.endsWith('/lib/node_modules/quorate')) return null;

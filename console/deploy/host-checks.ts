@@ -33,7 +33,7 @@ export function systemFindings(): readonly Finding[] {
       fail(
         'systemd',
         'this machine does not run systemd',
-        'See "Containers" and "Manual setup" in docs/guides/deployment.md; `quorate demo` runs a cluster on any machine.',
+        'See docs/guides/containers.md and docs/guides/manual-setup.md; `quorate demo` runs a cluster on any machine.',
       ),
     ];
   if (process.getuid?.() !== 0)
@@ -164,7 +164,7 @@ export function occupiedRemedy(
     return `To replace all keys of this cluster and keep its data, as after the loss of the key folder, ${id === wanted.id ? '' : replan}give --new-keys to \`deploy install\`. Only to begin with an empty model, ${setAside}.`;
   }
   if (isMember === true)
-    return `${id} is a member of the cluster, so choose another host. If its address has changed, see "Move hosts" in docs/guides/deployment.md.`;
+    return `${id} is a member of the cluster, so choose another host. If its address has changed, see "Move hosts" in docs/guides/changing-hosts.md.`;
   if (isMember === false) return `${id} is no longer needed as a member. To reuse its host, ${setAside}.`;
   return `If ${id} is still a member, use its own bundle on this host. Otherwise, ${setAside}.`;
 }

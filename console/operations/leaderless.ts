@@ -162,7 +162,7 @@ export function chooseSurvivor(view: RecoveryView, wanted: string | undefined): 
   if (view.survivors.length === 0) {
     throw new QuorateError('no-responders', 'no member of the cluster is reachable', {
       remedy:
-        'Start a controller that survived and try again, or recover its data directory on its machine: `quorate recover --data-dir DIR`. In Kubernetes, see "Repair a pod" in docs/guides/deployment.md.',
+        'Start a controller that survived and try again, or recover its data directory on its machine: `quorate recover --data-dir DIR`. In Kubernetes, see "Repair a pod" in docs/guides/kubernetes.md.',
     });
   }
   const node = wanted ?? view.recommended;

@@ -283,7 +283,7 @@ tests:
               summary: Alarm storage-full on controller n1 of cluster c
               description: The controller has raised an alarm.
               remedy: "`quorate status` shows the message of the alarm and its remedy."
-              runbook_url: file:///opt/quorate/docs/guides/operations.md#alarms
+              runbook_url: file:///opt/quorate/docs/reference/alarms.md
       - eval_time: 2m
         alertname: QuorateNatsDisconnected
         exp_alerts:

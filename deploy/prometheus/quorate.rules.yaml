@@ -121,7 +121,7 @@ groups:
           summary: Alarm {{ $labels.code }} on controller {{ $labels.node }} of cluster {{ $labels.cluster }}
           description: The controller has raised an alarm.
           remedy: "`quorate status` shows the message of the alarm and its remedy."
-          runbook_url: file:///opt/quorate/docs/guides/operations.md#alarms
+          runbook_url: file:///opt/quorate/docs/reference/alarms.md
 
       - alert: QuorateLeaderChangesOften
         expr: max by (cluster) (increase(quorate_raft_leader_changes_total[15m])) > 5

@@ -56,7 +56,7 @@ export interface RollingRun {
 
 export const idsOf = (hosts: readonly { readonly id: string }[]): readonly string[] => hosts.map(({ id }) => id);
 export const isFailed = ({ outcome }: Finding): boolean => outcome === 'fail';
-export const manualProcedure = 'see "Without ssh or without a quorum" in docs/guides/deployment.md.';
+export const manualProcedure = 'see "Without ssh or without a quorum" in docs/guides/certificates.md.';
 
 export async function checkPlan({ client }: ClusterSession, plan: HostsPlan): Promise<Finding> {
   return planFinding(plan, idsOf((await client.request('members.list', {})).members));

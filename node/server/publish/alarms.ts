@@ -9,7 +9,7 @@ import type { FailureCode, WarningCode } from '../log/codes.js';
 import type { Log } from '../log/index.js';
 import type { EventPublisher } from './events.js';
 
-/** Every alarm code; docs/guides/operations.md gives the meaning and the remedy of each. */
+/** Every alarm code; docs/reference/alarms.md gives the meaning and the remedy of each. */
 export const alarmCodes = [
   'storage-full',
   'no-free-space',

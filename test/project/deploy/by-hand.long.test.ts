@@ -1,4 +1,4 @@
-/** Follows "Manual setup" of docs/guides/deployment.md, with the packed package, on machines without systemd. */
+/** Follows docs/guides/manual-setup.md, with the packed package, on machines without systemd. */
 import { writeFileSync } from 'node:fs';
 import test from 'ava';
 import { Machines, machinesRefused } from '../hosts/machines.js';
@@ -16,7 +16,7 @@ const title = 'three hosts that are set up by hand become a cluster, in which a 
   const numbers = [1, 2, 3];
   for (const number of [...numbers, 9]) await machines.at(`10.0.0.${number}`, 'none');
   const reader = new Reader(machines, operator);
-  const [keys, programs, context, ...others] = blocksOf('deployment.md').filter(
+  const [keys, programs, context, ...others] = blocksOf('manual-setup.md').filter(
     ({ heading }) => heading === 'Manual setup',
   );
   const [enrolment] = blocksOf('security.md');
@@ -24,7 +24,7 @@ const title = 'three hosts that are set up by hand become a cluster, in which a 
   await reader.follow(keys);
   for (const number of numbers) {
     const host = `10.0.0.${number}`;
-    const settings = textBlockOf('deployment.md', '# For host 1')
+    const settings = textBlockOf('manual-setup.md', '# For host 1')
       .replace('ctrl1', `ctrl${number}`)
       .replaceAll(new RegExp(`10.0.0.1|${host}`, 'g'), (found) => (found === host ? '10.0.0.1' : host));
     writeFileSync((await machines.at(host)).pathOf('/etc/quorate/quorate.yaml'), settings);

@@ -1,5 +1,5 @@
 /**
- * Tests the manifests that the commands in docs/guides/deployment.md generate. A real kube-apiserver must admit them under Pod
+ * Tests the manifests that the commands in docs/guides/kubernetes.md generate. A real kube-apiserver must admit them under Pod
  * Security "restricted", and their pods, run as a kubelet would run them, must form a healthy cluster.
  */
 import { generateKeyPairSync } from 'node:crypto';
@@ -26,7 +26,7 @@ const env = {
 };
 const shell = (line: string, input?: string) =>
   runProcess('sh', ['-c', line], { cwd: home, env, input, timeoutMs: 120_000 });
-const [plan, apply] = blocksOf('deployment.md').find(({ heading }) => heading === 'Kubernetes')?.lines ?? [];
+const [plan, apply] = blocksOf('kubernetes.md').find(({ heading }) => heading === 'Kubernetes')?.lines ?? [];
 
 const named = z.object({ name: z.string() });
 const podSchema = z.looseObject({

@@ -1,5 +1,5 @@
 /**
- * Runs the commands of docs/guides/deployment.md and docs/guides/security.md verbatim, with the packed package, on machines where a
+ * Runs the commands of the guides for hosts and keys verbatim, with the packed package, on machines where a
  * real systemd runs the shipped units. The tests run in order, and each builds on the previous ones.
  */
 
@@ -18,9 +18,9 @@ import { sshRefused } from '../hosts/sshd.js';
 
 const refused =
   machinesRefused('systemd') ?? sshRefused() ?? (findTool('prometheus') === undefined ? 'needs prometheus' : null);
-/** kubernetes.long.test.ts, upgrade.systemd.test.ts and by-hand.long.test.ts run the blocks of these sections. */
-const elsewhere = ['Kubernetes', 'Upgrade', 'Manual setup'];
-const unread = new Set(blocksOf('deployment.md').filter(({ heading }) => !elsewhere.includes(heading)));
+const pages = ['deployment', 'changing-hosts', 'upgrades', 'certificates', 'monitoring', 'snapshots'];
+/** upgrade.systemd.test.ts runs the blocks of "Upgrade". */
+const unread = new Set(pages.flatMap((page) => blocksOf(`${page}.md`)).filter(({ heading }) => heading !== 'Upgrade'));
 const securityBlocks = blocksOf('security.md');
 const replacesKeys = ({ heading }: Block): boolean => heading === 'Replacing all keys';
 let machines: Machines;
@@ -140,8 +140,8 @@ chapter('a second installation changes nothing, and a wrong one is refused befor
 });
 
 chapter('a router is enrolled and running after two commands', async (t) => {
-  t.regex(await follow(t, section('Routers')), /router edge-1 runs, and has received the model/);
-  await sees('quorate routers', /edge-1\s+online\s+in sync/);
+  t.regex(await follow(t, section('Routers')), /router first runs, and has received the model/);
+  await sees('quorate routers', /first\s+online\s+in sync/);
   await operator.succeed('quorate auth add operator writer --access admin');
   const program = path.join(checkoutRoot, 'dist', 'test', 'project', 'hosts', 'writer.js');
   const words = [...operator.network, process.execPath, program, operator.pathOf('quorate-auth')];
@@ -304,7 +304,7 @@ chapter('a host that was uninstalled returns as the same member', async (t) => {
 chapter('a Prometheus on another machine scrapes a controller', async (t) => {
   await follow(t, section('Metrics for Prometheus'));
   const cwd = temporaryDirectory('prometheus');
-  writeFileSync(path.join(cwd, 'prometheus.yml'), textBlockOf('deployment.md', 'scrape_configs:').replace('15s', '2s'));
+  writeFileSync(path.join(cwd, 'prometheus.yml'), textBlockOf('monitoring.md', 'scrape_configs:').replace('15s', '2s'));
   const words = ['--config.file=prometheus.yml', '--storage.tsdb.path=data', '--web.listen-address=127.0.0.1:9090'];
   const prometheus = await startProcess('nsenter', [...operator.network, toolPath('prometheus'), ...words], { cwd });
   await sees('curl -s http://127.0.0.1:9090/api/v1/label/node/values', /"ctrl1"/);
@@ -314,6 +314,7 @@ chapter('a Prometheus on another machine scrapes a controller', async (t) => {
 chapter('a timer on another machine saves snapshots, and deletes only its own old ones', async (t) => {
   const [keeper, folder] = [await host(50), '/var/lib/quorate-snapshots'];
   await keeper.succeed(`mkdir ${folder}; cd ${folder}; touch -d '15 days ago' scheduled-old.snapshot mine.snapshot`);
+  await keeper.succeed('ln -s /usr/local/lib/node_modules/quorate /opt/quorate');
   await follow(t, section('Keep snapshots on another machine'));
   await keeper.sees(
     `ls ${folder}; journalctl --unit quorate-snapshot`,
@@ -340,7 +341,7 @@ chapter("a snapshot is saved to the operator's machine, and restored", async (t)
   await follow(t, restore ?? []);
   const names = await operator.succeed('quorate model list service -o name');
   t.true(names.includes('written-1\n') && !names.includes('after-the-snapshot'));
-  await sees('quorate routers', /edge-1\s+online\s+in sync/);
+  await sees('quorate routers', /first\s+online\s+in sync/);
   t.deepEqual([...unread], [], 'every block of the page was run');
 });
 
@@ -356,7 +357,7 @@ chapter('all keys are replaced, and the hosts keep their data', async (t) => {
   }
   await sees('quorate status', /Healthy: 3 of 3/);
   await follow(t, onRouter ?? []);
-  await sees('quorate routers', /edge-1\s+online\s+in sync/);
+  await sees('quorate routers', /first\s+online\s+in sync/);
   t.true((await operator.succeed('quorate model list service -o name')).includes('written-1\n'));
   const oldKey = '--creds-file old-auth/creds/operator-admin.creds';
   await refuses(t, operator, `quorate members ${oldKey}`, /nats-refused/);

@@ -1,5 +1,5 @@
 /**
- * Upgrades three hosts from the packed release 0.4.0 with the commands of docs/guides/deployment.md, through a real sshd,
+ * Upgrades three hosts from the packed release 0.4.0 with the commands of docs/guides/upgrades.md, through a real sshd,
  * npm and systemd. A client writes all the time, and routers of the old release stay connected.
  */
 import path from 'node:path';
@@ -150,7 +150,7 @@ drill('second upgrade')(
 
 step('the commands of the manual finish the upgrade, and no write fails or is lost', async (t) => {
   t.timeout(stepMaxMs);
-  const [block = { heading: '', lines: [] }] = blocksOf('deployment.md').filter(({ heading }) => heading === 'Upgrade');
+  const [block = { heading: '', lines: [] }] = blocksOf('upgrades.md').filter(({ heading }) => heading === 'Upgrade');
   const transcript = show(await new Reader(machines, operator).follow(block));
   t.true(transcript.includes(`Version ${softwareVersion} runs on ctrl1, ctrl2 and ctrl3`));
   t.true(writer.isRunning(), writer.stderr());

@@ -29,7 +29,7 @@ const routersRetrySchema = z.object({
       z.object({
         router: z.string(),
         files: z.array(z.string()),
-        /** The folders with the copies, on the router. Absent if the agent or the leader is older than 0.6.0. */
+        /** The folders with the copies, on the router. Absent if the agent or the leader is too old. */
         keptIn: z.array(z.string()).optional(),
       }),
     )

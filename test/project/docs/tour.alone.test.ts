@@ -1,5 +1,6 @@
 /** Types the shell commands of the manual's tour into a terminal, verbatim, and then those of the released tour. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readme } from './console-tour.js';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { commandLineOf } from '../../../console/local/command-line.js';
@@ -74,6 +75,17 @@ runTour("every command of the manual's tour gives the expected output and exit c
   await typeTour(t, tourLines());
 });
 
+runTour("the README's example gives the output that it shows", async (t) => {
+  const [, text = '', command = '', output = ''] = /\$ cat \S+\n([^$]*)\$ (.*)\n([^`]*)/.exec(readme) ?? [];
+  const file = path.join(temporaryDirectory('readme'), 'web-proxy.yaml');
+  writeFileSync(file, text);
+  const lines = tourLines()
+    .filter((line) => !line.startsWith('quorate diff'))
+    .map((line) => (line.startsWith('quorate apply') ? command.replace('web-proxy.yaml', file) : line));
+  const see = new RegExp(output.replaceAll(/[().+]/g, '\\$&').replaceAll(/…|\n */g, '[^]*'));
+  await typeTour(t, lines, [{ line: /^quorate apply.*100%/, see, status: 1 }]);
+});
+
 runTour('the tour of release 0.4.0 still works with the demo', async (t) => {
   const lines = readFileSync(path.join(checkoutRoot, 'test/project/docs/released-tour.txt'), 'utf8')
     .trimEnd()
@@ -83,7 +95,7 @@ runTour('the tour of release 0.4.0 still works with the demo', async (t) => {
   t.false(existsSync(path.join(checkoutRoot, 'ctrl4.log')));
 });
 
-async function typeTour(t: ExecutionContext, lines: readonly string[]): Promise<void> {
+async function typeTour(t: ExecutionContext, lines: readonly string[], known = expectations): Promise<void> {
   t.timeout(400_000);
   const home = temporaryDirectory('home');
   const env = {
@@ -113,7 +125,7 @@ async function typeTour(t: ExecutionContext, lines: readonly string[]): Promise<
   await terminal.waitForText(/\(2:0\) tour>/);
   let number = 2;
   for (const line of lines) {
-    const expected = expectations.find((each) => each.line.test(line));
+    const expected = known.find((each) => each.line.test(line));
     let { status, shown } = await typeLine(terminal, line, number, expected);
     const deadline = performance.now() + repeatMaxMs;
     while (isWorthRepeating(expected, status, shown) && performance.now() < deadline) {
