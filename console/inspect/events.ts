@@ -9,7 +9,7 @@ import { type HistoryKind, historyKindOf } from '../../messaging/wire/history-ki
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import { protocolVersion } from '../../messaging/wire/protocol.js';
 import type { EntityChangeEvent, QuorateEvent } from '../../messaging/wire/schemas/events.js';
-import type { HistoryPage } from '../../messaging/wire/schemas/history.js';
+import type { HistoryPage, JournalCut } from '../../messaging/wire/schemas/history.js';
 import { entityTypeOfKind, type ModelChange } from '../../messaging/wire/schemas/model.js';
 import { pageLimit } from '../model-files/cluster/read-routers.js';
 import { eventRowOf } from '../presentation/event-row.js';
@@ -54,10 +54,16 @@ export async function showEvents(context: CommandContext, given: EventOptions): 
     if (since === undefined && until === undefined)
       return aborted(done.signal).finally(session.client.watchEvents(show));
     const once = given.once || until !== undefined;
-    const read = (): Promise<void> =>
-      since !== undefined && 'index' in since
+    const read = async (): Promise<void> => {
+      const from = since !== undefined && 'at' in since ? since.at : 0;
+      const cuts = await (since !== undefined && 'index' in since
         ? readChanges(session.client, since.index, show, done.signal)
-        : readPast(context, session, { since: since?.at ?? 0, until, kinds: given.kinds }, show);
+        : readPast(context, session, { since: from, until, kinds: given.kinds }, show));
+      const notes = cuts.flatMap((cut) => cutNotes(cut, from));
+      for (const note of notes) out.note(note);
+      // Stdout holds only events. No error can follow, so stderr still has one object at most.
+      if (out.json && once && notes.length > 0) out.io.stderr.write(`${JSON.stringify({ cuts, notes })}\n`);
+    };
     return replay(session, read, once, show, done.signal);
   });
 }
@@ -162,18 +168,18 @@ async function readPast(
   { client }: Session,
   query: { readonly since: number; readonly until: number | undefined; readonly kinds: HistoryKind[] | undefined },
   show: (event: QuorateEvent) => void,
-): Promise<void> {
+): Promise<readonly JournalCut[]> {
   const reading = newestEvents(client, { ...query, limit: pageLimit });
   const { events, keptSince, more, trimmedUntil, cuts = [] } = await out.during('Reading the history', reading);
   if (query.since > 0 && (keptSince === null || keptSince > query.since))
     out.note(`The history ${keptSince === null ? 'is empty' : `begins at ${formatTime(keptSince)}`}.`);
-  for (const note of cuts.flatMap((cut) => cutNotes(cut, query.since))) out.note(note);
   if (trimmedUntil !== undefined && trimmedUntil >= query.since)
     out.note(
       `Large changes up to ${formatTime(trimmedUntil)} are left out, because their values are not kept. \`quorate model history\` lists them.`,
     );
   if (more) out.warn(`only the newest ${formatCount(events.length)} events are shown`);
   for (const event of events.toReversed()) show(event);
+  return cuts;
 }
 
 /** Joins the pages of the history, until they reach one of the limits. */
@@ -195,15 +201,21 @@ async function readChanges(
   since: number,
   show: (event: QuorateEvent) => void,
   done: AbortSignal,
-): Promise<void> {
+): Promise<readonly JournalCut[]> {
   let after = since === 0 ? null : await positionAt(client, since);
   while (!done.aborted) {
     const page = await client.request('model.changes', { after, limit: pageLimit }).catch(explainTooOld);
     for (const change of page.changes) show(asEvent(change));
     const last = page.changes.at(-1);
-    if (!page.more || last === undefined) return;
+    if (!page.more || last === undefined) break;
     after = last.position;
   }
+  if (since > 0) return [];
+  // The last page of the history names its cuts, also if it is empty. A controller without a history names none.
+  const empty = await client
+    .request('history.list', { kinds: ['model'], until: 1 }, { retry: false })
+    .catch(() => null);
+  return empty?.cuts ?? [];
 }
 
 /** Turns an index into a position, assuming that it refers to the controllers' current timeline. */

@@ -42,6 +42,7 @@ import { type CommandContext, type ExitCode, followUp, inTarget, usageError } fr
 import { ProgressLine } from '../terminal/progress.js';
 import { type GivenFiles, readFiles } from './input.js';
 import { readWhole } from './read.js';
+import { warnOfValidKeys } from './router-keys.js';
 
 export interface Input extends ClientSettings {
   readonly files: readonly string[];
@@ -108,6 +109,12 @@ export async function applyFiles(context: CommandContext, given: ApplyOptions): 
     });
     if (unfinished && replacement)
       for (const warning of replacementWarnings(unfinished, writePlan.staged?.planned)) out.warn(clean(warning));
+    await warnOfValidKeys(
+      context,
+      state,
+      given,
+      steps.map(({ type, kind, entity }) => ({ type, kind, id: entity.id })),
+    );
     const { staged, stopping = [], lostServices: lost } = writePlan;
     // A rerun with stages has nothing to write, and must not succeed while routers reject what the files say.
     const waiting = staging !== null && writes.length === 0 ? { ...given, wait: true } : given;

@@ -2,7 +2,7 @@
 
 import { isTextChange } from '../../messaging/rules/model/line-diff.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { newRequestId } from '../../messaging/wire/identifiers.js';
+import { newRequestId, seriesPrefix } from '../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import type { ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { UndoObstacle, UndoPlan } from '../../messaging/wire/schemas/changes.js';
@@ -18,24 +18,29 @@ import {
   undoWarnings,
 } from '../presentation/past-changes.js';
 import { stepsOfUndo } from '../rollout/edit-plan.js';
+import { continueRollout, printCompleted } from '../rollout/flows/follow.js';
 import { abortForOverride, abortNotice, rolloutInTheWay } from '../rollout/flows/override.js';
 import { runAndPrint } from '../rollout/flows/parts.js';
 import { checkedPlan, checkedWrites, planJson, type StageFlags, stageLines, stagingOf } from '../rollout/flows/plan.js';
 import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
 import type { SeriesPlan } from '../rollout/plan-parts.js';
 import { type RolloutState, readRolloutState } from '../rollout/plan-write.js';
+import { hasLaterParts } from '../rollout/start.js';
 import { requireAccess } from '../session/access.js';
 import { undoDifferences } from '../session/recheck.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { type ConfirmFlags, confirm, refuseOutdated, replanning } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, followUp, inTarget } from '../terminal/context.js';
 import { diffLines } from '../terminal/diff-lines.js';
+import { warnOfValidKeys } from './router-keys.js';
 
 export interface UndoOptions extends ClientSettings, StageFlags, WaitSettings, ConfirmFlags {
   readonly change: string;
   readonly only: boolean;
   readonly overwrite: boolean;
 }
+
+const seriesOfUndo = (change: string): string => `undo ${change}`;
 
 export async function undoChange(
   context: CommandContext,
@@ -57,6 +62,12 @@ export async function undoChange(
     const through = overwrite ? first.position.index : 0;
     const { writes, writeCount, ...asked } = first.mayRun || !overwrite ? first : await ask(through);
     const state = await readRolloutState(client, given);
+    if (state.unfinished?.rollout.id.startsWith(seriesPrefix(seriesOfUndo(change))) && !dryRun && !state.isOverride) {
+      const ended = await continueRollout(context, client, state.unfinished, { timeoutMs: given.waitTimeoutMs });
+      if (ended.rollout.state === 'completed' && hasLaterParts(ended.rollout)) return undo({ client, connection });
+      printCompleted(context, ended, { counts: asked.counts });
+      return 0;
+    }
     const unfinished = state.isOverride && !hasAborted ? state.unfinished : null;
     const inTheWay = asked.obstacles.some(isRolloutLock)
       ? unfinished?.rollout
@@ -68,6 +79,7 @@ export async function undoChange(
       writeCount !== undefined && mayStage ? await readWrites(writeCount, (from) => ask(through, from)) : writes;
     const writePlan =
       plan.mayRun && !inTheWay ? await planUndo(context, state, { ...given, change }, all) : { warnings: [] };
+    if (plan.mayRun) await warnOfValidKeys(context, state, given, all ?? []);
     const { staged, stopping, lostServices } = writePlan;
     const lines = [...planLines(context, plan), ...stageLines(writePlan)];
     if (inTheWay && plan.mayRun) lines.push(abortNotice(inTheWay));
@@ -132,7 +144,7 @@ async function planUndo(
   return checkedPlan(context, state, await stepsOfUndo(state.client, writes, context.signal), {
     staging,
     retry: given.retry,
-    inPartsAs: `undo ${given.change}`,
+    inPartsAs: seriesOfUndo(given.change),
   });
 }
 

@@ -31,6 +31,7 @@ import { type CommandContext, inTarget, usageError } from '../terminal/context.j
 import { mergedData, parseSets, parseTags, readFiles, setsWithinData, unquotedInSets } from './input.js';
 import { type PrecheckOptions, precheckCreates, precheckUpdates, type Update, warnOfUnquoted } from './precheck.js';
 import { getEntity, kinds, type Written } from './read.js';
+import { warnOfValidKeys } from './router-keys.js';
 
 export interface WriteSettings extends ClientSettings, WaitSettings {
   readonly yes: boolean;
@@ -208,7 +209,9 @@ export async function deleteEntity(context: CommandContext, given: Named, sessio
   const { kind, ref, requestId } = given;
   const { entity } = await context.out.during('Asking the leader', entityToChange(client, kind, ref, { requestId }));
   const state = await readRolloutState(client, given);
-  const plan = await checkedWrites(context, state, {}, [{ type: 'deleted', kind, id: entity.id, patch: {} }]);
+  const writes = [{ type: 'deleted', kind, id: entity.id, patch: {} }] as const;
+  const plan = await checkedWrites(context, state, {}, writes);
+  await warnOfValidKeys(context, state, given, writes);
   const report = await reporter(context, client, given, 1, plan);
   const isExpected = (given.version ?? entity.version) === entity.version;
   const inTheWay = isExpected ? await rolloutBlockingDeletion(context, state, given, entity) : null;

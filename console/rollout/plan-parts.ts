@@ -5,6 +5,7 @@ import type { StageSize } from '../../messaging/rules/rollout/stage-sizes.js';
 import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { newSeries, parsePartId, seriesPrefix } from '../../messaging/wire/identifiers.js';
+import { formatPosition } from '../../messaging/wire/position.js';
 import { settledRouters } from '../model-files/cluster/read-routers.js';
 import type { Change } from './edit-plan.js';
 import { lostServices } from './lost-services.js';
@@ -35,6 +36,11 @@ export async function planInParts(
 ): Promise<SeriesPlan> {
   const { staging } = options;
   const whole = await planWrite(state, change, options);
+  if (change.replacement && whole.refusal?.code === 'too-large') {
+    const remedy =
+      'A change in parts cannot replace a rollout. Run `quorate rollout abort`, and then this command again.';
+    return { ...whole, refusal: new QuorateError('too-large', whole.refusal.message, remedy) };
+  }
   if (
     !staging ||
     staging.detach ||
@@ -44,7 +50,9 @@ export async function planInParts(
   )
     return whole;
   const begun = await unfinishedSeries(state, input, change.steps.length);
-  if (begun === undefined && whole.refusal?.code !== 'too-large') return whole;
+  const earlier = begun === undefined && !input.startsWith('undo ') ? await abandonedSeries(state) : [];
+  if (begun === undefined && whole.refusal?.code !== 'too-large')
+    return { ...whole, warnings: [...whole.warnings, ...earlier] };
 
   const { isOnline, appliedOf } = fleetOf(await settledRouters(state.client));
   const mayBeCanary = (id: string): boolean =>
@@ -54,7 +62,7 @@ export async function planInParts(
     return whole.refusal?.code === 'too-large' ? { ...whole, refusal: unsplittable(whole.refusal) } : whole;
   const lost = lostServices(change.before, change.after);
   const parts: Part[] = [];
-  const warnings = new Set<string>();
+  const warnings = new Set(earlier);
   for (const [at, part] of changes.entries()) {
     const sizes = at === 0 && begun === undefined ? staging.sizes : withOwnCanary(staging.sizes, part, isOnline);
     const plan = await planWrite(state, part, { ...options, staging: { ...staging, sizes, isOptional: false } });
@@ -82,6 +90,21 @@ async function unfinishedSeries(
   });
   const part = parsePartId(changes[0]?.requestId ?? '');
   return part !== undefined && [part.before, part.after].includes(writes) ? part.series : undefined;
+}
+
+/** Other files are another change, although they may only correct the one that has stopped. Returns a warning of that. */
+async function abandonedSeries({ client, leader }: RolloutState): Promise<readonly string[]> {
+  if (leader.lastRollout === undefined) return [];
+  const { rollout } = await client.request('rollout.get', {});
+  const last = parsePartId(rollout?.id ?? '');
+  const left = rollout?.state === 'completed' ? last?.after : last?.before;
+  if (last === undefined || left === 0) return [];
+  const { changes } = await client.request('model.history', { requestIdPrefix: last.series, trimmed: true });
+  const completed = changes.find(({ requestId }) => parsePartId(requestId)?.after === left);
+  if (completed === undefined) return [];
+  return [
+    `an earlier change in parts has stopped, and this is another change. Its undo will not cover the parts that stayed; for those, also run \`quorate model undo ${formatPosition(completed.position)}\`.`,
+  ];
 }
 
 /** The routers that the first stage selects are in the first parts. A later part begins with one router of its own. */

@@ -49,7 +49,10 @@ function explained(
   const failure = toQuorateError(error);
   if (!isUncertain(failure)) return failure;
   const show = commandThatShows(verb, { ...params }, requestId);
-  const again = `Or repeat the command with \`${shellOption('request-id', given)}\`: each change is made once.`;
+  // A rollout is found by its input, and `apply` has no such flag.
+  const again = /^rollout\.(start|advance|end)$/.test(verb)
+    ? 'Or repeat the command, which continues an unfinished rollout.'
+    : `Or repeat the command with \`${shellOption('request-id', given)}\`: each change is made once.`;
   return Object.assign(
     new QuorateError('timeout', failure.message, {
       remedy: `${remedyOfCause(failure.code, error)}Check the result: \`${show}\`. ${again}`,

@@ -648,11 +648,13 @@ tests:
         alertname: QuorateUpgradeNotFinal
         exp_alerts: []
 
-  - name: one router stays away, and another returns
+  - name: one router stays away through an election, and another returns
     interval: 1m
     input_series:
       - series: quorate_router_away_seconds{cluster="c", node="n1", router="shop-1"}
-        values: 3500+60x5
+        values: 3500+60x2 stale
+      - series: quorate_router_away_seconds{cluster="c", node="n2", router="shop-1"}
+        values: _ _ _ _ 3740
       - series: quorate_router_away_seconds{cluster="c", node="n1", router="shop-2"}
         values: 3500 3560 stale
     alert_rule_test:

@@ -296,7 +296,8 @@ groups:
           runbook_url: file:///opt/quorate/docs/guides/operations.md#routers-are-offline
 
       - alert: QuorateRouterAway
-        expr: max by (cluster, router) (quorate_router_away_seconds) > 3600
+        # The range bridges a change of the leader.
+        expr: max by (cluster, router) (max_over_time(quorate_router_away_seconds[3m])) > 3600
         for: 1m
         labels:
           severity: warning

@@ -123,7 +123,9 @@ export class Report {
         syncs: routers.syncs(),
         reports: state.isLeading ? routers.reports.states() : undefined,
         health: state.isLeading ? routers.reports.health() : undefined,
-        longest: state.isLeading ? (trouble) => routers.reports.longest(trouble) : undefined,
+        longest: state.isLeading
+          ? (trouble) => routers.reports.longest(trouble, routers.roster.missingFor())
+          : undefined,
         rejections: routers.reports.rejections,
       },
       servesRouters: services.servesRouters(),

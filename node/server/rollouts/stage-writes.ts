@@ -260,10 +260,25 @@ export class StageWrites {
   async #writeAll(commands: readonly EntityCommand[]): Promise<void> {
     const { model, schemas } = this.#deps;
     const open = commands.filter(({ requestId }) => (model.outcomeOf(requestId)?.type ?? 'refused') === 'refused');
+    for (const command of open) this.#refuseLateEnrolment(command);
     const checked = await Promise.all(
       open.map((each) => (needsSchemaCheck(each) ? schemas.checked(model, each) : each)),
     );
     await Promise.all(checked.map((command) => this.#writeUnlessRetired(command)));
+  }
+
+  /** The plan could not know of a key that was issued after it, and a deletion would leave that key valid. */
+  #refuseLateEnrolment(command: EntityCommand): void {
+    if (command.type !== 'delete' || command.kind !== 'router') return;
+    const entries = keyEntries(this.#deps.model, { role: 'router', name: command.id });
+    if (entries.some((entry) => entry.issuedAt > this.#rollout.startedAt && grantsAccess(entry, this.#author.at)))
+      throw new QuorateError(
+        'still-referenced',
+        `the router ${command.id} was enrolled during the rollout that deletes it`,
+        {
+          remedy: 'Keep it in the files, or remove it with `quorate routers retire`.',
+        },
+      );
   }
 
   #stamp(number: number): Stamp {

@@ -1,5 +1,5 @@
 /** Types the shell commands of the manual's tour into a terminal, verbatim, and then those of the released tour. */
-import { readme } from './console-tour.js';
+
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -11,6 +11,7 @@ import { isRefusedByCheck, runQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { startTerminal, type Terminal } from '../../support/tmux.js';
 import { eventually } from '../../support/wait.js';
+import { readme } from './console-tour.js';
 
 /** The lines of the tour's shell blocks, in order. */
 function tourLines(): readonly string[] {

@@ -126,3 +126,18 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
   t.regex(await followNext(), /\bci\b.*set the rollout policy/s);
   t.deepEqual(blocks, []);
 });
+
+(hasTools ? test : test.skip)('make-sites reads a table as spreadsheets save it, or names the cause', (t) => {
+  const file = path.join(temporaryDirectory('table'), 'sites.csv');
+  const make = (text: string, encoding: BufferEncoding = 'utf8') => {
+    writeFileSync(file, text, encoding);
+    return spawnSync(path.join(checkoutRoot, 'deploy/sites/make-sites'), [file], { encoding: 'utf8' });
+  };
+  const clean = 'Name,Region,Opening hours\na,süd,9\n';
+  const { stdout } = make(clean);
+  t.regex(stdout, /"hours": "9"/);
+  t.is(make('\ufeffname; REGION ;Opening Hours\r\na;süd;9\r\n').stdout, stdout);
+  t.is(make(`\ufeff${clean}`, 'utf16le').stdout, stdout);
+  t.regex(make(clean, 'latin1').stderr, /^The file is not in UTF-8/);
+  t.regex(make('Shop,Region\n').stderr, /^The first line needs one column 'Name'/);
+});

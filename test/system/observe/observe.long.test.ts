@@ -1,8 +1,10 @@
 /** Health and metrics over HTTP: from given facts, and from three real controllers while one is killed. */
+
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import test from 'ava';
+import { connectRouter } from '../../../messaging/index.js';
 import { type Clock, systemClock } from '../../../node/member/clock.js';
 import { Histogram } from '../../../node/member/histogram.js';
 import type { ControllerConfig } from '../../../node/server/config.js';
@@ -16,6 +18,7 @@ import { metrics } from '../../../node/server/observe/metrics.js';
 import { findTool, toolPath } from '../../support/checkout.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { runProcess, runQuorate } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
 const waitMs = 30_000;
@@ -406,3 +409,40 @@ test.serial(
     }
   },
 );
+
+test.serial('the metrics name routers that are offline or missing, unless they are disabled', async (t) => {
+  const cluster = await startCluster({ controllers: 1, nodeArguments: ['--http', '127.0.0.1:0'] });
+  t.teardown(() => cluster.end());
+  const untilNamed = (expected: string) =>
+    eventually(
+      async () => {
+        const series = [...(await metricsOf(cluster, await cluster.leader())).keys()].join();
+        const named = Array.from(
+          series.matchAll(/router_(\w+)_seconds\{router="(\w+)/g),
+          ([, state, id]) => `${id} ${state}`,
+        );
+        return named.sort((a, b) => a.localeCompare(b)).join() === expected;
+      },
+      { what: expected, timeoutMs: waitMs },
+    );
+  const create = (kind: string, id: string, spec = {}) =>
+    cluster.api.request('model.create', { kind, id, name: id, spec });
+  await eventually(() => create('configType', 'web', { schema: {} }), { what: 'the feature typed-config' });
+  await create('config', 'web', { type: 'web', data: {} });
+  for (const id of ['closed', 'dark', 'ill'])
+    await create('router', id, { disabled: id === 'closed', configs: ['web'] });
+  const router = await connectRouter({
+    cluster: cluster.name,
+    id: 'ill',
+    servers: [cluster.natsUrl],
+    dataDirectory: temporaryDirectory('ill'),
+  });
+  t.teardown(() => router.close());
+  let isHealthy = true;
+  router.onConfig('web', { apply() {}, health: () => isHealthy, healthIntervalMs: 100, probationMs: 0 });
+  await untilNamed('dark away');
+  isHealthy = false;
+  await untilNamed('dark away,ill unhealthy');
+  await router.close();
+  await t.notThrowsAsync(untilNamed('dark away,ill away'));
+});

@@ -1,8 +1,10 @@
 /** A change that is too large for one rollout, and the record that it leaves. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { connectRouter } from '../../../messaging/index.js';
+import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { fileOf, startPolicyFleet } from './policy-fleet.js';
@@ -62,10 +64,21 @@ test.serial('a failure stops the later parts, the same command continues, and on
   t.regex((await quorate(line)).stderr, /part 2 of 3.*Part 1 stays/s);
   t.is(versions(), '2'.repeat(7) + '1'.repeat(14));
   faulty.rejects = '';
+  t.regex(await succeed(`${apply(3)} --dry-run`), /another change.*model\s+undo\s+r\d+@1/s);
   t.is(JSON.parse((await quorate(`${line} --json`)).stdout).parts.length, 2);
   t.is(versions(), '2'.repeat(21));
 
   t.regex(await succeed(`model undo ${await lastChange()} --yes`), /21 changes in 3 parts/);
+  t.is(versions(), '1'.repeat(21));
+});
+
+test.serial('an interrupted undo continues with the same command', async (t) => {
+  await succeed(apply(2));
+  const line = `model undo ${await lastChange()} --yes --stages 1,100% --bake 1s`;
+  const first = await startQuorate([...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name]);
+  await first.waitForLog(/Part 2 of 3[\s\S]*stage 1 of/, 90_000);
+  await first.kill();
+  await succeed(line);
   t.is(versions(), '1'.repeat(21));
 });
 
@@ -90,7 +103,8 @@ test.serial('after a restore, the record names the backup that has its earlier p
   t.notRegex(await succeed('model history --since 1h'), /not listed/);
   await succeed(`restore ${restored} --yes ${override}`);
   const [backup] = /before-restore-\S+\.snapshot/.exec(await succeed('model history')) ?? ['none'];
-  t.true((await succeed('events --since 90d --kind model --no-follow')).includes(backup));
+  for (const since of ['90d', '90d --json', '0'])
+    t.true((await succeed(`events --since ${since} --kind model --no-follow`)).includes(backup), since);
   await succeed(`snapshot save ${saved} --name ${backup}`);
   const bytes = readFileSync(saved);
   t.regex(await succeed(`model history --since 1h --from ${saved}`), /service late/);

@@ -25,6 +25,28 @@ test('it writes the model, and prunes no router with a key of either scope', asy
   t.like(await ci('check nats'), { code: 0 });
 });
 
+test("an administrator's deletion warns of a key, and a rollout keeps a router that was enrolled meanwhile", async (t) => {
+  await admin('model create router --id late --name late');
+  const connection = await openConnection({
+    servers: urls,
+    name: 'test',
+    credsFile: store.credsFile({ role: 'operator', name: 'admin' }),
+    tls: { caFile: store.authorityFile },
+  });
+  t.teardown(() => connection.close());
+  const { request } = createApiClient({ connection, cluster: 'demo', from: 'admin' });
+  const id = newRequestId();
+  const plan = {
+    stages: [['late']],
+    writes: [{ stage: 1, type: 'deleted' as const, kind: 'router', id: 'late', version: 1, patch: {} }],
+  };
+  await request('rollout.start', { id, title: 't', input: 'i', bakeMs: 1_000, plan });
+  await auth(store, 'enrol router late --scope own');
+  await t.throwsAsync(request('rollout.end', { id, as: 'completed' }), { message: /enrolled during the rollout/ });
+  await request('rollout.end', { id, as: 'undone' });
+  t.regex((await admin('model delete router late --yes')).stderr, /any key of late stays valid/);
+});
+
 test('a refusal names the access that is needed', async (t) => {
   await admin('rollout policy set --stages 1,100% --bake 1s');
   for (const line of [

@@ -111,7 +111,11 @@ test('with the default limit, lists of past changes hold 512 KiB', async (t) => 
   });
   for (const id of 'abcd') await api.request('model.create', { kind: 'config', id, name: id, spec: spec('x') });
   for (const id of 'abcd')
-    await api.request('model.update', { kind: 'config', id, patch: { spec: spec('y') } }, id === 'a' ? { requestId: 'four-configs' } : { requestId: `four-configs-${id}`, partOf: 'four-configs' });
+    await api.request(
+      'model.update',
+      { kind: 'config', id, patch: { spec: spec('y') } },
+      id === 'a' ? { requestId: 'four-configs' } : { requestId: `four-configs-${id}`, partOf: 'four-configs' },
+    );
   t.is((await api.request('model.plan-undo', { change: 'four-configs' })).steps.length, 4);
   for (const letter of 'pqrs')
     await api.request('model.update', { kind: 'config', id: 'a', patch: { spec: spec(letter) } });

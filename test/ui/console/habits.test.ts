@@ -79,3 +79,11 @@ test('the start command for a new controller has --insecure if the leader needs 
   t.regex(screen(['tls']), /quorate node --id ID .* --insecure/u);
   t.notRegex(screen([]), /--insecure/u);
 });
+
+test('an operator with deploy access is offered no workflow', (t) => {
+  const state = stateAfter(withBlank('n4'), { type: 'access', access: 'deploy' });
+  const workflows = commandsOf(state).filter(({ id }) => /^(join|remove|replace) /.test(id));
+  t.true(workflows.length > 0);
+  for (const { id, blocked } of workflows) t.regex(blocked ?? '', /access/, id);
+  t.is(dialogOf(stateAfter(state, ...keys(':'), ...typing('remove n3'), ...keys('enter'))), null);
+});

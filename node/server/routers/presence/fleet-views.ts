@@ -50,8 +50,8 @@ export class FleetViews {
 
   /** For how many milliseconds each router has been in that state. */
   durations(state: 'away' | 'unhealthy', nowMs: number): [router: string, forMs: number][] {
-    return [...this.#parts.routers.values()].flatMap(({ id, online, refused, heardAt, unhealthySinceMs }) => {
-      if (state === 'away') return online || refused !== null ? [] : [[id, nowMs - heardAt]];
+    return [...this.#parts.routers.values()].flatMap(({ id, online, heardAt, unhealthySinceMs }) => {
+      if (state === 'away') return online ? [] : [[id, nowMs - heardAt]];
       return online && unhealthySinceMs !== undefined ? [[id, nowMs - unhealthySinceMs]] : [];
     });
   }

@@ -19,7 +19,8 @@ interface RosterOptions extends Pick<RouterServiceOptions, 'model' | 'known' | '
 export class Roster {
   readonly #options: RosterOptions;
   #inModel = new Set<string>();
-  #enabled = new Set<string>();
+  /** Since when this process has known each router as enabled. */
+  #enabled = new Map<string, number>();
   /** The circumstances in which the model's routers were last read. Undefined if messages were missed since. */
   #readIn: string | undefined;
   #hasServed = false;
@@ -40,7 +41,16 @@ export class Roster {
 
   /** The enabled routers of the model that this controller has no record of. */
   missing(): string[] {
-    return [...this.#enabled].filter((id) => !this.#options.presence.has(id));
+    return [...this.#enabled.keys()].filter((id) => !this.#options.presence.has(id));
+  }
+
+  /** For how many milliseconds, at least, each of those has been missing. */
+  missingFor(): [router: string, forMs: number][] {
+    return this.missing().map((id) => [id, this.#options.now() - this.#enabledSince(id)]);
+  }
+
+  #enabledSince(id: string): number {
+    return this.#enabled.get(id) ?? this.#options.now();
   }
 
   /** Takes over what an earlier run or another member knows. */
@@ -62,7 +72,7 @@ export class Roster {
     if (isLeader() && presence.recipient(id) === undefined) presence.requests.findOut([id], false);
     const entity = model.entity('router', id);
     if (entity === undefined || isDisabledRouter(entity)) this.#enabled.delete(id);
-    else this.#enabled.add(id);
+    else this.#enabled.set(id, this.#enabledSince(id));
     if (entity !== undefined) return void this.#inModel.add(id);
     this.#inModel.delete(id);
     if (!(retiredTag in tags) && presence.mayBeOnline(id)) return presence.register(id);
@@ -76,7 +86,9 @@ export class Roster {
     if (circumstances !== this.#readIn) {
       const entities = model.entities('router', undefined, limits.routersMax);
       this.#inModel = new Set(entities.map(({ id }) => id));
-      this.#enabled = new Set(entities.filter((each) => !isDisabledRouter(each)).map(({ id }) => id));
+      this.#enabled = new Map(
+        entities.filter((each) => !isDisabledRouter(each)).map(({ id }) => [id, this.#enabledSince(id)]),
+      );
       // A member that is catching up does not have all routers yet.
       presence.requests.findOut(this.#inModel, this.#readIn === undefined || !this.#hasServed);
       this.#readIn = circumstances;
