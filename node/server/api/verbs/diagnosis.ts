@@ -9,7 +9,7 @@ import type { History } from '../../history/index.js';
 import type { RecentMetrics } from '../../history/recent-metrics.js';
 import type { Watches } from '../../watch/index.js';
 import type { ApiHandlers } from '../dispatch.js';
-import { hashModel } from '../model-hashes.js';
+import { ModelHasher } from '../model-hashes.js';
 import type { Serving } from './serving.js';
 
 export interface DiagnosisDeps {
@@ -25,6 +25,7 @@ export interface DiagnosisDeps {
 
 export function diagnosisVerbs(context: Context, { replica }: Serving, repeats: Idempotency, deps: DiagnosisDeps) {
   const { storage, logLevels } = context;
+  const hasher = new ModelHasher(storage, context.clock, replica);
   return {
     'status.get': () => deps.report.status(),
 
@@ -47,8 +48,7 @@ export function diagnosisVerbs(context: Context, { replica }: Serving, repeats: 
       };
     },
 
-    'model.hash': (params, { requestId }) =>
-      repeats.once('model.hash', requestId, params, () => hashModel(context, replica, params)),
+    'model.hash': (params, { requestId }) => repeats.once('model.hash', requestId, params, () => hasher.hash(params)),
 
     'model.compare': () => {
       deps.services.compareModelsNow();
