@@ -70,8 +70,9 @@ export class GateKeeper {
     if (this.#proposing || clock.monotonicMs() < this.#notBeforeMs) return;
     // Return early if all gates are raised. Gathering the facts reads the records of all operations, which delays
     // writes.
-    if (featureGateNames.every((name) => storage.model.record('gate', name) !== undefined)) return;
-    const gate = gateToRaise(this.#facts());
+    const raised = storage.model.records('gate').map(({ key }) => key);
+    if (featureGateNames.every((name) => raised.includes(name))) return;
+    const gate = gateToRaise(this.#facts(raised));
     if (gate === null) return;
     this.#proposing = true;
     const { since: version, summary } = featureGates[gate];
@@ -92,7 +93,7 @@ export class GateKeeper {
     );
   }
 
-  #facts(): GateFacts {
+  #facts(raised: readonly string[]): GateFacts {
     const { storage, clock, nodeId, protocol, config } = this.#context;
     const { board } = this.#deps;
     const configuration = storage.model.meta()?.configuration;
@@ -101,7 +102,7 @@ export class GateKeeper {
       board.all().map(({ status, heardAtMs }) => [status.node, now - heardAtMs <= heardWithinMs ? status : null]),
     );
     return {
-      raised: storage.model.records('gate').map(({ key }) => key),
+      raised,
       members: (configuration === undefined ? [] : membersOf(configuration)).map((id) => ({
         id,
         described: storage.model.record('member', id)?.protocol ?? null,
