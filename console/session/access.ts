@@ -56,8 +56,9 @@ export async function requireAccess(
   if (hasDryRun && command.dryRun) return;
   const access = await accessOf(connection, command);
   if (access === 'admin' || access === needed) return;
-  const enough = needed === 'admin' ? 'This needs admin access.' : 'Deploy access is enough too.';
+  const levels = needed === 'admin' ? 'admin' : 'deploy or admin';
+  const holders = needed === 'admin' ? 'an administrator' : 'a pipeline or an administrator';
   throw new QuorateError('nats-refused', `${command.as} has ${access} access; nothing was changed`, {
-    remedy: `Use the credentials of an administrator.${hasDryRun ? ' With --dry-run, read-only access is enough.' : ''} ${enough}`,
+    remedy: `This needs ${levels} access. Use the credentials of ${holders}.${hasDryRun ? ' With --dry-run, read-only access is enough.' : ''}`,
   });
 }

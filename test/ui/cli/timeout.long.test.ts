@@ -63,7 +63,8 @@ test('the status of a single controller is received although it answers late, as
   t.deepEqual([...facts.nodes.keys()], ['n1']);
 });
 
-test('a long request may exceed the timeout while its controller still answers status requests', async (t) => {
+// Serial, because the other tests block this process for longer than the timeout.
+test.serial('a long request may exceed the timeout while its controller still answers status requests', async (t) => {
   const connection = await openConnection({ name: 'test', servers: [(await startNatsServer()).url] });
   t.teardown(() => connection.close());
   const subjects = subjectsOf('c');
