@@ -1,5 +1,5 @@
 /** Replaces the files of a rule, and first copies any contents that the agent has not written itself. */
-import { promises } from 'node:fs';
+import { existsSync, promises } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes.js';
 import { replaceFile } from '../../messaging/files/atomic-file.js';
@@ -46,11 +46,12 @@ export class EditKeeper {
   }
 
   /** Copies originals that cannot return to their place. Unlike edits, they are never deleted. */
-  async keepOriginals(files: FileSet): Promise<void> {
+  async keepOriginals(files: FileSet, { onlyNew = false } = {}): Promise<void> {
     const { folder, log, name } = this.#context;
     for (const [path, version] of Object.entries(await withContents(folder, files))) {
       if (version?.bytes === undefined) continue;
       const copy = join(folder, 'originals', version.sha256.slice(0, 12), path);
+      if (onlyNew && existsSync(copy)) continue;
       await replaceFile(copy, [version.bytes]);
       const code = 'router.file.original' satisfies RouterLogCodeName;
       log('warn', `the original of ${path} was not put back, and is kept as ${copy}`, { code, type: name });

@@ -4,13 +4,17 @@
  * Data from the model reaches a command only on standard input or in the files, and never in a command line, a variable
  * or a path.
  */
+import { readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { RenderingHandler } from '../../messaging/clients/router/config/config-handler.js';
 import type { RouterClient } from '../../messaging/clients/router/index.js';
 import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import { attributesWarning } from './attributes.js';
 import type { RuleContext } from './commands.js';
+import { EditKeeper } from './edit-keeper.js';
 import { ManagedFiles } from './managed-files.js';
+import { readRecord } from './record.js';
 import type { ApplyRules } from './rule.js';
 
 export interface AgentOptions extends Omit<RuleContext, 'name' | 'folder'> {
@@ -28,18 +32,24 @@ const overheadMs = 15_000;
 
 export class Agent {
   readonly #managed: readonly ManagedFiles[];
+  /** Rules that have a record, but were renamed or deleted since. */
+  readonly #former: readonly RuleContext[];
+  #keeping: Promise<unknown> | undefined;
 
   /** @throws QuorateError `invalid-config` if a rule cannot work on this machine. */
   constructor(rules: ApplyRules, { dataDirectory, ...shared }: AgentOptions) {
     const warning = shared.shell === undefined ? attributesWarning() : undefined;
     if (warning !== undefined)
       shared.log('warn', warning, { code: 'router.file.attributes' satisfies RouterLogCodeName });
-    this.#managed = Object.entries(rules).map(
-      ([name, rule]) => new ManagedFiles(rule, { ...shared, name, folder: resolve(dataDirectory, 'agent', name) }),
-    );
+    const folder = resolve(dataDirectory, 'agent');
+    const contextOf = (name: string): RuleContext => ({ ...shared, name, folder: resolve(folder, name) });
+    this.#managed = Object.entries(rules).map(([name, rule]) => new ManagedFiles(rule, contextOf(name)));
+    const recorded = tryOr(() => readdirSync(folder), []);
+    this.#former = recorded.filter((name) => !Object.hasOwn(rules, name)).map(contextOf);
   }
 
   attach(router: RouterClient): void {
+    this.#keeping = Promise.allSettled(this.#former.map(keepOriginals));
     for (const files of this.#managed) {
       // A failure recurs in the first call of the handler, which reports it.
       files.open().catch(() => undefined);
@@ -51,8 +61,15 @@ export class Agent {
 
   /** Resolves when no file is being changed. An attempt that was aborted first puts the previous files back. */
   async idle(): Promise<void> {
+    await this.#keeping;
     for (const files of this.#managed) await files.idle();
   }
+}
+
+/** No rule will put these originals back, so they become ordinary files that the log names. */
+async function keepOriginals(context: RuleContext): Promise<void> {
+  const { originals } = await readRecord(context.folder, []);
+  await new EditKeeper(context).keepOriginals(originals, { onlyNew: true });
 }
 
 function handlerFor(managed: ManagedFiles): RenderingHandler {

@@ -12,6 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
+import { endpointFileName } from '../../messaging/clients/router/disk/endpoint-file.js';
 import { keepAside } from '../../messaging/files/keep-aside.js';
 import { isAlive } from '../../messaging/testing/children.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
@@ -62,7 +63,7 @@ export class DemoDirectory {
       natsUrl: before?.natsUrl ?? null,
       temporary: given === undefined,
     });
-    if (before === undefined) for (const file of [directory.configFile, join(path, recordName)]) keepAside(file);
+    if (before === undefined) for (const name of replacedIn(path)) keepAside(join(path, name));
     directory.#write();
     return directory;
   }
@@ -162,6 +163,18 @@ export class DemoDirectory {
   #write(): void {
     writeFileSync(join(this.path, recordName), `${JSON.stringify(this.#data, null, 2)}\n`);
   }
+}
+
+/** The files that a first demo in this directory would write without reading them as its own. */
+function replacedIn(path: string): readonly string[] {
+  const routers = readdirSync(path).filter((name) => /^router\d+$/.test(name));
+  const names = [
+    'quorate.yaml',
+    recordName,
+    'nats-server/nats-server.conf',
+    ...routers.map((id) => join(id, endpointFileName)),
+  ];
+  return names.filter((name) => existsSync(join(path, name)));
 }
 
 function keptDirectory(env: NodeJS.ProcessEnv): string {

@@ -6,7 +6,7 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
 import { done } from '../terminal/output.js';
-import { stepWords } from './host-steps.js';
+import { keptIn, stepWords } from './host-steps.js';
 import { archiveFolder } from './layout.js';
 import { neededMebibytes, type PackageFile, readPackageFile } from './package-file.js';
 import { lackFinding } from './programs.js';
@@ -151,7 +151,8 @@ export async function putArchive(
     bytes,
     withTimeToDiagnose(options),
   );
-  const { failure, stderr } = await out.during(`Copying the archive to ${login.address}`, putting);
+  const { failure, stdout, stderr } = await out.during(`Copying the archive to ${login.address}`, putting);
+  for (const kept of keptIn(stdout)) out.warn(`${login.address} has kept in ${kept}`);
   if (failure === null)
     return out.note(`  ${done(out, `version ${version} is in ${archiveFolder} on ${login.address}`)}`);
   throw new QuorateError('operation-failed', `the archive was not installed on ${login.address}: ${failure}`, {

@@ -10,6 +10,7 @@ import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { withSettings } from '../model-files/formats/config-edit.js';
+import { keepingEdits } from './edited-files.js';
 import { runsReplacedProgram } from './programs.js';
 import type { HostFile, Ownership, Service } from './services.js';
 import { idOf, outputOf, run, stopped, unitState } from './system.js';
@@ -29,7 +30,7 @@ export interface Change {
 }
 
 export function changesFor(services: readonly Service[]): readonly Change[] {
-  const all = services.map((service) => {
+  const all = keepingEdits(services).map((service) => {
     const files = service.files.map((file) => ({ file, changes: fileChanges(file) }));
     const isChanged = files.some(({ file, changes }) => changes.length > 0 && file.isLive !== true);
     return {
@@ -104,12 +105,14 @@ export function fileChanges(file: HostFile): readonly Change[] {
   const present = found === undefined ? null : readFileSync(file.path, 'utf8');
   const text = file.content(present);
   if (found !== undefined && text === present && isOwnedAs(found, file)) return [];
+  const isKept = present !== null && present !== text && file.isForeign?.(present, text) === true;
   const write = (): void => {
     const [uid, gid] = idsOf(file);
-    if (present !== null && file.isForeign?.(present, text)) keepAside(file.path);
+    if (isKept) keepAside(file.path);
     replaceFileSync(file.path, text, { mode: file.mode, owner: { uid, gid } });
   };
-  return [onFiles(file, `${text === present ? 'protect' : 'write'} ${described(file)}`, write)];
+  const keeping = isKept ? ', and keep the present file beside it' : '';
+  return [onFiles(file, `${text === present ? 'protect' : 'write'} ${described(file)}${keeping}`, write)];
 }
 
 /** Removes a setting that only the first start needs. The file keeps its time, so that it causes no restart. */

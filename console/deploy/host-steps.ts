@@ -48,3 +48,6 @@ export async function greetingsFrom(
   const found = answerIn((await runSsh(login, words, '', options)).stdout, z.array(greetingSchema)) ?? [];
   return new Map(found.map((greeting, at) => [addresses[at] ?? '', greeting]));
 }
+
+/** Where a step has kept files of the operator, each as `PATH: WHAT`. */
+export const keptIn = (stdout: string): readonly string[] => stdout.match(/(?<=^Kept in ).*/gm) ?? [];

@@ -11,6 +11,8 @@ export const natsFolder = `${configFolder}/nats`;
 export const natsLocalFile = 'local.conf';
 /** Records which bundle was installed. */
 export const recordFile = `${configFolder}/installed.json`;
+/** The checksums of the generated files that installations have written. `deploy/ssh/host.sh` reads it too. */
+export const writtenListFile = `${configFolder}/written.sha256`;
 /** The connection settings and the read-only key with which root on the host looks at the cluster. */
 export const clientConfigFile = `${configFolder}/client.yaml`;
 export const clientCredsFile = `${configFolder}/client.creds`;

@@ -1,6 +1,6 @@
 /** A host can hold several unpacked archives, and an installation makes the controller run the one that performs it. */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, warn } from '../../messaging/rules/operations/finding.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
@@ -42,7 +42,8 @@ const folderOf = (node: string): string | undefined => /^(.*)\/runtime\/node$/.e
 export function programChangeFindings(): readonly Finding[] {
   const { program } = unitState(units.controller);
   if (program === '') return [];
-  const folder = folderOf(program);
+  // The folder may have been moved behind a link since the unit was written.
+  const folder = folderOf(tryOr(() => realpathSync(program), program));
   const version =
     folder && tryOr(() => String(JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).version), undefined);
   return copyFindings(

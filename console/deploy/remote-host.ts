@@ -9,7 +9,7 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import type { PlannedHost } from '../auth/plan-file.js';
 import { NothingChanged } from '../terminal/refusal.js';
 import { recordSchema } from './host-checks.js';
-import { answerIn, type Observation, observeFrom, stepWords } from './host-steps.js';
+import { answerIn, keptIn, type Observation, observeFrom, stepWords } from './host-steps.js';
 import { savedFolder } from './layout.js';
 import type { PackageFile } from './package-file.js';
 import { neededMebibytes } from './package-file.js';
@@ -193,7 +193,7 @@ export class RemoteHost {
       input,
       withTimeToDiagnose(this.#options),
     );
-    for (const [kept] of result.stdout.matchAll(/(?<=^Kept in ).*/gm))
+    for (const kept of keptIn(result.stdout))
       this.#options.onKept?.(`${this.id} on ${this.planned.address} has kept in ${kept}`);
     return result;
   }

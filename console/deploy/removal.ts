@@ -2,10 +2,12 @@
 import { existsSync, lchownSync, lstatSync, readdirSync, realpathSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { renameDurably } from '../../messaging/files/atomic-file.js';
+import { keepAside } from '../../messaging/files/keep-aside.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { mountPoints } from '../../messaging/files/mounts.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { type Change, onFiles, statOf } from './changes.js';
+import { isEdited } from './edited-files.js';
 import * as at from './layout.js';
 import { outputOf, run } from './system.js';
 
@@ -17,6 +19,7 @@ const configPaths = [
   at.natsStateFolder,
   ...['', '.new', '.old'].map((suffix) => at.savedFolder + suffix),
   at.upgradePendingFile,
+  at.writtenListFile,
   at.keysFolder,
   at.natsFolder,
   at.clientCredsFile,
@@ -34,6 +37,11 @@ export function deletions(): readonly Change[] {
   return [at.dataFolder, ...configPaths, at.configAsideFolder, at.recordFile]
     .filter((path) => existsSync(path))
     .map((path) => step(path, `delete ${path}`, () => remove(path)));
+}
+
+/** The folder to which the data folder links, if it is a link. A deletion does not follow it. */
+export function linkedData(): string | undefined {
+  return tryOr(() => (lstatSync(at.dataFolder).isSymbolicLink() ? realpathSync(at.dataFolder) : undefined), undefined);
 }
 
 /** What is mounted inside the data folder, such as a share for backups, may hold the files of others, and is left alone. */
@@ -109,7 +117,9 @@ function unitRemoval(unit: string): Change {
   const apply = (): void => {
     run('systemctl', 'disable', '--now', unit);
     outputOf('systemctl', 'reset-failed', unit);
-    for (const file of [`${unit}.d/10-program.conf`, unit]) rmSync(join(at.unitFolder, file), { force: true });
+    for (const path of [`${unit}.d/10-program.conf`, unit].map((name) => join(at.unitFolder, name)))
+      if (isEdited(path)) keepAside(path);
+      else rmSync(path, { force: true });
     run('systemctl', 'daemon-reload');
   };
   return { key: `remove:${unit}`, title: `stop and remove ${unit}`, stops: unit, apply };
@@ -118,7 +128,8 @@ function unitRemoval(unit: string): Change {
 /** A folder on which a disk is mounted is only emptied, and nothing is deleted from a mount below it. */
 export function removeWithinDisk(path: string, mounts = mountsBelow(path), isTop = true): void {
   if (mounts.includes(path)) return;
-  if (mounts.some((each) => each.startsWith(`${path}/`)) || (isTop && isMountPoint(path)))
+  const holdsMount = mounts.some((each) => each.startsWith(`${path}/`)) || (isTop && isMountPoint(path));
+  if (holdsMount && !lstatSync(path).isSymbolicLink())
     for (const name of readdirSync(path)) removeWithinDisk(join(path, name), mounts, false);
   else rmSync(path, { recursive: true, force: true });
 }

@@ -25,6 +25,8 @@ export interface Ownership {
 export interface HostFile extends Ownership {
   /** Returns the desired content, given the current content. `present` is null if the file does not exist. */
   content(present: string | null): string;
+  /** True if the content does not depend on the present one, so that an edit would be lost. */
+  readonly isGenerated?: boolean;
   /** Whether the present content is the operator's, and must be kept under another name. */
   isForeign?(present: string, next: string): boolean;
   /** True if a change to this file takes effect without a restart of the service. */
@@ -43,6 +45,8 @@ export interface Service {
 }
 
 const configFolder: Ownership = { path: at.configFolder, mode: 0o755 };
+
+const isFirstInstallation = (): boolean => !existsSync(at.recordFile);
 
 export function natsService({ natsFiles, natsState }: Bundle, natsProgram: string): Service {
   const user = at.users.nats;
@@ -68,7 +72,7 @@ export function natsService({ natsFiles, natsState }: Bundle, natsProgram: strin
       unit.folder,
     ],
     files: [
-      ...natsFiles.map(({ name, text }) => readable(name, () => text)),
+      ...natsFiles.map(({ name, text }) => ({ ...readable(name, () => text), isGenerated: true })),
       readable(at.natsLocalFile, (present) => present ?? local),
       // Keep an existing file, because the server's own copy of the account may contain later revocations than the
       // bundle's.
@@ -105,6 +109,7 @@ export function controllerService(bundle: Bundle): Service {
         owner: user,
         group: user,
         content: (present: string | null) => laterKey(present, text),
+        isForeign: isFirstInstallation,
       })),
       { path: config, mode: 0o644, content: (present) => controllerConfig(bundle, present) },
       ...clientFiles(bundle),
@@ -120,8 +125,14 @@ function clientFiles({ cluster, servers, clientCreds }: Bundle): readonly HostFi
   const settings = { cluster, nats: servers, credsFile: at.clientCredsFile, 'tls.caFile': at.authorityFile };
   const config = withSettings(`${heading}cluster:\n`, at.clientConfigFile, settings);
   return [
-    { path: at.clientCredsFile, mode: 0o600, content: (present) => laterKey(present, clientCreds), isLive: true },
-    { path: at.clientConfigFile, mode: 0o644, content: () => config, isLive: true },
+    {
+      path: at.clientCredsFile,
+      mode: 0o600,
+      content: (present) => laterKey(present, clientCreds),
+      isForeign: isFirstInstallation,
+      isLive: true,
+    },
+    { path: at.clientConfigFile, mode: 0o644, content: () => config, isGenerated: true, isLive: true },
   ];
 }
 
@@ -138,7 +149,12 @@ export function routerService(
       nats,
       'router.apply': agent?.section,
     });
-  const dropIn = { path: join(unit.folder.path, '20-agent.conf'), mode: 0o644, content: () => agentDropIn(agent) };
+  const dropIn = {
+    path: join(unit.folder.path, '20-agent.conf'),
+    mode: 0o644,
+    content: () => agentDropIn(agent),
+    isGenerated: true,
+  };
   // The unit can open only folders that exist. Those that exist belong to other programs, and keep their owner.
   const missing = (agent === null ? [] : agentFolders(agent)).flatMap(missingFolders);
   return {
@@ -208,8 +224,8 @@ function unitOf(name: string, command: readonly string[]): { readonly folder: Ow
   return {
     folder: { path: `${path}.d`, mode: 0o755 },
     files: [
-      { path, mode: 0o644, content: () => shipped },
-      { path: `${path}.d/10-program.conf`, mode: 0o644, content: () => dropIn },
+      { path, mode: 0o644, content: () => shipped, isGenerated: true },
+      { path: `${path}.d/10-program.conf`, mode: 0o644, content: () => dropIn, isGenerated: true },
     ],
   };
 }

@@ -21,7 +21,9 @@ export async function withSnapshotTarget(
   save: (target: SnapshotTarget) => Promise<void>,
 ): Promise<void> {
   const destination = destinationOf(file);
-  const path = file === '-' ? file : resolve(file);
+  // `resolve` takes `link/..` for the folder that holds the link, whereas the system follows the link first.
+  const absolute = destination.type === 'file' && file.split('/').includes('..') ? destination.path : resolve(file);
+  const path = file === '-' ? file : absolute;
   if (destination.type === 'file' && destination.exists && !force)
     throw new QuorateError(
       'already-exists',

@@ -15,6 +15,8 @@ deadline=$(($(date +%s) + seconds))
 saved=/var/lib/quorate-deploy
 pending=/etc/quorate/upgrade-pending
 settings=/etc/quorate/quorate.yaml
+# The checksums of the units and other files that installations have generated.
+written=/etc/quorate/written.sha256
 units='etc/systemd/system/quorate-controller.service etc/systemd/system/quorate-nats.service'
 drop_in=/etc/systemd/system/quorate-controller.service.d/10-program.conf
 main=dist/packed/quorate.js
@@ -89,10 +91,15 @@ discard() {
   rm -rf "$1.old"
 }
 
+# Whether something is mounted below the folder $1. `find -xdev` would not notice a bind mount from the same disk.
+holds_mount() {
+  cut -d ' ' -f 5 /proc/self/mountinfo | sed 's/^/ /' | grep -qF " $(readlink -m "$1" | sed 's/\\/\\134/g; s/ /\\040/g')/"
+}
+
 # Removes the package in the folder $1. Of an archive, only the files that match its list are deleted. The others stay in a
 # folder beside it, which is made by a rename, and so needs no room.
 retire() {
-  if ! $is_archive; then
+  if ! $is_archive && ! holds_mount "$1"; then
     if [ "$1" = "$previous" ]; then discard "$1"; else rm -rf "$1"; fi
     return
   fi
@@ -103,6 +110,8 @@ retire() {
   what='the whole replaced installation, which has no list of its files'
   if [ -L "$own" ]; then
     what='the link to the replaced installation'
+  elif holds_mount "$own"; then
+    what='the whole replaced installation, because something is mounted in it. Unmount that before you delete the folder'
   elif [ -f "$own/$listed" ]; then
     what="the files that were added to $package, or changed there"
     (
@@ -137,6 +146,14 @@ replace() {
   cp -Ppf "$1" "$2.partial"
   sync -f "$(dirname "$2")"
   mv "$2.partial" "$2"
+}
+
+# Gives the generated file $1 a second name if it was edited, and differs from $2. That needs no room on the disk.
+keep_edit() {
+  if grep -qsF "  $1" $written && [ -f "$1" ] && ! grep -qxF "$(sha256sum "$1")" $written && [ "$(cat "$1")" != "$(cat "$2")" ]; then
+    copy=$1.kept-$(date -u +%Y%m%dT%H%M%SZ)-$$
+    ! ln "$1" "$copy" || printf '\nKept in %s: the edited %s\n' "$copy" "$1"
+  fi
 }
 
 # A step continues if its ssh session is lost, so the next one waits for it.
@@ -241,7 +258,13 @@ put_archive() {
   stage "$1" "${3:-0}"
   # The link comes first, because a host with the folder does not get this step again.
   mkdir -p /usr/local/bin
-  [ "$(readlink /usr/local/bin/quorate)" = "$2/bin/quorate" ] || ln -sn --backup=numbered "$2/bin/quorate" /usr/local/bin/quorate
+  link=/usr/local/bin/quorate
+  if [ "$(readlink $link)" != "$2/bin/quorate" ]; then
+    ln -sn --backup=numbered "$2/bin/quorate" $link
+    for copy in "$link".~*~; do
+      if [ -e "$copy" ] || [ -L "$copy" ]; then printf '\nKept in %s: the earlier %s\n' "$copy" $link; fi
+    done
+  fi
   sync -f /usr/local/bin
   mv -T "$PWD" "$2"
   rm -rf "$staging"
@@ -310,7 +333,10 @@ way_back() {
   systemctl stop quorate-controller
   # Deleting the package first makes room on a full disk.
   if $1 && [ -d "$previous" ]; then retire "$package"; fi
-  (cd "$unpacked" && find . ! -type d) | while read -r file; do replace "$unpacked/$file" "/$file"; done
+  (cd "$unpacked" && find . ! -type d) | while read -r file; do
+    keep_edit "${file#.}" "$unpacked/$file"
+    replace "$unpacked/$file" "/$file"
+  done
   if restores_settings; then replace $saved/before.yaml $settings; fi
   flush
   if $1 && [ -d "$previous" ]; then mv "$previous" "$package"; fi
@@ -438,6 +464,7 @@ switch() {
     printf '%s\n' "$output" >&2
     exit 1
   }
+  printf '%s\n' "$output" | sed -n 's,^warning: \(/.*\) existed already\, and is now \(/.*\),Kept in \2: the earlier \1,p'
 }
 
 finish() {

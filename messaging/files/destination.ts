@@ -8,6 +8,7 @@ import {
   fstatSync,
   lstatSync,
   openSync,
+  readdirSync,
   readlinkSync,
   realpathSync,
   type Stats,
@@ -80,9 +81,25 @@ export function destinationOf(given: string): Destination {
 
 function described(path: string, descriptor: number): Stream {
   const found = tryOr(() => fstatSync(descriptor), undefined);
-  if (found === undefined || (found.mode & constants.S_IFMT) === 0) throw refusal(path, 'is not an open descriptor');
+  if (found === undefined || (found.mode & constants.S_IFMT) === 0 || isReadHere(descriptor))
+    throw refusal(path, 'is not an open descriptor');
   if (found.isBlockDevice()) throw refusal(path, 'is a block device');
   return { type: 'descriptor', path, descriptor };
+}
+
+/**
+ * Node opens descriptors of its own under low numbers, and a write to one can crash it. They are either open only for reading, or
+ * pipes whose reading end is in this process.
+ */
+function isReadHere(descriptor: number): boolean {
+  const linkOf = (name: string | number): string => `/proc/self/fd/${name}`;
+  const targetOf = (name: string | number): string => tryOr(() => readlinkSync(linkOf(name)), '');
+  // The mode of such a link shows how its descriptor was opened.
+  const isReader = (name: string | number): boolean => (lstatSync(linkOf(name)).mode & constants.S_IWUSR) === 0;
+  const target = targetOf(descriptor);
+  if (descriptor <= 2 || target === '') return false;
+  const ends = target.startsWith('pipe:') ? readdirSync(linkOf('')) : [descriptor];
+  return ends.some((name) => targetOf(name) === target && isReader(name));
 }
 
 /** The regular file to replace for a path that may be a link. @throws QuorateError `invalid-path` */

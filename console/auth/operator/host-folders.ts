@@ -6,6 +6,7 @@ import { inOperatorMode } from '../deployment.js';
 import { plainHost } from '../host.js';
 import { fileNames, hasLeafPortLines } from '../nats-config.js';
 import type { AuthStore } from '../store.js';
+import { writeLeafFiles } from './leaf-folder.js';
 import { certificateFiles, leafPortLines, natsHostFiles, writeFiles } from './server-files.js';
 
 export function hostFolder(store: AuthStore, host: string): string {
@@ -28,7 +29,7 @@ export function renewCertificates(store: AuthStore, now: number): readonly strin
     return here;
   });
   const ofLeaves = leaves.map(({ name, host }) => {
-    writeFiles(store, store.leafFolder(name), certificateFiles(store, cluster, { names: [host], server: 'leaf', now }));
+    writeLeafFiles(store, name, certificateFiles(store, cluster, { names: [host], server: 'leaf', now }));
     return store.leafFolder(name);
   });
   return [...ofHosts, ...ofLeaves];

@@ -11,7 +11,7 @@ import { type Access, flagsOf } from '../access.js';
 import { type Applied, leafLabel, serversIn } from '../effect.js';
 import { entriesOf } from '../key-entries.js';
 import { connectedUsers, type Presence } from './connected-keys.js';
-import { linkFile } from './leaf.js';
+import { linkFile } from './leaf-folder.js';
 import { claimsIn } from './register.js';
 
 /** Time for a leaf node to connect after a restart. */

@@ -14,6 +14,7 @@ import { fileNames, limitLines, tlsLines } from '../nats-config.js';
 import { readPlan } from '../plan-file.js';
 import { deliverHosts } from './host-register.js';
 import { recordKey } from './identities.js';
+import { linkFile, writeLeafFiles } from './leaf-folder.js';
 import { deliver, deliverNewKey } from './register.js';
 import {
   certificateFiles,
@@ -22,7 +23,6 @@ import {
   indented,
   listenLine,
   trustLines,
-  writeFiles,
 } from './server-files.js';
 import { signingSeed } from './signing-keys.js';
 import { pushInbox, updateSubject } from './system.js';
@@ -72,12 +72,13 @@ export async function createLeaf(access: Access, given: NewLeaf, now: number): P
   await deliver(access, now, await recordKey(store, { role: 'system', name }, system.publicKey, now));
   await deliverNewKey(access, await recordKey(store, { role: 'leaf', name }, link.publicKey, now), now);
   await store.change(now, (held) => withPresentCertificates(store, held));
-  writeFiles(store, store.leafFolder(name), [
-    { name: fileNames.server, text: leafConfiguration(forNewServer(store, deployment), hosts, given), secret: false },
-    { name: linkFile, text: link.text, secret: true },
-    { name: fileNames.systemLink, text: system.text, secret: true },
+  const files = [
+    { name: fileNames.server, text: leafConfiguration(forNewServer(store, deployment), hosts, given) },
+    { name: linkFile, text: link.text },
+    { name: fileNames.systemLink, text: system.text },
     ...certificateFiles(store, cluster, { names: [host], server: 'leaf', now }),
-  ]);
+  ];
+  writeLeafFiles(store, name, files, leafOf(deployment, name) === undefined);
   const changed = await store.change(now, (held) => {
     const others = (held.leaves ?? []).filter((each) => each.name !== name);
     // The time is the revision of the leaf node's entry, so it must rise even if this clock is behind.
@@ -90,8 +91,6 @@ export async function createLeaf(access: Access, given: NewLeaf, now: number): P
   await deliverHosts(access);
   return knownLeaf(changed, name);
 }
-
-export const linkFile = 'link.creds';
 
 async function linkCreds(name: string, account: string, signer: string, { publish, subscribe }: Permissions) {
   const { publicKey, seed } = createKeyPair();

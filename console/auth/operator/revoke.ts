@@ -1,5 +1,5 @@
 /** Revokes an identity or a single key, and looks for signs of a key that the revocation has missed. */
-import { rmSync } from 'node:fs';
+
 import { isPublicUserKey } from '../../../messaging/nats/credentials/nkeys.js';
 import { heldBy, isValidKey } from '../../../messaging/rules/registers/key-register.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
@@ -12,6 +12,7 @@ import { earlierEntry, entriesOf, unexplainedKey } from '../key-entries.js';
 import type { Revoked, Target } from '../key-manager.js';
 import { markRevoked } from '../model-mark.js';
 import { unknownKeys } from './connected-keys.js';
+import { removeLeafFiles } from './leaf-folder.js';
 import { push } from './push.js';
 import { knownEntries, predatesRegister, systemEntries, whyUnreached } from './register.js';
 import { findRouter, routerIdIn } from './routers.js';
@@ -64,7 +65,7 @@ export async function revoke(access: Access, { role, name }: Target, now: number
     role === 'router'
       ? await revokeRouter(access, name, now)
       : { ...(await revokeIdentity(access, { role, name }, [], now)), marked: null };
-  if (role === 'leaf') rmSync(access.store.leafFolder(name), { recursive: true, force: true });
+  if (role === 'leaf') removeLeafFiles(access.store, name);
   else access.store.removeKey({ role, name });
   return revoked;
 }

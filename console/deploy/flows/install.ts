@@ -27,7 +27,7 @@ import * as at from '../layout.js';
 import { hostConfigPaths } from '../layout.js';
 import { programChangeFindings } from '../program-change.js';
 import { findNatsProgram } from '../programs.js';
-import { type Aside, asideOf, deletions, mountsInData, movesAside, unitRemovals } from '../removal.js';
+import { type Aside, asideOf, deletions, linkedData, mountsInData, movesAside, unitRemovals } from '../removal.js';
 import { controllerConfig, controllerService, natsService } from '../services.js';
 import { awaitController } from '../started.js';
 import { controllerEnvironment } from '../system.js';
@@ -112,16 +112,11 @@ export async function uninstall(
   const aside = given.setsAside ? asideOf(id, Date.now()) : null;
   const changes = [...unitRemovals(), ...(deletesData ? deletions() : []), ...(aside ? movesAside(aside) : [])];
   let quorum = await quorumFindings(context, id, changes, given.acceptsDowntime);
-  const earlierData = existsSync(at.dataAsideFolder) ? ', and the data that was set aside there earlier' : '';
-  const loss = warn(
-    'what-is-lost',
-    `the keys of ${id} will be deleted, and so will its log, model and backups in ${at.dataFolder}${earlierData}`,
-    'To free the host and keep them, give --set-aside instead.',
-  );
+  const linked = linkedData();
   const mounted = (deletesData || aside ? mountsInData() : []).map((path) =>
     warn('mount-kept', `${path} is a mount point, so its files stay`, 'Delete those that you no longer need yourself.'),
   );
-  report.check([...quorum, ...(deletesData ? [loss] : []), ...mounted]);
+  report.check([...quorum, ...(deletesData ? [lossFinding(id, linked)] : []), ...mounted]);
   if (!given.dryRun && changes.length > 0) {
     refuseUnnamed({ ...given, yes: yes && deletesData }, 'delete the data of a controller', id);
     const purpose = `uninstall ${id}, and ${deletesData ? 'delete' : 'keep'} its data`;
@@ -146,13 +141,28 @@ export async function uninstall(
     },
   );
   const kept = aside ? asideClause(aside) : `its data stays in ${at.dataFolder}, and its keys in ${at.configFolder}`;
-  await report.end(async () =>
-    ok('uninstalled', `${id} is uninstalled; ${deletesData ? `its keys and ${at.dataFolder} are deleted` : kept}`),
-  );
+  const deleted =
+    linked === undefined
+      ? `its keys and ${at.dataFolder} are deleted`
+      : `its keys are deleted, and its data stays in ${linked}`;
+  await report.end(async () => ok('uninstalled', `${id} is uninstalled; ${deletesData ? deleted : kept}`));
   if (!given.dryRun)
     out.note(
       `If ${id} is still a member and will not return, run on your machine: quorate deploy remove ${shellOperands(id)}`,
     );
+}
+
+function lossFinding(id: string, linked: string | undefined): Finding {
+  const earlierData = existsSync(at.dataAsideFolder) ? ', and the data that was set aside there earlier' : '';
+  const data =
+    linked === undefined
+      ? `its log, model and backups in ${at.dataFolder}${earlierData}`
+      : `the link ${at.dataFolder}, but not the data in ${linked}`;
+  return warn(
+    'what-is-lost',
+    `the keys of ${id} will be deleted, and so will ${data}. That includes your own files in the deleted folders, and the drop-ins of the units`,
+    'To free the host and keep them, give --set-aside instead.',
+  );
 }
 
 function asideClause({ data, config }: Aside): string {

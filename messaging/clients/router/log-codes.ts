@@ -79,7 +79,7 @@ export const routerLogCodes = {
   },
   'router.file.original': {
     meaning:
-      'The router has lost its config, but a file that the agent took over has left the rule, or its link points elsewhere.',
+      'The agent cannot put back a file that it took over: the rule was renamed or deleted, the file has left the rule, or its link points elsewhere.',
     remedy: 'If you need the original, copy it from the path in the log line.',
   },
   'router.file.attributes': {

@@ -16,8 +16,19 @@ const removeNode =
 const writeNext = `mkdir next && tar -xzf first.tar.gz --strip-components=1 -C next && printf next >>next/runtime/node &&
   sed -i 's/"version": "${softwareVersion}"/"version": "99.0.0"/' next/package.json && tar -I 'gzip -1' -cf next.tar.gz next`;
 
-const runsNextNode = async (host: Machine, unit = 'controller'): Promise<boolean> =>
-  (await host.succeed(`tail -c 4 /proc/$(systemctl show --property MainPID --value quorate-${unit})/exe`)) === 'next';
+const unit = '/etc/systemd/system/quorate-controller.service';
+/** Files of somebody else, under names that an installation uses. */
+const foreign = [
+  '/usr/local/bin/quorate',
+  '/etc/quorate/nats/server.key',
+  '/etc/quorate/keys/controller.creds',
+  '/etc/quorate/client.yaml',
+  unit,
+];
+
+const runsNextNode = async (host: Machine, service = 'controller'): Promise<boolean> =>
+  (await host.succeed(`tail -c 4 /proc/$(systemctl show --property MainPID --value quorate-${service})/exe`)) ===
+  'next';
 
 (refused === null ? test : test.skip)(refused === null ? title : `${title} (${refused})`, async (t) => {
   t.timeout(1_200_000);
@@ -44,7 +55,15 @@ const runsNextNode = async (host: Machine, unit = 'controller'): Promise<boolean
   t.regex(await refusal(`${plan} --archive cut.tar.gz`), /is damaged/);
   t.regex(await refusal(`${plan} --archive npm.tgz`), /is the npm package/);
   t.regex(await refusal(`${plan} --archive other.tar.gz`), /the archive is for .*nothing was changed/);
-  await operator.succeed(`${plan} --archive first.tar.gz --ssh root`);
+  await first.succeed(
+    `mkdir -p /etc/quorate/nats /etc/quorate/keys; for each in ${foreign.join(' ')}; do echo mine >$each; done`,
+  );
+  const installed = await operator.succeed(`${plan} --archive first.tar.gz --ssh root 2>&1`);
+  for (const file of foreign) t.true(installed.includes(`${file}.`), installed);
+  t.is(
+    await first.succeed(`for each in ${foreign.join(' ')}; do cat $each.*; done | grep -c mine`),
+    `${foreign.length}`,
+  );
   await operator.sees('quorate deploy add 10.0.0.3 --archive first.tar.gz --ssh root --yes && echo added', /^added$/m);
   await added.sees('quorate status', /Healthy: 3 of 3/);
 
@@ -56,11 +75,19 @@ const runsNextNode = async (host: Machine, unit = 'controller'): Promise<boolean
 
   const hosts = [first, withNpm, added];
   const nodes = () => Promise.all(hosts.map((host) => runsNextNode(host)));
-  await operator.succeed('quorate deploy upgrade next.tar.gz --ssh root --yes --no-finalize');
+  await added.succeed(`echo '# before' | tee -a ${unit} >>/etc/quorate/client.yaml && mkdir /srv/app &&
+    mv /opt/quorate /srv/app/moved && ln -s /srv/app/moved /opt/quorate`);
+  const upgraded = await operator.succeed('quorate deploy upgrade next.tar.gz --ssh root --yes --no-finalize 2>&1');
+  t.deepEqual(upgraded.match(/(?<=has kept in )\S+(?=:)/g), ['/etc/quorate/client.yaml.kept-1', `${unit}.kept-1`]);
+  await added.succeed(`echo '# after' >>${unit}`);
   t.deepEqual(await nodes(), [true, true, true]);
   // A power cut between the two renames of a switch leaves the host without its folder, and so without that Node.
   await first.succeed('systemctl stop quorate-controller && rm -r /opt/quorate');
-  await operator.succeed('quorate deploy rollback --ssh root --yes');
+  t.regex(
+    await operator.succeed('quorate deploy rollback --ssh root --yes 2>&1'),
+    /ctrl3 .* the edited \/etc\/systemd/,
+  );
+  t.is(await added.succeed(`tail -qn 1 ${unit} ${unit}.kept-2*`), '# before\n# after');
   t.deepEqual(await nodes(), [false, false, false]);
 
   const site = withNpm;

@@ -10,12 +10,13 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { drawn } from '../../support/texts.js';
 
 const onLinux = process.platform === 'linux' ? test : test.skip;
+const withMounts = spawnSync('unshare', ['--mount', 'true']).status === 0 ? test : test.skip;
 const [functions] = readFileSync(path.join(checkoutRoot, 'dist/packed/host.sh'), 'utf8').split(
   '# These steps also run',
 );
 
 /** Runs `lines` in a small installed archive, with `names` as their arguments. */
-function inInstallation(lines: string, names: readonly string[] = []): string {
+function inInstallation(lines: string, names: readonly string[] = [], wrapper: readonly string[] = []): string {
   const script = `${functions}
     flush() { :; }; await_other_steps() { :; }
     is_archive=true package=$OPT/quorate previous=$OPT/previous staging=$OPT/staged
@@ -24,7 +25,10 @@ function inInstallation(lines: string, names: readonly string[] = []): string {
     find . -type f ! -name $listed -exec sha256sum {} + >$listed
     ${lines}`;
   const env = { PATH: process.env['PATH'], OPT: temporaryDirectory('opt') };
-  const { stdout, stderr } = spawnSync('sh', ['-c', script, 'sh', 'step', '60', ...names], { env, encoding: 'utf8' });
+  const { stdout, stderr } = spawnSync('env', [...wrapper, 'sh', '-c', script, 'sh', 'step', '60', ...names], {
+    env,
+    encoding: 'utf8',
+  });
   return stdout + stderr;
 }
 
@@ -60,4 +64,16 @@ onLinux('a host is judged by its installed version, whatever marker is left', (t
 onLinux('a package that does not fit is refused before it is received', (t) => {
   t.regex(inInstallation('stage sum 999999999999'), /has \d+ MiB free, but the package needs/);
   t.regex(inInstallation('stage sum 1'), /did not arrive completely/);
+});
+
+withMounts('nothing is deleted through a mount, from an archive or from a package of npm', (t) => {
+  for (const isArchive of [true, false]) {
+    const said = inInstallation(
+      `is_archive=${isArchive}; cp -r deploy "$OPT/git"; mount --bind "$OPT/git" deploy
+      mv "$package" "$package 1"; package="$package 1"; retire "$package"; cat "$OPT/git/site.jq"`,
+      [],
+      ['unshare', '--mount'],
+    );
+    t.regex(said, /something is mounted in it.*\nours\n$/);
+  }
 });

@@ -1,10 +1,12 @@
 /** The agent keeps what belongs to a file besides its text, and reloads only for a write that has happened. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { sha256Of } from '../../../console/agent/file-version.js';
+import { Agent } from '../../../console/agent/index.js';
 import { noConfig } from '../../../messaging/clients/router/config/guard-state.js';
+import type { RouterClient } from '../../../messaging/index.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { machine, never } from './support/machine.js';
 
@@ -76,4 +78,24 @@ test('the end of a config leaves alone the file to which its path now points', a
     revision: '',
   });
   t.is(read('shared'), 'mine');
+});
+
+test('the original of a rule that was renamed or deleted is kept, and named once', async (t) => {
+  const { start, at, file, read, writeByHand } = machine();
+  writeByHand('by hand');
+  await start().apply('one');
+  mkdirSync(at('agent'));
+  renameSync(at('data'), at('agent/former'));
+  const said: string[] = [];
+  for (const _ of ['first start', 'second start']) {
+    const agent = new Agent(
+      {},
+      { routerId: 'edge', dataDirectory: at(''), env: {}, log: (_level, line) => said.push(line) },
+    );
+    agent.attach({ onConfig: () => t.fail() } as unknown as RouterClient);
+    await agent.idle();
+  }
+  const copy = path.join('agent/former/originals', sha256Of('by hand').slice(0, 12), file);
+  t.is(read(copy), 'by hand');
+  t.is(said.filter((line) => line.endsWith(copy)).length, 1);
 });

@@ -15,7 +15,10 @@ import { createAccount } from './accounts.js';
 const certificates = path.join(checkoutRoot, 'test', 'system', 'messaging', 'certificates');
 const certificate = (name: string): string => path.join(certificates, name);
 
-/** The deprecated connection takes the same options, so each case is tried with both. */
+/**
+ * The servers wait a minute for a login, because the tests beside it can block this process for seconds.
+ * The deprecated connection takes the same options, so each case is tried with both.
+ */
 async function outcomeOf(options: Omit<ConnectionOptions, 'name'>): Promise<string> {
   const outcomes = new Set<string>();
   for (const connect of [openConnection, connectNats]) {
@@ -32,7 +35,7 @@ async function outcomeOf(options: Omit<ConnectionOptions, 'name'>): Promise<stri
 }
 
 test('a client connects with a user and a password, and is refused with a wrong or missing password', async (t) => {
-  const { url } = await startNatsServer({ config: 'authorization { user: "ann", password: "secret" }' });
+  const { url } = await startNatsServer({ config: 'authorization { timeout: 60, user: "ann", password: "secret" }' });
   t.is(await outcomeOf({ servers: [url], user: 'ann', password: 'secret' }), 'connected');
   t.is(await outcomeOf({ servers: [url], user: 'ann', password: 'wrong' }), 'nats-refused');
   t.is(await outcomeOf({ servers: [url] }), 'nats-refused');
@@ -48,7 +51,7 @@ test('with `inOrder`, a client always connects to the first server of the list',
 });
 
 test('a client connects with a token, and is refused with a wrong token', async (t) => {
-  const { url } = await startNatsServer({ config: 'authorization { token: "t0ken" }' });
+  const { url } = await startNatsServer({ config: 'authorization { timeout: 60, token: "t0ken" }' });
   t.is(await outcomeOf({ servers: [url], token: 't0ken' }), 'connected');
   t.is(await outcomeOf({ servers: [url], token: 'other' }), 'nats-refused');
   t.is(await outcomeOf({ servers: [url], token: 'other', waitForServer: true }), 'nats-refused');
@@ -69,7 +72,9 @@ test('the connection API of release 0.1.0 still supports services and JetStream'
 
 test('a client connects with an NKey seed file, and fails with an unknown key or a missing file', async (t) => {
   const pair = nkeys.createUser();
-  const { url } = await startNatsServer({ config: `authorization { users: [ { nkey: ${pair.getPublicKey()} } ] }` });
+  const { url } = await startNatsServer({
+    config: `authorization { timeout: 60, users: [ { nkey: ${pair.getPublicKey()} } ] }`,
+  });
   const nkeySeedFile = path.join(temporaryDirectory('nkey'), 'seed');
   writeFileSync(nkeySeedFile, `${new TextDecoder().decode(pair.getSeed())}\n`, { mode: 0o600 });
   t.is(await outcomeOf({ servers: [url], nkeySeedFile }), 'connected');

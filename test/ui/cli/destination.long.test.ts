@@ -1,9 +1,10 @@
 /** Commands ask what a path is before they write to it. All paths are stand-ins, never those of the real /dev. */
 import { execFile } from 'node:child_process';
-import { constants, lstatSync, readFileSync, symlinkSync } from 'node:fs';
+import { constants, lstatSync, mkdirSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import test from 'ava';
+import { withSnapshotTarget } from '../../../console/operations/snapshot-target.js';
 import { storeContext } from '../../../console/session/contexts.js';
 import { destinationOf, problemOf } from '../../../messaging/files/destination.js';
 import { checkoutRoot } from '../../support/checkout.js';
@@ -60,3 +61,24 @@ for (const [command, check] of [
       t.is((await promisify(execFile)('sh', ['-c', script], { cwd, env })).stdout, 'earlier\n');
     },
   );
+
+(process.platform === 'linux' ? test : test.skip)(
+  "only the caller's descriptors are open, never Node's own",
+  async (t) => {
+    const module = new URL('../../../messaging/files/destination.js', import.meta.url);
+    const code = `const { destinationOf } = await import('${module}');
+    for (let each = 3; each < 40; each += 1) try { destinationOf('/proc/self/fd/' + each); console.log(each) } catch {}`;
+    const script = '"$0" --input-type module --eval "$1" 7>&1 9>file | cat';
+    const options = { cwd: temporaryDirectory('descriptors') };
+    t.is((await promisify(execFile)('sh', ['-c', script, process.execPath, code], options)).stdout, '7\n9\n');
+  },
+);
+
+test('a snapshot is reported where it was saved, also behind a linked folder', async (t) => {
+  const folder = realpathSync(temporaryDirectory('linked'));
+  mkdirSync(`${folder}/a/b`, { recursive: true });
+  symlinkSync('a/b', `${folder}/link`);
+  await withSnapshotTarget({ file: `${folder}/link/../saved`, force: false }, async (target) => {
+    t.is(target.path, `${folder}/a/saved`);
+  });
+});

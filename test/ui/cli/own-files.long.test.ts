@@ -3,11 +3,14 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { lstatSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
+import * as fc from 'fast-check';
 import { DemoDirectory } from '../../../console/demo/record.js';
 import { removeWithinDisk } from '../../../console/deploy/removal.js';
+import { WrittenFiles } from '../../../messaging/files/written-files.js';
 import { removeWorkFiles } from '../../../node/storage/directory/files.js';
 import { callQuorate } from '../../support/cli.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { drawn } from '../../support/texts.js';
 import { enrol } from '../../system/security/operator-world.js';
 import { auth, startRegisterWorld } from '../../system/security/register-world.js';
 
@@ -58,12 +61,48 @@ test.serial('an enrolment and a new key keep foreign files, and follow a link', 
   t.deepEqual(mineIn(store.directory), ['creds/operator-bob.creds.kept-1']);
 });
 
-test('a demo keeps the config file and the pids of others', (t) => {
-  const folder = folderWith(['quorate.yaml', 'pids/web']);
+test.serial('the folder of a leaf node loses neither foreign files nor edits, and keeps none of its own', async (t) => {
+  const { store } = await startRegisterWorld(1);
+  const folder = folderWith(['server.key', 'notes'], store.leafFolder('s1'));
+  const write = async () => (await auth(store, 'leaf s1 --host 127.0.0.1 --routers r1')).stderr;
+  t.regex(await write(), /server\.key\.kept-1/);
+  t.notRegex(await write(), /kept-/);
+  folderWith(['nats-server.conf'], folder);
+  t.regex(await write(), /nats-server\.conf\.kept-1/);
+  await auth(store, 'revoke leaf s1 --yes');
+  const kept = ['nats-server.conf.kept-1', 'notes', 'server.key.kept-1'];
+  t.deepEqual([mineIn(folder), filesIn(folder).length], [kept, kept.length]);
+});
+
+test('a list of written files knows exactly its texts, also after it was stored', async (t) => {
+  const file = fc.record({
+    name: fc.constantFrom('a', 'a b', '/etc/a'),
+    text: fc.string({ unit: 'binary', maxLength: 2 }),
+  });
+  const list = path.join(folderWith([]), 'list');
+  const property = fc.property(fc.array(file), fc.array(file), file, (first, second, asked) => {
+    writeFileSync(list, new WrittenFiles().with(first).text);
+    const written = WrittenFiles.read(list)?.with(second);
+    const all = [...first, ...second];
+    return (
+      all.every((each) => written?.has(each)) &&
+      written?.has(asked) === all.some(({ name, text }) => name === asked.name && text === asked.text)
+    );
+  });
+  await t.notThrowsAsync(fc.assert(property, drawn(50)));
+});
+
+test('a demo keeps the config files and the pids of others', (t) => {
+  const folder = folderWith(['quorate.yaml', 'pids/web', 'nats-server/nats-server.conf', 'router1/endpoints.json']);
   const demo = DemoDirectory.open(folder, false, {});
   demo.setNats('nats://127.0.0.1:1', 'demo');
   demo.cleanUp();
-  t.deepEqual(mineIn(folder), ['pids/web', 'quorate.yaml.kept-1']);
+  t.deepEqual(mineIn(folder), [
+    'nats-server/nats-server.conf.kept-1',
+    'pids/web',
+    'quorate.yaml.kept-1',
+    'router1/endpoints.json.kept-1',
+  ]);
 });
 
 test('a controller deletes only its own work files', (t) => {
