@@ -346,8 +346,8 @@ test.serial(
       );
       t.deepEqual(
         missing.map(({ name }) => name),
-        [],
-        'a leader without backups, TLS and alarms has all other metrics',
+        ['quorate_router_away_seconds', 'quorate_router_unhealthy_seconds'],
+        'a leader without backups, TLS and alarms lacks only the metrics of routers in trouble',
       );
 
       const blank = await cluster.startBlank('n4');
