@@ -211,7 +211,7 @@ async function readChanges(
     after = last.position;
   }
   if (since > 0) return [];
-  // The last page of the history names its cuts, also if it is empty. A controller without a history names none.
+  // Each page of the history names its cuts, also an empty one. A controller without a history names none.
   const empty = await client
     .request('history.list', { kinds: ['model'], until: 1 }, { retry: false })
     .catch(() => null);

@@ -40,6 +40,7 @@ import { type ClientSettings, type Session, withSession } from '../session/sessi
 import { type ConfirmFlags, confirm } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, followUp, inTarget, usageError } from '../terminal/context.js';
 import { ProgressLine } from '../terminal/progress.js';
+import { refuseAdminWrites } from './admin-writes.js';
 import { type GivenFiles, readFiles } from './input.js';
 import { readWhole } from './read.js';
 import { warnOfValidKeys } from './router-keys.js';
@@ -109,12 +110,16 @@ export async function applyFiles(context: CommandContext, given: ApplyOptions): 
     });
     if (unfinished && replacement)
       for (const warning of replacementWarnings(unfinished, writePlan.staged?.planned)) out.warn(clean(warning));
-    await warnOfValidKeys(
-      context,
-      state,
-      given,
-      steps.map(({ type, kind, entity }) => ({ type, kind, id: entity.id })),
-    );
+    const routerWrites = steps
+      .filter(({ kind }) => kind === 'router')
+      .map(({ type, kind, entity, before }) => ({
+        type,
+        kind,
+        id: entity.id,
+        patch: before ? patchBetween(before, entity) : entity,
+      }));
+    await refuseAdminWrites({ client, connection }, leader, given, routerWrites);
+    await warnOfValidKeys(context, state, given, routerWrites);
     const { staged, stopping = [], lostServices: lost } = writePlan;
     // A rerun with stages has nothing to write, and must not succeed while routers reject what the files say.
     const waiting = staging !== null && writes.length === 0 ? { ...given, wait: true } : given;

@@ -32,6 +32,7 @@ import { type ClientSettings, type Session, withSession } from '../session/sessi
 import { type ConfirmFlags, confirm, refuseOutdated, replanning } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, followUp, inTarget } from '../terminal/context.js';
 import { diffLines } from '../terminal/diff-lines.js';
+import { refuseAdminWrites } from './admin-writes.js';
 import { warnOfValidKeys } from './router-keys.js';
 
 export interface UndoOptions extends ClientSettings, StageFlags, WaitSettings, ConfirmFlags {
@@ -79,6 +80,7 @@ export async function undoChange(
       writeCount !== undefined && mayStage ? await readWrites(writeCount, (from) => ask(through, from)) : writes;
     const writePlan =
       plan.mayRun && !inTheWay ? await planUndo(context, state, { ...given, change }, all) : { warnings: [] };
+    if (plan.mayRun) await refuseAdminWrites({ client, connection }, state.leader, given, all ?? []);
     if (plan.mayRun) await warnOfValidKeys(context, state, given, all ?? []);
     const { staged, stopping, lostServices } = writePlan;
     const lines = [...planLines(context, plan), ...stageLines(writePlan)];

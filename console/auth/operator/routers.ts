@@ -10,7 +10,7 @@ import {
   tokenTag,
 } from '../../../messaging/rules/registers/revocation.js';
 import { signScopedUser } from '../../../messaging/rules/registers/user-jwt.js';
-import { QuorateError } from '../../../messaging/wire/errors.js';
+import { isRetryable, QuorateError } from '../../../messaging/wire/errors.js';
 import { isIdentifier } from '../../../messaging/wire/identifiers.js';
 import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
@@ -89,24 +89,26 @@ export async function issueToken(
       { name: id, publicKey, expiresAt },
       { account, seed: signingSeed(store, 'enrolment') },
     );
-    if (registerError === undefined) {
-      const holder = { role: kind, name: id, alias: entity?.name === id ? undefined : entity?.name, account, scope };
-      const token: KeyEntry = {
-        ...holder,
-        ...nextOrder(heldBy(entries, holder)),
-        kind: 'token',
-        publicKey,
-        issuedAt: now,
-        expiresAt,
-      };
-      await client.request('key.record', { entries: [token] });
-      await save(store, [token], now);
-    }
+    const holder = { role: kind, name: id, alias: entity?.name === id ? undefined : entity?.name, account, scope };
+    const order = nextOrder(heldBy(entries, holder));
+    const token: KeyEntry = { ...holder, ...order, kind: 'token', publicKey, issuedAt: now, expiresAt };
+    const record = async (entry: KeyEntry): Promise<void> => {
+      if (registerError !== undefined) return;
+      await client.request('key.record', { entries: [entry] });
+      await save(store, [entry], now);
+    };
+    await record(token);
     // An older controller would accept a token in the tags, and sign a key without the scope.
     const tags: Entity['tags'] = scope === undefined ? { [tokenTag]: formatTokenTag({ publicKey, expiresAt }) } : {};
     const patch = { tags: { [tokenTag]: null, ...tags, [keyTag]: null, [replacedKeysTag]: null } };
-    if (entity === null) await client.request('model.create', { kind, id, name: id, tags });
-    else await client.request('model.update', { kind, id, version: entity.version, patch });
+    try {
+      if (entity === null) await client.request('model.create', { kind, id, name: id, tags });
+      else await client.request('model.update', { kind, id, version: entity.version, patch });
+    } catch (error) {
+      // Nobody has received the token. Without a leader, it stays in the register until it expires.
+      if (!isRetryable(error)) await record({ ...token, replacedAt: now }).catch(() => undefined);
+      throw error;
+    }
     return { router: id, seed, jwt, scope, told: nothingToApply.reload };
   });
   if (issued instanceof QuorateError) throw issued;

@@ -240,7 +240,7 @@ async function entityBefore(
 
 /**
  * Returns a page of the history, with adjacent changes grouped by command. A command whose changes are far apart is
- * listed twice.
+ * listed twice, and a rollout that another operator has continued is listed once for each.
  */
 async function commandsBefore(
   journal: Journal,
@@ -248,18 +248,29 @@ async function commandsBefore(
   limit: number,
   room: AnswerRoom,
 ): Promise<Page> {
-  const commands = new Map<string, { readonly last: ChangeRow; readonly counts: Counts }>();
+  const groups = new Map<string, { readonly last: ChangeRow; readonly counts: Counts }>();
+  /** By command. The record of an override has only its time, so its author is whoever wrote next. */
+  const overriders = new Map<string, string>();
+  const listed = (last: ChangeRow, counts: Counts): PastChange => {
+    const change = pastChange(journal, last, counts.all);
+    const { overridesPolicy: _ofAnother, ...plain } = change;
+    return (overriders.get(commandIdOf(last)) ?? last.by) === last.by ? change : plain;
+  };
   const page = (next: number | null): Page => ({
-    changes: [...commands.values()].map(({ last, counts }) => pastChange(journal, last, counts.all)),
+    changes: [...groups.values()].map(({ last, counts }) => listed(last, counts)),
     next,
   });
+  const overriddenAt = new Map<string, number>();
   for await (const row of changesBack(journal, search)) {
     const id = commandIdOf(row);
-    const command = commands.get(id) ?? { last: row, counts: new Counts() };
-    if (!commands.has(id) && (commands.size === limit || !room.takes(pastChange(journal, row, []))))
+    if (!overriddenAt.has(id)) overriddenAt.set(id, journal.record('policyOverride', id)?.at ?? Infinity);
+    if (row.at >= (overriddenAt.get(id) ?? Infinity)) overriders.set(id, row.by);
+    const key = `${id} ${row.by}`;
+    const group = groups.get(key) ?? { last: row, counts: new Counts() };
+    if (!groups.has(key) && (groups.size === limit || !room.takes(pastChange(journal, row, []))))
       return page(row.index + 1);
-    commands.set(id, command);
-    command.counts.addRow(row);
+    groups.set(key, group);
+    group.counts.addRow(row);
   }
   return page(null);
 }

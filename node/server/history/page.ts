@@ -46,7 +46,7 @@ export function readPage(params: ApiParsedParams<'history.list'>, sources: PageS
     );
     const events = firstWithin(merged, limit, pageBytesMax);
     const trimmedUntil = kinds.includes('model') ? lastTrimmed(sources.model)?.at : undefined;
-    const cuts = kinds.includes('model') && merged.length === events.length ? timelineCutsOf(sources.model) : [];
+    const cuts = kinds.includes('model') ? timelineCutsOf(sources.model) : [];
     return {
       events,
       ...(cuts.length > 0 && { cuts }),

@@ -144,7 +144,7 @@ export const routerMetrics: MetricTable = {
     ['state'],
   ),
   quorate_router_away_seconds: gauge(
-    'Leader only: time since an enabled router that is offline was last heard, or found missing. Only the 500 longest have a series',
+    'Leader only: time since an enabled router that is offline was last heard, or, if it never was, since its entity last changed. Only the 500 longest have a series, and those that were heard come first',
     of(({ routers }) => (routers?.longest === undefined ? null : byLabel('router', routers.longest('away')))),
     ['router'],
   ),

@@ -122,8 +122,9 @@ export class RouterReports {
   /** The enabled routers that have been in this state longest, with the seconds. */
   longest(state: 'away' | 'unhealthy', missing: readonly [router: string, forMs: number][]): Record<string, number> {
     const { presence, model, now } = this.#options;
-    const all = [...presence.views.durations(state, now()), ...(state === 'away' ? missing : [])].sort(
-      ([, one], [, other]) => other - one,
+    // Sites that were never installed come last, so that they cannot hide an outage.
+    const all = [presence.views.durations(state, now()), state === 'away' ? missing : []].flatMap((group) =>
+      group.toSorted(([, one], [, other]) => other - one),
     );
     const enabled = all.values().filter(([id]) => model.entity('router', id)?.spec['disabled'] !== true);
     return Object.fromEntries(enabled.take(namedInMetricsMax).map(([id, forMs]) => [id, Math.round(forMs / 1_000)]));

@@ -158,3 +158,19 @@ test.serial('a deletion aborts the rollout only after its confirmation', async (
   t.is(await state(), 'running');
   t.regex(await succeed(`model delete router ${id} --yes ${override}`), /was aborted/);
 });
+
+test.serial(
+  'the history keeps the author of a rollout that another operator continues, and who overrode the policy',
+  async (t) => {
+    await succeed(`apply -f ${fleet(70)} ${override} --stages 2,100% --bake 100ms --until-stage 1 --as ann`);
+    await succeed('rollout resume --as ci');
+    const { changes } = await api.request('model.history', { limit: 2 });
+    t.deepEqual(
+      changes.map(({ by, overridesPolicy = false }) => [by, overridesPolicy]),
+      [
+        ['ci', false],
+        ['ann', true],
+      ],
+    );
+  },
+);

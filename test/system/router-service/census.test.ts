@@ -5,7 +5,10 @@ import { Keepalives } from '../../../node/server/routers/presence/keepalives.js'
 import type { KnownRouter } from '../../../node/server/routers/presence/known.js';
 import { Presence } from '../../../node/server/routers/presence/presence.js';
 import { Roster } from '../../../node/server/routers/presence/roster.js';
+import { RouterReports } from '../../../node/server/routers/reports.js';
 import { written as position } from '../../support/reports.js';
+
+const dayMs = 86_400_000;
 
 function controllerOf(ids: readonly string[], stored: readonly KnownRouter[] = []) {
   const state = { nowMs: 0, leads: false, entities: new Set(ids), stored };
@@ -15,15 +18,17 @@ function controllerOf(ids: readonly string[], stored: readonly KnownRouter[] = [
     reconnectGraceMs: 0,
     routersMax: 100_000,
   });
+  const model = {
+    position: () => position,
+    entities: () => [...state.entities].map((id) => ({ id })),
+    entity: (_: string, id: string) =>
+      state.entities.has(id) ? { id, spec: {}, updatedAt: Date.now() - dayMs } : undefined,
+  } as never;
   const roster = new Roster({
     presence,
     keepalives: new Keepalives(),
     directed: {} as never,
-    model: {
-      position: () => position,
-      entities: () => [...state.entities].map((id) => ({ id })),
-      entity: (_: string, id: string) => (state.entities.has(id) ? { id } : undefined),
-    } as never,
+    model,
     known: { read: () => stored, write: (routers) => Object.assign(state, { stored: routers }) },
     serves: () => true,
     isLeader: () => state.leads,
@@ -56,7 +61,9 @@ function controllerOf(ids: readonly string[], stored: readonly KnownRouter[] = [
       state.nowMs,
     );
   const remove = (id: string) => state.entities.delete(id) && roster.changed({ id, tags: {} } as never);
-  return { state, presence, roster, run, hear, remove };
+  const reports = new RouterReports({ presence, model, now: () => state.nowMs } as never);
+  const away = () => reports.longest('away', roster.missingFor());
+  return { state, presence, roster, run, hear, remove, away };
 }
 
 const metered = { keepaliveMs: 300_000 };
@@ -123,4 +130,20 @@ test('a deleted router is forgotten once it has stopped, also by a member that m
   run(20);
   restarted.run(20);
   t.deepEqual([known(presence), known(restarted.presence)], [['never-registered'], ['never-registered']]);
+});
+
+test('a router that has never connected keeps its time through a restart, once it has had time to show up', (t) => {
+  const { run, away } = controllerOf(['new']);
+  run(60);
+  t.deepEqual(away(), { new: 60 });
+  run(60);
+  t.deepEqual(away(), { new: dayMs / 1_000 });
+});
+
+test('sites that were never installed do not displace an outage from the metrics', (t) => {
+  const { run, hear, away } = controllerOf(['dark', ...Array.from({ length: 600 }, (_, at) => `new-${at}`)]);
+  run(10);
+  hear('dark');
+  run(200);
+  t.deepEqual([Object.keys(away()).length, away()['dark']], [500, 200]);
 });

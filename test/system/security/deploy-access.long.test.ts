@@ -47,6 +47,34 @@ test("an administrator's deletion warns of a key, and a rollout keeps a router t
   t.regex((await admin('model delete router late --yes')).stderr, /any key of late stays valid/);
 });
 
+test('a change that it may make only in part fails in its dry run, and before its first write', async (t) => {
+  const file = fileOf('{kind: router, name: a}', '{kind: router, name: b, tags: {quorate.retired: x}}');
+  await admin('model create router --id c --name c');
+  await admin('model update router c --tag quorate.retired=x --request-id retire-c');
+  for (const line of [`apply -f ${file} --dry-run`, `apply -f ${file}`, 'model undo retire-c --dry-run'])
+    t.regex((await ci(line)).stderr, /access-denied/, line);
+  t.like(await ci('model get router a'), { code: 1 });
+  t.like(await admin(`apply -f ${file} --dry-run`), { code: 0 });
+});
+
+test('an enrolment that a rollout refuses leaves no token', async (t) => {
+  const connection = await openConnection({
+    servers: urls,
+    name: 'test',
+    credsFile,
+    tls: { caFile: store.authorityFile },
+  });
+  t.teardown(() => connection.close());
+  const { request } = createApiClient({ connection, cluster: 'demo', from: 'ci' });
+  const id = newRequestId();
+  const creation = { stage: 2, type: 'created' as const, kind: 'router', id: 'planned', patch: { name: 'planned' } };
+  const plan = { stages: [['kept'], ['planned']], writes: [creation] };
+  await request('rollout.start', { id, title: 't', input: 'i', bakeMs: 1_000, plan });
+  t.regex((await auth(store, 'enrol router planned --scope own')).stderr, /rollout-running/);
+  t.notRegex((await auth(store, 'list')).stdout, /planned/);
+  await request('rollout.end', { id, as: 'undone' });
+});
+
 test('a refusal names the access that is needed', async (t) => {
   await admin('rollout policy set --stages 1,100% --bake 1s');
   for (const line of [

@@ -14,6 +14,7 @@ import { bringsBack, failedBefore } from '../../../node/server/changes/failed-ch
 import { answerHistory } from '../../../node/server/changes/past-changes.js';
 import { lastChangeOf, listRejections } from '../../../node/server/changes/rejections.js';
 import { planUndo, runUndo } from '../../../node/server/changes/undo.js';
+import { readPage } from '../../../node/server/history/page.js';
 import { pastRejections } from '../../../node/server/history/past-rejections.js';
 import type { Progress } from '../../../node/server/routers/index.js';
 import { Model, stamp } from '../../core/model/support.js';
@@ -259,6 +260,16 @@ test('the journal that a new timeline inherits is pruned to the usual limit', as
   model.apply(continued(3));
   t.deepEqual([model.store.outcomeOf('the-oldest'), model.store.outcomeOf('the-newest')?.type], [undefined, 'created']);
   t.is((await answerHistory(model.store, { limit: 10 })).changes.length, 1);
+});
+
+test("a list that ends before the journal does still names the journal's cut", (t) => {
+  const model = begun();
+  for (const name of ['one', 'two']) model.create('service', name, {});
+  const meta = model.store.meta();
+  if (meta === undefined) throw new Error('there is no model');
+  model.store.putMeta({ ...meta, position: { ...meta.position, index: meta.journalStart + journalIndexesMax } });
+  const read = readPage({ limit: 1 }, { model: model.store, nodeId: 'n1', events: () => [], keptSince: () => null });
+  t.like(read() ?? read(), { more: true, cuts: [{ cause: 'limit' }] });
 });
 
 test('a deleted entity is found by its name, and the history is read page by page', async (t) => {

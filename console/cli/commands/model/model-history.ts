@@ -73,7 +73,7 @@ export const modelHistoryCommand = defineCommand({
     'Before a restore, without a cluster': 'quorate model history --since 90d --from backup.snapshot',
     'What alice did': 'quorate model history --limit 1000 --json | jq \'.changes[] | select(.by == "alice")\'',
   },
-  async run(context, { kind, ref, since, from, limit = since === undefined ? limitDefault : limitMax, ...given }) {
+  async run(context, { kind, ref, since, from, limit = since === undefined ? limitDefault : Infinity, ...given }) {
     if (kind !== undefined && ref === undefined)
       throw usageError('NAME is missing: which entity?', `Name it: \`quorate model history ${kind} NAME\`.`);
     const print = (source: HistorySource) =>
@@ -89,11 +89,11 @@ export const modelHistoryCommand = defineCommand({
               ? `after ${formatPosition(forgotten)}, where the history begins`
               : `since ${formatTime(since)} in the history, which begins after ${formatPosition(forgotten)}`;
           const all = `${changes.length === 0 ? 'No changes' : 'These are all changes'} ${span}.`;
+          const more = limit < limitMax ? `--limit ${Math.min(limit * 5, limitMax)}` : '--since instead of --limit';
           return {
             json,
             lines: changes.length === 0 ? [] : tableLines(context.out, changes, columns(context)),
-            notes:
-              next === null ? [all, ...gaps] : [`To see older changes, give --limit ${Math.min(limit * 5, limitMax)}.`],
+            notes: next === null ? [all, ...gaps] : [`To see older changes, give ${more}.`],
           };
         },
         from && `Reading ${from}`,

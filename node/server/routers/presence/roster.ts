@@ -16,6 +16,9 @@ interface RosterOptions extends Pick<RouterServiceOptions, 'model' | 'known' | '
   readonly now: () => number;
 }
 
+/** A controller without records of its routers gives them this long to show up. It is shorter than the range of the alert. */
+const arrivalMaxMs = 120_000;
+
 export class Roster {
   readonly #options: RosterOptions;
   #inModel = new Set<string>();
@@ -44,9 +47,14 @@ export class Roster {
     return [...this.#enabled.keys()].filter((id) => !this.#options.presence.has(id));
   }
 
-  /** For how many milliseconds, at least, each of those has been missing. */
+  /** For how many milliseconds each of those has been missing. A restart of this controller does not begin that time anew. */
   missingFor(): [router: string, forMs: number][] {
-    return this.missing().map((id) => [id, this.#options.now() - this.#enabledSince(id)]);
+    const { model, now } = this.#options;
+    return this.missing().map((id) => {
+      const watchedMs = now() - this.#enabledSince(id);
+      const changedAt = watchedMs < arrivalMaxMs ? undefined : model.entity('router', id)?.updatedAt;
+      return [id, Math.max(watchedMs, changedAt === undefined ? 0 : Date.now() - changedAt)];
+    });
   }
 
   #enabledSince(id: string): number {
