@@ -40,8 +40,8 @@ export const authAddCommand = defineFolderCommand({
     ...folderSettings,
     access: setting({
       flag: 'access',
-      placeholder: 'admin|deploy|read-only',
-      describe: 'What an operator may do',
+      placeholder: 'admin|read-only',
+      describe: 'What an operator may do. For a pipeline, give deploy',
       defaultText: 'read-only',
       ...choiceValue(operatorAccesses),
     }),
