@@ -65,4 +65,6 @@ export interface NatsFacts {
   readonly isUnanswered?: boolean;
   /** Certificates and credentials that the operator gave, with their expiry. */
   readonly ownCertificates: readonly Certificate[];
+  /** The certificates in --tls-ca. */
+  readonly authorities?: readonly Certificate[];
 }

@@ -73,6 +73,7 @@ export async function gatherNats(options: GatherOptions): Promise<NatsFacts> {
       routes,
       isUnanswered,
       ownCertificates: given.certificates,
+      authorities: given.authorities,
     };
   } finally {
     await Promise.allSettled(entered.map(({ connection }) => connection.close()));
@@ -294,6 +295,7 @@ const routeWaitMaxMs = 3_000;
 interface Given {
   readonly tls: TlsGiven | undefined;
   readonly certificates: readonly Certificate[];
+  readonly authorities: readonly Certificate[];
 }
 
 /** @throws QuorateError `invalid-config` if one of the files cannot be read. */
@@ -307,8 +309,8 @@ function readGiven({ tls, credsFile }: GatherOptions['connection']): Given {
       key: fileGiven(tls.keyFile),
       handshakeFirst: tls.handshakeFirst,
     },
-    // An authority matters only if a server's chain has it.
     certificates: expiriesOf({ credsFile, tls: { certFile: tls?.certFile } }),
+    authorities: expiriesOf({ tls: { caFile: tls?.caFile } }),
   };
 }
 

@@ -264,7 +264,7 @@ function tlsFinding({ url, probe, isLoopback }: ServerFacts, { now }: NatsFacts)
   ];
 }
 
-function certificateFindings({ servers, ownCertificates, now }: NatsFacts): readonly Finding[] {
+function certificateFindings({ servers, ownCertificates, authorities = [], now }: NatsFacts): readonly Finding[] {
   const check = 'nats-certificates';
   const ofServers = heard(servers).flatMap(({ url, probe }) =>
     // An expired authority in a chain that is trusted was not needed.
@@ -272,7 +272,9 @@ function certificateFindings({ servers, ownCertificates, now }: NatsFacts): read
       .filter(({ expiresAt }, at) => at === 0 || expiresAt > now || probe.tls?.problem !== null)
       .map(({ subject, expiresAt }) => ({ subject: `${subject} (of ${url})`, expiresAt })),
   );
-  const all = [...ownCertificates, ...ofServers];
+  // An authority matters only if a server's chain has it.
+  const needed = authorities.filter(({ expiresAt }) => ofServers.some((each) => each.expiresAt === expiresAt));
+  const all = [...ownCertificates, ...needed, ...ofServers];
   const [first] = all.toSorted((one, other) => one.expiresAt - other.expiresAt);
   if (first === undefined) return [];
   const due = all.filter(({ expiresAt }) => expiresAt - now < certificateWarnDays * dayMs);

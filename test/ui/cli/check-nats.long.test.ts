@@ -367,8 +367,8 @@ withOpenssl('check nats reports whether the TLS certificate is trusted, and the 
   t.deepEqual(trusted.outcomes('nats-connection'), ['ok']);
   t.deepEqual(trusted.outcomes('nats-tls'), ['ok']);
   t.is(trusted.servers[0]?.tls, true);
-  t.deepEqual(trusted.outcomes('nats-certificates'), ['warn'], 'an authority counts only in the chain');
-  t.regex(trusted.found('nats-certificates')[0]?.sentence ?? '', /^nats\.test \(of nats:.*expires in (19|20) days/);
+  t.deepEqual(trusted.outcomes('nats-certificates'), ['warn', 'warn'], 'its own, and that of --tls-ca');
+  t.regex(trusted.found('nats-certificates')[1]?.sentence ?? '', /^nats\.test \(of nats:.*expires in (19|20) days/);
   t.false(trusted.fails);
 
   const stranger = await check(t, '--nats', nats.url);
