@@ -15,6 +15,7 @@ export class Estate {
   readonly clients: Clients;
   readonly members: readonly Machine[];
   readonly spare: Machine;
+  #hasAddedSpare = false;
   /** Machines that the operator cannot reach until they return. */
   readonly away = new Set<Machine>();
   /** The errors with which controllers have exited, until the operator reads them. */
@@ -37,7 +38,7 @@ export class Estate {
   }
 
   get machines(): readonly Machine[] {
-    return this.#situation.spare === 'none' ? this.members : [...this.members, this.spare];
+    return this.#situation.spare === 'none' && !this.#hasAddedSpare ? this.members : [...this.members, this.spare];
   }
 
   get reachable(): readonly Machine[] {
@@ -113,6 +114,14 @@ export class Estate {
     else machine.restoreCopy(false);
     this.start(machine);
     return condition === 'wiped' ? [] : this.early;
+  }
+
+  /** Starts a blank controller on a new machine. Returns false if the situation has its spare already. */
+  addSpare(): boolean {
+    if (this.machines.includes(this.spare)) return false;
+    this.#hasAddedSpare = true;
+    this.start(this.spare);
+    return true;
   }
 
   async bootstrapSpare(): Promise<void> {

@@ -23,6 +23,9 @@ import type { Estate } from './estate.js';
 /** Returns false if the instruction cannot be carried out. `named` are the reachable machines that it refers to. */
 type Act = (named: readonly Machine[], words: string) => boolean | Promise<boolean>;
 
+/** A new controller is on the console after this time. */
+const startMs = 3_000;
+
 export class Operator {
   /** What the operator has done, for the report of a failure. */
   readonly done: string[] = [];
@@ -38,6 +41,7 @@ export class Operator {
     [/(?<!without )--bootstrap(?!-)/, () => this.#beginCluster({ bootstrap: true })],
     [/[Ss]top [^.]*?, (and )?make (it|them) blank|make the directory blank/, (named) => this.#reset(named)],
     [/:(join|remove|replace|migrate)( [nx]\d)+/, (_, words) => this.#runFix(words.slice(1))],
+    [/start a blank controller: :replace n\d NEW/, (_, words) => this.#replaceByNew(words.replace(/.*:/, ''))],
     [/:recover|`quorate recover`/, () => this.#recover()],
     [/quorate restore --from/, () => this.#beginCluster({ restoreFrom: this.#estate.backup })],
     [/:restore|bootstrap --recover-from/, () => this.#beginSuccessor()],
@@ -116,6 +120,13 @@ export class Operator {
     const { id } = await clients.api.request('operation.start', offer.parameters, { timeoutMs: 10_000 });
     while ((await clients.api.request('operation.get', { id })).finishedAt === null) await site.time.sleep(500);
     return true;
+  }
+
+  async #replaceByNew(command: string): Promise<boolean> {
+    const estate = this.#estate;
+    if (!estate.addSpare()) return false;
+    await estate.site.time.sleep(startMs);
+    return this.#runFix(command.replace('NEW', estate.spare.id));
   }
 
   #start(machines: readonly Machine[]): boolean {
