@@ -5,6 +5,7 @@
 
 import { grantsAccess } from '../../../messaging/rules/registers/key-register.js';
 import { keyTags, revokedTag } from '../../../messaging/rules/registers/revocation.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { automaticIdOf, nthRequestId, revertIdOf } from '../../../messaging/wire/identifiers.js';
 import { configIdsOf, type NextData, nextOfConfig } from '../../../messaging/wire/kinds/config.js';
@@ -276,7 +277,7 @@ export class StageWrites {
         'still-referenced',
         `the router ${command.id} was enrolled during the rollout that deletes it`,
         {
-          remedy: 'Keep it in the files, or remove it with `quorate routers retire`.',
+          remedy: `Keep it in the files, or remove it with \`quorate routers retire ${shellOperands(command.id)}\`.`,
         },
       );
   }
