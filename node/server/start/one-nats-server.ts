@@ -10,7 +10,8 @@ import type { Connections } from '../context/index.js';
 import type { Log } from '../log/index.js';
 
 const lookEveryMs = 4_000;
-const moveMaxMs = 2_000;
+/** A balancer may try a dead server for seconds. An attempt that is cut short uses up a turn, and shows no server. */
+const moveMaxMs = 15_000;
 /** Round robin comes back to a server within this many attempts. */
 const plainAttempts = 6;
 const attemptsMax = 9;
@@ -42,10 +43,18 @@ export class ConnectionGatherer {
 
   /** Never rejects. */
   async gather(): Promise<void> {
-    for (const connection of this.#strays()) await this.#fetch(connection).catch(() => undefined);
+    const home = idOf(this.#connections.service);
+    const resisting = new Set<NatsConnection>();
+    for (const connection of this.#strays()) {
+      await this.#fetch(connection).catch(() => undefined);
+      if (this.#strays().includes(connection)) resisting.add(connection);
+    }
+    // A server may have stopped meanwhile. The places that this has led to have not been tried.
+    const left = this.#strays();
+    const wasTried = idOf(this.#connections.service) === home && left.every((each) => resisting.has(each));
+    if (left.length === 0 || !wasTried) return;
     this.#givenUpAt = this.#servers();
-    if (this.#strays().length > 0)
-      this.#log.warn('nats-scattered', 'the connections are on different NATS servers', {});
+    this.#log.warn('nats-scattered', 'the connections are on different NATS servers', {});
   }
 
   async #fetch(connection: NatsConnection): Promise<void> {
