@@ -30,6 +30,5 @@ function unlisted(generated: readonly { readonly name: string }[]) {
 
 /** Whether the list shows that somebody has changed this generated file. */
 export function isEdited(path: string): boolean {
-  const written = WrittenFiles.read(at.writtenListFile);
-  return written !== undefined && presentTexts([path]).some((file) => !written.has(file));
+  return WrittenFiles.read(at.writtenListFile)?.findsOther(path) ?? false;
 }

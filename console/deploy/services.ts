@@ -46,7 +46,8 @@ export interface Service {
 
 const configFolder: Ownership = { path: at.configFolder, mode: 0o755 };
 
-const isFirstInstallation = (): boolean => !existsSync(at.recordFile);
+/** The config file is written after all keys, so this also holds when an interrupted installation is repeated. */
+const isFirstInstallation = (): boolean => !existsSync(hostConfigPaths.controller);
 
 export function natsService({ natsFiles, natsState }: Bundle, natsProgram: string): Service {
   const user = at.users.nats;
@@ -111,8 +112,8 @@ export function controllerService(bundle: Bundle): Service {
         content: (present: string | null) => laterKey(present, text),
         isForeign: isFirstInstallation,
       })),
-      { path: config, mode: 0o644, content: (present) => controllerConfig(bundle, present) },
       ...clientFiles(bundle),
+      { path: config, mode: 0o644, content: (present) => controllerConfig(bundle, present) },
       ...unit.files,
     ],
   };

@@ -3,7 +3,7 @@
  * a name is the operator's. The list only grows, because a rollback may bring an earlier text back.
  */
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { lstatSync, readFileSync } from 'node:fs';
 import { tryOr } from '../util/try-or.js';
 
 export interface NamedText {
@@ -29,6 +29,12 @@ export class WrittenFiles {
     return this.#lines.has(lineOf(file));
   }
 
+  /** Whether something is at `path` that is not known as a written text. That includes a file that cannot be read. */
+  findsOther(name: string, path = name): boolean {
+    if (lstatSync(path, { throwIfNoEntry: false }) === undefined) return false;
+    return !presentTexts([name], () => path).some((file) => this.has(file));
+  }
+
   with(files: readonly NamedText[]): WrittenFiles {
     return new WrittenFiles([...this.#lines, ...files.map(lineOf)]);
   }
@@ -38,7 +44,7 @@ export class WrittenFiles {
   }
 }
 
-/** The files of this list that exist, with their present text. */
+/** The files of this list that can be read, with their present text. */
 export function presentTexts(names: readonly string[], pathOf = (name: string) => name): readonly NamedText[] {
   return names.flatMap((name) => tryOr(() => [{ name, text: readFileSync(pathOf(name), 'utf8') }], []));
 }

@@ -25,7 +25,7 @@ export function writeLeafFiles(store: AuthStore, leaf: string, files: readonly N
   const written = writtenIn(folder, isNew).with(files);
   store.write(join(folder, listName), written.text);
   for (const { name, text } of files) {
-    if (textsIn(folder, [name]).some((present) => !written.has(present))) keepAside(join(folder, name));
+    if (written.findsOther(name, join(folder, name))) keepAside(join(folder, name));
     store.write(join(folder, name), text);
   }
 }
