@@ -201,6 +201,9 @@ chapter('a fourth host is added and removed', async (t) => {
   await refuses(t, removed, 'quorate status', /nats-refused/);
   await refuses(t, removed, 'quorate deploy uninstall --delete-data --yes', /--yes alone does not/);
   await removed.succeed('test -s /var/lib/quorate/model.db && ! systemctl is-active quorate-nats quorate-controller');
+  const linked = await removed.succeed(`mv /var/lib/quorate /srv/data && ln -s /srv/data /var/lib/quorate &&
+    quorate deploy uninstall --delete-data --dry-run 2>&1 && rm /var/lib/quorate && mv /srv/data /var/lib/quorate`);
+  t.regex(linked, /but\s+not\s+the\s+data\s+in\s+\/srv\/data/);
   await removed.succeed('cp /etc/quorate/installed.json record');
   const aside = await removed.succeed('quorate deploy uninstall --set-aside --yes');
   await removed.succeed(/`(quorate snapshot save .*)`/.exec(aside)?.[1] ?? 'false');
@@ -290,12 +293,18 @@ chapter('the unit stops cleanly, starts again after SIGKILL, and does not retry 
 
 chapter('a host that was uninstalled returns as the same member', async (t) => {
   const first = await host(1);
-  await first.succeed('quorate deploy uninstall --yes');
+  const unit = '/etc/systemd/system/quorate-controller.service';
+  await first.succeed(`echo '# mine' >>${unit} && quorate deploy uninstall --yes`);
+  t.is(await first.succeed(`tail -qn 1 /etc/systemd/system/quorate*.kept-* && rm ${unit}.kept-1`), '# mine');
   await sees('quorate status', /^(?!.*systemctl start).*ctrl1 \(voter\) was uninstalled/s);
   t.regex(
     (await first.run('quorate doctor')).stdout,
     /It would start as a member.*is not installed.*deploy install.*this host: 1 thing is wrong/s,
   );
+  // An installation that was interrupted at its start has left its record, but has written no key and no settings.
+  const interrupted = await first.succeed(`cp -a /etc/quorate before && rm /etc/quorate/quorate.yaml &&
+    echo mine >/etc/quorate/keys/controller.creds && quorate deploy install ctrl1.bundle --dry-run && cp -a before/. /etc/quorate`);
+  t.regex(interrupted.replaceAll(/\s+/g, ' '), /controller\.creds \([^)]*\), and keep the present file/);
   t.regex(await first.succeed('quorate deploy install ctrl1.bundle'), /ctrl1 runs, and is a member/);
   await sees('quorate status', /Healthy: 3 of 3/);
   t.notRegex(await operator.succeed('quorate status --json'), /uninstalled/);

@@ -6,6 +6,7 @@ import { quorateMain } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { packRelease } from '../hosts/packages.js';
 import { pack, unpack } from '../package/installed.js';
+import { commits } from '../released/sources.js';
 import { Operator } from './operator.js';
 
 const {
@@ -13,7 +14,7 @@ const {
   QUORATE_TEST_IMAGE: image = '',
   QUORATE_TEST_RELEASED_IMAGE: releasedImage,
 } = process.env;
-const lastRelease = '4f285d6d';
+const lastRelease = Object.values(commits).at(-1) ?? '';
 const lacking = kubeconfig && image ? null : 'QUORATE_TEST_KUBECONFIG and QUORATE_TEST_IMAGE';
 const named = (name: string) => ({ confirm: `--yes --i-understand ${name}` });
 

@@ -92,6 +92,20 @@ test('a list of written files knows exactly its texts, also after it was stored'
   await t.notThrowsAsync(fc.assert(property, drawn(50)));
 });
 
+test('whatever cannot be read is not taken for a written file', (t) => {
+  const folder = folderWith(['edited']);
+  const at = (name: string) => path.join(folder, name);
+  writeFileSync(at('ours'), 'text');
+  symlinkSync('elsewhere', at('dangling'));
+  symlinkSync('loop', at('loop'));
+  const names = ['ours', 'absent', 'edited', 'dangling', 'loop'];
+  const written = new WrittenFiles().with(names.map((name) => ({ name, text: 'text' })));
+  t.deepEqual(
+    names.filter((name) => written.findsOther(name, at(name))),
+    ['edited', 'dangling', 'loop'],
+  );
+});
+
 test('a demo keeps the config files and the pids of others', (t) => {
   const folder = folderWith(['quorate.yaml', 'pids/web', 'nats-server/nats-server.conf', 'router1/endpoints.json']);
   const demo = DemoDirectory.open(folder, false, {});
