@@ -66,6 +66,7 @@ const unaimed = {
 
 /** The newest release comes first. */
 export const ownTests: readonly OwnTests[] = [
+  { release: '0.10.0', files: since7, excluded: {} },
   { release: '0.9.0', files: since7, excluded: {} },
   { release: '0.8.0', files: since7, excluded: {} },
   { release: '0.7.0', files: since7, excluded: brokenCommands },
