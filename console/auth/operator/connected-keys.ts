@@ -53,10 +53,10 @@ export async function connectedUsers(access: Access): Promise<(keyOrName: string
   return (keyOrName) => (seen.has(keyOrName) ? 'connected' : isComplete ? 'absent' : 'unknown');
 }
 
-/** Returns the keys that are neither revoked nor known to the folder, and whether every server listed its connections. */
+/** Returns the keys that are neither revoked nor known to the folder, all JWTs seen, and whether every server listed its connections. */
 export async function unknownKeys(
   access: Access,
-): Promise<{ readonly entries: readonly KeyEntry[]; readonly isComplete: boolean }> {
+): Promise<{ readonly entries: readonly KeyEntry[]; readonly jwts: readonly string[]; readonly isComplete: boolean }> {
   const { jwts, isComplete } = await listJwts(access, states.openAndClosed);
   const held = access.store.read();
   const { revocations, signingKeys } = readAccount(trustOf(held).accountJwt);
@@ -65,5 +65,5 @@ export async function unknownKeys(
   const entries = jwts.flatMap((jwt) =>
     known.has(userClaimsOf(jwt)?.sub ?? '') ? [] : (entryOfJwt(jwt, scopes) ?? []),
   );
-  return { entries, isComplete };
+  return { entries, jwts, isComplete };
 }

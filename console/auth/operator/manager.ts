@@ -21,6 +21,7 @@ import type { KeyManager, NextKey, Purpose, Pushed, Who } from '../key-manager.j
 import { type AccountState, mergeAccounts, readAccount } from './account.js';
 import { unknownKeys } from './connected-keys.js';
 import { createOperatorDeployment } from './create.js';
+import { restoredDeployKeys } from './deploy-marks.js';
 import { renewCertificates } from './host-folders.js';
 import { exchangeHosts } from './host-register.js';
 import { addIdentity, keyWasRevoked, recordIdentity, recordKey, writeKeyFile } from './identities.js';
@@ -70,12 +71,14 @@ const revocationsIn = (deployment: Deployment) => readAccount(trustOf(deployment
 
 async function open(folder: Access, purpose: Purpose, now: number): Promise<Access> {
   const { store, deployment } = folder;
+  const restored = restoredDeployKeys(store);
   if (purpose === 'read') {
     const remote = await withControllers(folder, (client) => readRegister(client));
     return remote instanceof QuorateError
-      ? { ...folder, registerError: remote }
-      : { ...folder, deployment: withEntries(deployment, remote) };
+      ? { ...folder, deployment: withEntries(deployment, restored), registerError: remote }
+      : { ...folder, deployment: withEntries(deployment, [...remote, ...restored]) };
   }
+  if (restored.length > 0) await save(store, restored, now);
   const access = await exchangeHosts({ ...folder, registerError: await exchange(folder, now) }, now);
   if (purpose === 'revoke') return { ...access, deployment: store.read() };
   const accounts = access.registerError?.code === 'nats-unreachable' ? [] : await accountsOnServers(access);
@@ -124,7 +127,8 @@ async function catchUp(access: Access, accounts: readonly AccountState[], now: n
 }
 
 async function recordConnected(access: Access, now: number): Promise<void> {
-  const { entries } = await unknownKeys(access);
+  const connected = await unknownKeys(access);
+  const entries = [...connected.entries, ...restoredDeployKeys(access.store, connected.jwts)];
   if (entries.length === 0) return;
   // Read the register again first: it has the complete entry of a router that has enrolled meanwhile.
   await deliver(access, now);

@@ -1,5 +1,9 @@
 /** A key with the access `deploy`, on a real server in operator mode. */
+
+import { rmSync } from 'node:fs';
 import ava from 'ava';
+import type { Identity } from '../../../console/auth/deployment.js';
+import { addIdentity } from '../../../console/auth/operator/index.js';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { adminTags } from '../../../messaging/rules/registers/deploy-access.js';
@@ -113,6 +117,34 @@ test('no verb changes a tag of keys, and an unchanged value passes', async (t) =
   await denied(request('model.undo', { change: creation?.requestId ?? '', only: true, overwrite: 2 ** 40 }));
   const tags = { ...entity.tags, site: 'a' };
   t.deepEqual((await request('model.update', { kind, id, patch: { tags } })).entity.tags, tags);
+});
+
+/** Adds a key that the register and the folder list as a release without this access has stored it. */
+async function addUnmarked(name: string): Promise<string> {
+  const file = await addIdentity(store, { role: 'operator', name, access: 'read-only', deploy: true }, Date.now());
+  store.save(JSON.parse(JSON.stringify(store.read(), (key, value) => (key === 'deploy' ? undefined : value))));
+  return file;
+}
+const isListedAsDeploy = async (name: string): Promise<boolean> =>
+  JSON.parse((await auth(store, 'list --json')).stdout).identities.some(
+    (each: Identity) => each.name === name && each.deploy,
+  );
+
+test('a key whose mark an earlier release has dropped is listed and rotated with its access', async (t) => {
+  await auth(store, 'add operator viewer');
+  await addUnmarked('listed');
+  t.deepEqual([await isListedAsDeploy('listed'), await isListedAsDeploy('viewer')], [true, false]);
+  const file = await addUnmarked('rotated');
+  t.like(await auth(store, 'rotate operator rotated --yes'), { code: 0 });
+  t.like(await as(file, 'model create service --name rotated'), { code: 0 });
+});
+
+test('a push restores the mark of a used key whose file has left the folder', async (t) => {
+  const file = await addUnmarked('moved');
+  await as(file, 'model list');
+  rmSync(file);
+  await auth(store, 'push');
+  t.true(await isListedAsDeploy('moved'));
 });
 
 test('a key that replaces a revoked one says which access it has', async (t) => {
