@@ -1,5 +1,6 @@
 /** Finds out what NATS permits an operator, so that nobody is asked for a confirmation in vain. */
 import type { NatsConnection } from '../../messaging/nats/connection.js';
+import { mayBeDeployKey } from '../../messaging/nats/credentials/deploy-key.js';
 import type { OperatorAccess } from '../../messaging/nats/credentials/permissions.js';
 import { natsFailureOf } from '../../messaging/nats/failure.js';
 import { deployPrefix } from '../../messaging/wire/deploy-verbs.js';
@@ -40,7 +41,8 @@ export async function accessOf(connection: NatsConnection, { cluster, as }: Oper
   const isLimited =
     (await isDenied('log.level')) && (await isDenied('operation.start')) && !(await isDenied('status.get'));
   if (!isLimited) return 'admin';
-  return (await isDenied(`${deployPrefix}model.update`)) ? 'read-only' : 'deploy';
+  if (await isDenied(`${deployPrefix}model.update`)) return 'read-only';
+  return (await mayBeDeployKey(connection, isDenied)) || !(await isDenied('model.update')) ? 'deploy' : 'read-only';
 }
 
 /** The settings of a command. `dryRunWrites`: even its dry run sends a file to the cluster, which needs write access. */

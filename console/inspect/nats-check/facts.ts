@@ -12,6 +12,15 @@ export interface Limits {
   readonly connections: number;
 }
 
+/** Denied verbs that a user without a `deploy` key may send with the prefix of that access. */
+export interface OpenTwins {
+  /** The name with which the user logs in, if it has one. */
+  readonly user: string | undefined;
+  readonly verbs: readonly string[];
+  /** The subjects to deny. */
+  readonly rule: string;
+}
+
 export interface ServerFacts {
   readonly url: string;
   readonly isLoopback: boolean;
@@ -30,6 +39,7 @@ export interface ServerFacts {
         readonly denied: readonly string[];
         /** Subjects that were not tested, because another client listens there. */
         readonly notTried: readonly string[];
+        readonly openTwins?: OpenTwins | undefined;
         /** JetStream streams that record the requests of the role. */
         readonly streams?: readonly string[];
         readonly limits: Limits;

@@ -14,7 +14,8 @@ import {
   openConnection,
   trialsBeside,
 } from '../../../messaging/nats/connection.js';
-import { isOwnScopeKey } from '../../../messaging/nats/credentials/creds.js';
+import { holderOfCreds, isOwnScopeKey } from '../../../messaging/nats/credentials/creds.js';
+import { mayBeDeployKey } from '../../../messaging/nats/credentials/deploy-key.js';
 import { expiriesOf } from '../../../messaging/nats/credentials/expiry.js';
 import { isLoopback } from '../../../messaging/nats/credentials/security.js';
 import { denialOf, hasTimedOut, natsFailureOf } from '../../../messaging/nats/failure.js';
@@ -23,16 +24,17 @@ import { isToLeafNode } from '../../../messaging/nats/search/past-leaf-nodes.js'
 import { searchServers } from '../../../messaging/nats/search/trials.js';
 import { usualServers } from '../../../messaging/rules/health/partial-view.js';
 import { hasLeafPortFault } from '../../../messaging/rules/operations/server-versions.js';
+import { deployPrefix, deployVerbs } from '../../../messaging/wire/deploy-verbs.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { overRouterLink } from '../../auth/key-request.js';
 import { roundTripMaxMs } from '../../leader-search/statuses.js';
-import type { NatsFacts, Role, RouteFacts, ServerFacts } from './facts.js';
+import type { NatsFacts, OpenTwins, Role, RouteFacts, ServerFacts } from './facts.js';
 import { hasLeafPort } from './leaf-port.js';
 import { tryLimits } from './limits.js';
 import { brokenRoutesByStatus } from './routes-by-status.js';
 import { recordingStreams } from './streams.js';
-import { principalOf, subjectsTriedOf, type Tried } from './subjects-tried.js';
+import { nobody, principalOf, subjectsTriedOf, type Tried } from './subjects-tried.js';
 
 export interface GatherOptions {
   readonly connection: Omit<ConnectionOptions, 'name'>;
@@ -136,10 +138,14 @@ async function tryServer(facts: ServerFacts, options: GatherOptions): Promise<Se
     connection = await openConnection(connectionOptions);
     const tried = subjectsTriedOf(options.role, options.cluster, options.name, isOwnScopeKey(connectionOptions));
     const denied = await tryPermissions(connection, tried);
+    const openTwins = await tryTwins(connection, options);
     const roundTripMs = await roundTripOf(connection);
     const streams = await recordingStreams(connection, tried.publish, roundTripMs);
     const limits = await tryLimits(connection, connectionOptions, options.role);
-    return { ...facts, connection: { ok: true, roundTripMs, denied, notTried: tried.notTried, streams, limits } };
+    return {
+      ...facts,
+      connection: { ok: true, roundTripMs, denied, notTried: tried.notTried, openTwins, streams, limits },
+    };
   } catch (error) {
     return refused(facts, error);
   } finally {
@@ -191,6 +197,26 @@ async function tryPermissions(connection: NatsConnection, { publish, subscribe }
   // The event stream is processed in its own turn of the event loop.
   await nextTurn();
   return [...denied];
+}
+
+async function tryTwins(connection: NatsConnection, options: GatherOptions): Promise<OpenTwins | undefined> {
+  const { cluster, name } = options;
+  // The keys that Quorate signs have lists of what is allowed, and each refusal is a line in the server's log.
+  if (holderOfCreds(options.connection.credsFile) !== null) return undefined;
+  const subjectOf = (verb: string): string => subjectsOf(cluster).api(nobody, name, verb);
+  const deniedAmong = async (verbs: readonly string[], prefix = ''): Promise<readonly string[]> => {
+    const publish = verbs.map((verb) => subjectOf(prefix + verb));
+    const denied = await tryPermissions(connection, { publish, subscribe: [], notTried: [] });
+    return verbs.filter((verb) => denied.includes(`publish ${subjectOf(prefix + verb)}`));
+  };
+  if (await mayBeDeployKey(connection, async (verb) => (await deniedAmong([verb])).length > 0)) return undefined;
+  const denied = await deniedAmong(deployVerbs);
+  const closed = await deniedAmong(denied, deployPrefix);
+  return {
+    user: options.connection.user,
+    verbs: denied.filter((verb) => !closed.includes(verb)),
+    rule: `quorate.${cluster}.api.*.*.${deployPrefix}>`,
+  };
 }
 
 function watchRefusals(connection: NatsConnection, refused: (operation: string, subject: string) => void): void {

@@ -16,6 +16,7 @@ import { certificateWarnDays } from '../../../messaging/rules/health/limits.js';
 import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
 import { serverVersionFindings } from '../../../messaging/rules/operations/server-versions.js';
 import { dayMs } from '../../../messaging/util/time-units.js';
+import { deployPrefix } from '../../../messaging/wire/deploy-verbs.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { formatBytes, listed, plural } from '../../presentation/format.js';
 import type { NatsFacts, ServerFacts } from './facts.js';
@@ -34,6 +35,7 @@ export function judgeNats(facts: NatsFacts): readonly Finding[] {
     ...servers.flatMap(payloadFinding),
     ...servers.flatMap((server) => limitFindings(server, facts)),
     ...servers.flatMap((server) => permissionFinding(server, facts)),
+    ...twinFindings(facts),
     ...(facts.isUnanswered ? [unanswered] : []),
     ...streamFindings(servers),
     ...servers.flatMap((server) => roundTripFinding(server, facts)),
@@ -110,8 +112,8 @@ function countFinding({ servers, serversReached = 0 }: NatsFacts): Finding {
   if (given === 1)
     return warn(
       check,
-      `only one server is given, but its NATS cluster has ${known.size}`,
-      `Name all of them, so that clients can connect while one is down: ${[...known].join(', ')}.`,
+      `only one server is given, but its NATS cluster has ${known.size} addresses`,
+      `Name one address of each server, so that clients can connect while one is down: ${[...known].join(', ')}.`,
     );
   return ok(check, `${given} servers are given`);
 }
@@ -143,7 +145,8 @@ function routeFindings({ servers, serversReached = 0, routes }: NatsFacts): read
  */
 function gossipFinding(all: readonly { readonly url: string; readonly probe: ServerProbe }[]): Finding {
   const check = 'nats-routes';
-  const alone = all.filter(({ probe }) => probe.info.connect_urls.length < all.length);
+  const addresses = new Set(all.flatMap(({ probe }) => probe.info.connect_urls));
+  const alone = all.filter(({ probe }) => new Set(probe.info.connect_urls).size < Math.max(addresses.size, all.length));
   return alone.length === 0
     ? ok(check, 'each server knows the others (not tested: the credentials do not allow it)')
     : warn(
@@ -222,6 +225,19 @@ function permissionFinding({ url, connection }: ServerFacts, { role, name }: Nat
           `${url} denied permissions that ${role} ${name} needs: ${shown}${more}`,
           `If the credentials are not those of ${role} ${name}, name their owner with --role and --id. Otherwise grant the NATS user these subjects; docs/reference/protocol.md lists all that each role needs.`,
         ),
+  ];
+}
+
+function twinFindings({ servers, name }: NatsFacts): readonly Finding[] {
+  const found = servers.flatMap(({ connection }) => (connection?.ok ? (connection.openTwins ?? []) : []));
+  const verbs = [...new Set(found.flatMap((each) => each.verbs))];
+  if (verbs.length === 0) return [];
+  return [
+    warn(
+      'nats-denials',
+      `the NATS user ${found[0]?.user ?? `of ${name}`} is denied ${listed(verbs)}, but may send the same requests with the prefix \`${deployPrefix}\``,
+      `Also deny this user to publish on ${found[0]?.rule}, or list only the subjects that it is allowed.`,
+    ),
   ];
 }
 

@@ -14,7 +14,7 @@ export interface Tried {
   readonly notTried: readonly string[];
 }
 
-const nobody = 'quorate-check';
+export const nobody = 'quorate-check';
 
 export function principalOf(role: Role, name: string): Principal {
   if (role === 'controller' || role === 'router') return { role, name };

@@ -167,7 +167,7 @@ export function createApiClient(
   const { connection, cluster, from } = options;
   const subjects = subjectsOf(cluster);
   const leader = leaderWatchOf(connection, cluster);
-  const batches = new Batches(withDeploySubjects(attemptOnce), () => leader.moves);
+  const batches = new Batches(withDeploySubjects(connection, attemptOnce), () => leader.moves);
   let undecodable = 0;
   let chosen: { readonly inbox: string | undefined } | undefined;
 

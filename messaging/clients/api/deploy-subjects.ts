@@ -1,8 +1,9 @@
 /**
  * Sends the writes of a key with the access `deploy` on the subjects of that access. NATS does not tell a client its
- * permissions, so the client learns them from the first refusal.
+ * permissions, so the client learns them from the first refusal. For any other user, that refusal is final.
  */
 
+import { mayBeDeployKey } from '../../nats/credentials/deploy-key.js';
 import { natsFailureOf } from '../../nats/failure.js';
 import { deployPrefix, deployVerbs } from '../../wire/deploy-verbs.js';
 import { QuorateError, toQuorateError } from '../../wire/errors.js';
@@ -15,27 +16,40 @@ type Send = (attempt: Attempt) => Promise<unknown>;
 const isDenied = (error: unknown): boolean =>
   natsFailureOf(error) === 'not-permitted' && !isUncertain(toQuorateError(error));
 
-export function withDeploySubjects(send: Send): Send {
+const withVerb = (attempt: Attempt, verb: string): Attempt => ({
+  ...attempt,
+  subject: attempt.subject.slice(0, -attempt.verb.length) + verb,
+});
+
+export function withDeploySubjects(connection: object, send: Send): Send {
   let isDeployKey = false;
+  /** Requests that are refused together share one question, and so keep their order. */
+  let asking: Promise<boolean> | undefined;
+
+  function mayUsePrefix(attempt: Attempt): Promise<boolean> {
+    asking ??= mayBeDeployKey(connection, (verb) => send(withVerb(attempt, verb)).then(() => false, isDenied)).finally(
+      () => {
+        asking = undefined;
+      },
+    );
+    return asking;
+  }
 
   function sendAs(isDeploy: boolean, attempt: Attempt): Promise<unknown> {
     if (!isDeploy) return send(attempt);
-    const { subject, verb } = attempt;
-    return send({ ...attempt, subject: subject.slice(0, -verb.length) + deployPrefix + verb }).catch(
-      (error: unknown) => {
-        if (toQuorateError(error).code !== 'unknown-verb') throw error;
-        throw new QuorateError('unsupported-version', 'the leader is too old for a key with deploy access', {
-          remedy: 'Upgrade the controllers to 0.10.0 or later, or use the credentials of an administrator.',
-        });
-      },
-    );
+    return send(withVerb(attempt, deployPrefix + attempt.verb)).catch((error: unknown) => {
+      if (toQuorateError(error).code !== 'unknown-verb') throw error;
+      throw new QuorateError('unsupported-version', 'the leader is too old for a key with deploy access', {
+        remedy: 'Upgrade the controllers to 0.10.0 or later, or use the credentials of an administrator.',
+      });
+    });
   }
 
   return (attempt) => {
     if (!deployVerbs.includes(attempt.verb)) return send(attempt);
     const tried = isDeployKey;
-    return sendAs(tried, attempt).catch((error: unknown) => {
-      if (!isDenied(error)) throw error;
+    return sendAs(tried, attempt).catch(async (error: unknown) => {
+      if (!isDenied(error) || !(tried || isDeployKey || (await mayUsePrefix(attempt)))) throw error;
       isDeployKey = !tried;
       return sendAs(!tried, attempt);
     });

@@ -146,7 +146,7 @@ test('each problem with a NATS server is reported with a remedy', (t) => {
     ['fail nats-permissions: nats://10.0.0.1:4222 denied permissions that controller n1 needs: publish a, publish b'],
   );
   t.deepEqual(judged({ servers: [server()], routes: [] }), [
-    'warn nats-servers: only one server is given, but its NATS cluster has 2',
+    'warn nats-servers: only one server is given, but its NATS cluster has 2 addresses',
   ]);
   t.deepEqual(judged({ routes: [{ from: 'nats://a', to: 'nats://b', ms: null }] }), [
     'fail nats-routes: messages sent to nats://a do not arrive at nats://b',
