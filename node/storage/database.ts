@@ -2,9 +2,10 @@
  * Opens SQLite databases: pragmas, schema version, missing tables, migrations, and the translation of SQLite's errors. A
  * database is returned only when all of its tables exist and its schema is the one of this build.
  */
-import { accessSync, constants, fdatasyncSync, openSync, statfsSync, writeSync } from 'node:fs';
+import { accessSync, constants, fdatasyncSync, openSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { withDescriptor } from '../../messaging/files/atomic-file.js';
+import { freeBytesAt } from '../../messaging/files/free-space.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { sideFiles, sizeOf, trialWrite } from './directory/files.js';
@@ -102,8 +103,7 @@ function layOutLog(database: Connection, path: string): void {
   database.exec('DROP TABLE IF EXISTS layout');
   const log = `${path}-wal`;
   const begins = sizeOf(log);
-  const { bavail, bsize } = statfsSync(dirname(path));
-  if (begins >= logBytes || bavail * bsize < freeBytesForLayoutMin) return;
+  if (begins >= logBytes || freeBytesAt(dirname(path)) < freeBytesForLayoutMin) return;
   withDescriptor(openSync(log, 'r+'), (file) => {
     writeSync(file, Buffer.alloc(logBytes - begins), 0, logBytes - begins, begins);
     fdatasyncSync(file);

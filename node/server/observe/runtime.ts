@@ -1,6 +1,7 @@
 /** Measures the resources of the process, and the delay of its event loop with a timer that is due every 250 ms. */
-import { readdirSync, statfsSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
+import { freeBytesAt } from '../../../messaging/files/free-space.js';
 import { slottedDelay } from '../../../messaging/util/time-slots.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import type { Clock } from '../../member/clock.js';
@@ -51,8 +52,5 @@ function openFiles(): number | null {
 
 /** Returns the free bytes on the file system of `directory`, or null if they cannot be determined. */
 export function freeBytesOf(directory: string): number | null {
-  return tryOr(() => {
-    const { bavail, bsize } = statfsSync(directory);
-    return bavail * bsize;
-  }, null);
+  return tryOr(() => freeBytesAt(directory), null);
 }

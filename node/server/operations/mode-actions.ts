@@ -1,7 +1,4 @@
-/**
- * Actions of a migration and of its reversal, on the controller that changes its mode: see `node/workflows/actions.ts`.
- */
-import { statfsSync } from 'node:fs';
+import { freeBytesAt } from '../../../messaging/files/free-space.js';
 import type { Position, Timeline } from '../../../messaging/wire/position.js';
 import { createTimeline } from '../../member/start/timeline.js';
 import { legacyIndexMaxOf, type ModelMeta } from '../../model/index.js';
@@ -58,13 +55,12 @@ export function createModeActions(sources: WorkflowSources) {
   }
 
   async function gather(depth?: 'quick'): Promise<ModeFacts> {
-    const { bavail, bsize } = statfsSync(sources.backupDirectory);
     const { lastChangeIndex } = meta();
     return {
       standalone: storage.raft.standalone(),
       problems: depth === 'quick' ? 'unknown' : await storage.checkModel(),
       modelBytes: storage.model.sizeBytes(),
-      diskFreeBytes: bavail * bsize,
+      diskFreeBytes: freeBytesAt(sources.backupDirectory),
       newestChangeAt: storage.model.changesAfter(lastChangeIndex - 1, 1)[0]?.at ?? null,
       deniedSubjects: depth === 'quick' ? 'unknown' : await mode.deniedSubjects(),
       maxPayloadBytes: connection.info?.max_payload ?? 0,

@@ -4,9 +4,9 @@
  * confirmation while others are checked. A file in the state `ready` has been fully read and verified by this process.
  */
 
-import { statfsSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { decode, encode } from '@msgpack/msgpack';
+import { freeBytesAt } from '../../../messaging/files/free-space.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/wire/errors.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
 import { chunkBytesMax, defaultPace, pullChunks } from '../../member/snapshot-transfer.js';
@@ -138,13 +138,12 @@ export class RestoreFiles {
     const isRunning = this.#restoring()?.sha256 === meta.sha256;
     if (isRunning) for (const other of others) this.discard(other.meta.sha256);
     const spareBytes = isRunning ? 0 : others.reduce((sum, { staging }) => sum + staging.receivedBytes, 0);
-    const { bavail, bsize } = statfsSync(dataDirectory);
     return {
       state: refusal === undefined ? (held?.state ?? 'missing') : 'failed',
       receivedBytes: held?.staging.receivedBytes ?? 0,
       isCopying: held?.comesByItself === true,
       problem: refusal ?? held?.problem?.message ?? null,
-      diskFreeBytes: bavail * bsize + spareBytes,
+      diskFreeBytes: freeBytesAt(dataDirectory) + spareBytes,
       modelBytes: storage.model.sizeBytes(),
     };
   }

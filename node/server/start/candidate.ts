@@ -1,8 +1,9 @@
 /**
  * The candidate's side of a join: it answers the leader's probe with facts about itself, and accepts the invitation.
  */
-import { closeSync, fdatasyncSync, openSync, statfsSync, unlinkSync, writeSync } from 'node:fs';
+import { closeSync, fdatasyncSync, openSync, unlinkSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { freeBytesAt } from '../../../messaging/files/free-space.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Invitation, MembershipAnswer, Probe } from '../../member/transport/peer-messages.js';
@@ -131,7 +132,6 @@ export class Candidate {
 const syncSamples = 5;
 
 function measureDisk(directory: string): { readonly diskFreeBytes: number; readonly syncLatencyMs: number } {
-  const { bavail, bsize } = statfsSync(directory);
   const path = join(directory, `.probe-${process.pid}`);
   const file = openSync(path, 'w', 0o600);
   const durations: number[] = [];
@@ -147,5 +147,5 @@ function measureDisk(directory: string): { readonly diskFreeBytes: number; reado
     unlinkSync(path);
   }
   durations.sort((a, b) => a - b);
-  return { diskFreeBytes: bavail * bsize, syncLatencyMs: durations[Math.floor(durations.length / 2)] ?? 0 };
+  return { diskFreeBytes: freeBytesAt(directory), syncLatencyMs: durations[Math.floor(durations.length / 2)] ?? 0 };
 }

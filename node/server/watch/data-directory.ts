@@ -4,6 +4,7 @@
  */
 import { closeSync, openSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
+import { freeBytesIn } from '../../../messaging/files/free-space.js';
 import { shellOption, shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { raftFileName } from '../../storage/index.js';
@@ -93,9 +94,10 @@ function examine(directory: string): { readonly problem?: QuorateError; readonly
     // Opening a file for writing detects a disk that the kernel has made read-only, without writing anything. SQLite
     // holds no lock on this file.
     closeSync(openSync(join(directory, `${raftFileName}-wal`), 'r+'));
-    const { files, ffree, blocks, bavail, bsize } = statfsSync(directory);
+    const disk = statfsSync(directory);
+    const { files, ffree, blocks } = disk;
     // Some file systems have no fixed number of inodes or blocks, and report zero for both.
-    const isFull = blocks > 0 && bavail * bsize < freeBytesMin;
+    const isFull = blocks > 0 && freeBytesIn(disk) < freeBytesMin;
     if (files === 0 || ffree > 0) return { isFull };
     const problem = new QuorateError('storage-full', `the file system of ${directory} has no free inodes`, {
       remedy: 'Delete files on that file system; `df -i` shows the free inodes.',

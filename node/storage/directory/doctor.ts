@@ -7,8 +7,9 @@
  * that (`quorate verify`).
  */
 
-import { existsSync, readFileSync, rmSync, statfsSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { freeBytesAt } from '../../../messaging/files/free-space.js';
 import { reuseRemedy } from '../../../messaging/rules/health/removed.js';
 import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
 import { shellOperands, shellOption, shellWord } from '../../../messaging/util/shell-word.js';
@@ -304,8 +305,7 @@ function examineSnapshots(directory: string): readonly Finding[] {
 }
 
 export function examineSpace({ directory }: Pick<DirectoryFacts, 'directory'>): Finding {
-  const { bavail, bsize } = statfsSync(directory);
-  const free = bavail * bsize;
+  const free = freeBytesAt(directory);
   const held = sizeOf(join(directory, modelFileName)) + sizeOf(join(directory, raftFileName));
   const wanted = Math.max(freeWarnMinBytes, freeWarnFactor * held);
   const sentence = `${mebibytes(free)} are free on the disk; ${mebibytes(wanted)} are recommended for the log, a new snapshot and an incoming one.`;

@@ -34,7 +34,7 @@ export class RaftFile {
    * Descriptors of the write-ahead log. Linux reports a failed write once to each descriptor, so two syncs that can overlap must
    * not share one. SQLite's locks are on other files, so closing these drops none of them.
    */
-  readonly #log: { readonly foreground: number; readonly background: number };
+  readonly #log: Readonly<Record<'foreground' | 'background' | 'probe', number>>;
   /** The current write mark. Undefined until `noteOrigin` is called. */
   #mark: { readonly file: WriteMark; readonly stored: StoredMark; readonly at: number } | undefined;
   /** After a failed sync, the kernel may have discarded the dirty pages, so a later sync would prove nothing. */
@@ -47,7 +47,7 @@ export class RaftFile {
     this.state = new StateRows(this.database);
     this.#inTransaction = this.database.transaction((work: () => void) => work()).immediate;
     const open = (): number => translate(path, () => openSync(`${path}-wal`, 'r+'));
-    this.#log = { foreground: open(), background: open() };
+    this.#log = { foreground: open(), background: open(), probe: open() };
     this.sync();
     translate(path, () => syncFolder(dirname(path)));
   }
@@ -86,10 +86,10 @@ export class RaftFile {
     this.#mark?.file.follow(this.#mark.stored);
   }
 
-  async syncInBackground(): Promise<void> {
+  async syncInBackground(purpose: 'background' | 'probe' = 'background'): Promise<void> {
     const mark = this.#mark;
     try {
-      await promisify(fdatasync)(this.#log.background);
+      await promisify(fdatasync)(this.#log[purpose]);
     } catch (cause) {
       throw this.#fail(cause);
     }

@@ -70,7 +70,7 @@ export class SqliteRaftStore implements RaftStore {
     persist: (batch) => (this.#persist(batch) ? this.file.syncInBackground() : undefined),
     probe: () => {
       this.file.commit(() => this.file.database.pragma(`user_version = ${raftSchema.version}`));
-      return this.file.syncInBackground();
+      return this.file.syncInBackground('probe');
     },
   };
   #notes: Notes;

@@ -4,19 +4,11 @@
  * that were lost or damaged by a power loss.
  */
 
-import {
-  closeSync,
-  existsSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  statfsSync,
-  writeFileSync,
-  writeSync,
-} from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { syncFile, syncFolder } from '../../../messaging/files/atomic-file.js';
+import { freeBytesAt } from '../../../messaging/files/free-space.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { isNoRoom, removeWorkFiles, sizeOf } from '../directory/files.js';
@@ -50,8 +42,7 @@ export function openStaging(
 
 /** Refuses a snapshot that does not fit, so that it does not use up the space for the log. */
 function refuseWithoutRoom(folder: string, sizeBytes: number): void {
-  const { bavail, bsize } = statfsSync(folder);
-  if (bavail * bsize > sizeBytes + roomLeftBytes) return;
+  if (freeBytesAt(folder) > sizeBytes + roomLeftBytes) return;
   throw new QuorateError('storage-full', `No room is left for a snapshot of ${sizeBytes} bytes in ${folder}.`);
 }
 
