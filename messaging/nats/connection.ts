@@ -20,7 +20,7 @@ import {
 import { QuorateError } from '../wire/errors.js';
 import { asksForTls, sortOutAddresses, urlOf } from './address.js';
 import { learnRenewals } from './credentials/authority-renewal.js';
-import { earlyClockRemedy, trustsIntermediates } from './credentials/certificates.js';
+import { earlyClockRemedy, trustIntermediates } from './credentials/certificates.js';
 import { readCreds, readSecret, readSeed, renewable, tlsMaterial } from './credentials/credential-files.js';
 import { parseCreds } from './credentials/creds.js';
 import { expiriesOf } from './credentials/expiry.js';
@@ -118,8 +118,8 @@ export function trialsBeside(
   return async ({ server, pin }) => {
     // The library checks the certificate at an announced IP address against the name that it has dialled.
     const tlsName = connection.getServers().find(({ listen }) => listen === server)?.tlsName;
-    const tlsNamesOf = tlsName ? () => [tlsName] : options.tlsNamesOf;
-    const natsOptions = toNatsOptions({ ...options, name: `${options.name} trial`, inOrder: false, tlsNamesOf });
+    const named = tlsName ? { tls: options.tls ?? {}, tlsNamesOf: () => [tlsName] } : {};
+    const natsOptions = toNatsOptions({ ...options, name: `${options.name} trial`, inOrder: false, ...named });
     return connect({ ...natsOptions, servers: [urlOf(server, options.servers)], reconnect: false }, pin);
   };
 }
@@ -277,7 +277,7 @@ function tlsOptions(
       : checkServerIdentity(host, certificate);
   return {
     ...(namesOf && { checkServerIdentity: check }),
-    ...trustsIntermediates,
+    ...trustIntermediates(files.caFile),
     handshakeFirst: files.handshakeFirst,
     get ca() {
       return now().ca;

@@ -8,7 +8,6 @@ import {
   type NatsConnection,
   NatsEvents,
   openConnection,
-  trialsBeside,
 } from '../../messaging/nats/connection.js';
 import { lackSentence, lacksOf } from '../../messaging/nats/credentials/security.js';
 import { ownFirst } from '../../messaging/nats/dial/server-order.js';
@@ -36,7 +35,7 @@ import { Controller } from './controller/index.js';
 import { Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
 import { Observer } from './observe/index.js';
-import { ConnectionGatherer } from './start/one-nats-server.js';
+import { natsStatusOf } from './publish/nats-status.js';
 import { returnHome, serversOfPod } from './start/preferred-nats-server.js';
 import { openWhenAccepted } from './start/refused-key.js';
 import { decideStartMode, type StartMode } from './start/start-mode.js';
@@ -164,12 +163,8 @@ async function start(
     });
   let routersOnline = (): number => 0;
   const connections = await connectAll(given, log, observer, () => routersOnline());
-  const gatherer = new ConnectionGatherer(
-    connections,
-    trialsBeside(connections.service, connectionOptions(given, 'search')),
-    log,
-  );
-  await gatherer.gather();
+  if (natsStatusOf(connections, [])?.raftServers !== undefined)
+    log.warn('nats-scattered', 'the connections are on different NATS servers', {});
   const config = withAdvertised(given, connections.service.getServer());
   const { promise: closed, resolve, reject } = Promise.withResolvers<void>();
   // Callers need not await `closed`, so an unhandled rejection must not end the process.
@@ -223,7 +218,6 @@ async function start(
   }
   answerAsNatsService(connections.service, config, softwareVersion);
   keepHome(config, connections, controller, log);
-  void gatherer.run(() => controller.handOverToSettled());
   log.info('started', { how, version: softwareVersion, incarnation: storage.raft.incarnation() });
 
   async function stop(): Promise<void> {

@@ -1,7 +1,7 @@
 /** The machines of the controllers, each with its NATS server, disk, certificates and backups. */
 
 import type { HostRow } from '../../../messaging/rules/health/hosts.js';
-import { natsServersOf } from '../../../messaging/rules/health/nats-servers.js';
+import { countNatsServers, natsServersOf } from '../../../messaging/rules/health/nats-servers.js';
 import { lostRoutesOf } from '../../../messaging/rules/health/route-reasons.js';
 import { pickColumns } from '../../presentation/columns/column.js';
 import { hostColumns } from '../../presentation/columns/hosts.js';
@@ -28,8 +28,13 @@ export function hostsInfo(facts: Facts): Spans {
   if (servers.length === 0) return [dim('no controller reports its NATS servers')];
   const missing = servers.flatMap(({ address, state }) => (state === 'up' ? [] : address));
   const lost = lostRoutesOf(facts).map((route) => route.map(({ node }) => node).join(' to '));
+  const { up, all } = countNatsServers(facts);
   return [
-    dim(`${servers.length - missing.length} of ${plural(servers.length, 'NATS server')} up`),
+    dim(
+      all === 'unknown'
+        ? `${plural(up, 'NATS server')} up, any others unknown`
+        : `${up} of ${plural(all, 'NATS server')} up`,
+    ),
     { text: missing.length === 0 ? '' : `  ${glyphs.bad} ${listed(missing)}`, tone: 'bad' },
     { text: lost.length === 0 ? '' : `  ${glyphs.warn} no route: ${lost.join(', ')}`, tone: 'warn' },
   ];

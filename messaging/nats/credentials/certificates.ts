@@ -13,8 +13,15 @@ export function certificatesOf(text: string): X509Certificate[] {
 /** Milliseconds since 1970. */
 export const expiryOf = ({ validTo }: X509Certificate): number => Date.parse(validTo);
 
-/** Each authority in a given file is trusted, even if it is not a root. curl and Go programs do the same. */
-export const trustsIntermediates = { allowPartialTrustChain: true } as const;
+/**
+ * Each authority in a given file is trusted, even if it is not a root. curl and Go programs do the same. Without a file, the
+ * option would make Node rebuild its store of root certificates for each connection.
+ */
+export const trustIntermediates = (ca: unknown) => ({ allowPartialTrustChain: ca !== undefined });
+
+/** The client library uses TLS whenever a server's greeting offers it, even without settings for it. */
+export const offersTls = (info?: { readonly tls_required?: boolean; readonly tls_available?: boolean }): boolean =>
+  info?.tls_required === true || info?.tls_available === true;
 
 /** The advice for a certificate that is not yet valid. A computer without a battery starts in the past. */
 export const earlyClockRemedy = (now: number): string =>

@@ -5,6 +5,7 @@
 import type { NatsConnection, ConnectionOptions as NatsOptions } from 'nats';
 import { pollUntil } from '../../util/poll.js';
 import { addressOf, hostOf, isWebSocket, parseAddress, withPort } from '../address.js';
+import { addServers } from './announced.js';
 
 /** One of the addresses of a name. */
 export interface Pin {
@@ -88,13 +89,6 @@ export function knownServersOf(connection: NatsConnection): readonly string[] {
   ];
 }
 
-/** Gives the connection further servers to fall back on. It stays where it is. */
-export function addServers(connection: NatsConnection, servers: readonly string[]): void {
-  const held = connection.getServers().filter(({ listen, gossiped }) => !gossiped || listen === connection.getServer());
-  const added = servers.filter((server) => !held.some(({ listen }) => listen === addressOf(server)));
-  if (added.length > 0) connection.setServers([...held.map(({ listen }) => listen), ...added]);
-}
-
 /** Resolves when the connection works again, which may be on another server if `server` has failed, or after `timeoutMs`. */
 export async function moveConnection(
   connection: NatsConnection,
@@ -103,7 +97,9 @@ export async function moveConnection(
   pin?: Pin,
 ): Promise<void> {
   const course = courses.get(connection);
-  if (course !== undefined) addServers(connection, [course.aim(server, pin)]);
+  const target = course?.aim(server, pin);
+  if (target !== undefined && !connection.getServers().some(({ listen }) => listen === addressOf(target)))
+    addServers(connection, [target]);
   await connection.reconnect();
   const works = () =>
     connection.rtt().then(

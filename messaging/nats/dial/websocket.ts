@@ -8,7 +8,7 @@ import type { LookupFunction } from 'node:net';
 import { type NatsConnection, type ConnectionOptions as NatsOptions, wsconnect } from 'nats';
 import { QuorateError } from '../../wire/errors.js';
 import { isWebSocket } from '../address.js';
-import { trustsIntermediates } from '../credentials/certificates.js';
+import { trustIntermediates } from '../credentials/certificates.js';
 
 /**
  * Timeout for closing the socket. A hung server never confirms the close, and the library reconnects only after the
@@ -47,7 +47,7 @@ export async function connectWebSocket(
     wsFactory: async (url) => {
       const lookup: LookupFunction = (host, given, done) => lookUpHost(pinnedIp() ?? host, given, done);
       const settings = {
-        ...trustsIntermediates,
+        ...trustIntermediates(tls?.ca),
         lookup,
         ca: tls?.ca,
         cert: tls?.cert,

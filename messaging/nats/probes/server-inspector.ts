@@ -6,7 +6,7 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import { readTextFile } from '../../files/text-file.js';
 import type { NatsServerStatus } from '../../wire/schemas/hosts.js';
 import { addressOf } from '../address.js';
-import { certificatesOf, expiryOf, trustsIntermediates } from '../credentials/certificates.js';
+import { certificatesOf, expiryOf, trustIntermediates } from '../credentials/certificates.js';
 import { exceededLimitOf } from '../failure.js';
 import { maxPayloadNeededBytes } from '../needs.js';
 import type { ConnectionOptions } from '../options.js';
@@ -83,7 +83,7 @@ export class ServerInspector {
       if (isNew && (ca === undefined || authorities.length > 0))
         this.#trust = {
           texts,
-          secureContext: createSecureContext({ ca, cert, key, ...trustsIntermediates }),
+          secureContext: createSecureContext({ ca, cert, key, ...trustIntermediates(ca) }),
           authorities,
         };
     } catch {

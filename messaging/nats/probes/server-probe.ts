@@ -12,7 +12,7 @@ import * as z from 'zod';
 import { parseOrUndefined } from '../../util/try-or.js';
 import { QuorateError } from '../../wire/errors.js';
 import { isWebSocket, parseAddress } from '../address.js';
-import { trustsIntermediates } from '../credentials/certificates.js';
+import { offersTls, trustIntermediates } from '../credentials/certificates.js';
 import { exceededLimitOf } from '../failure.js';
 import { limitRemedies } from '../needs.js';
 import { mayHideRefusal, refusalAfterGreeting } from './hang-up.js';
@@ -27,7 +27,7 @@ const infoSchema = z.object({
   tls_available: z.boolean().default(false),
   /** Name of the server's NATS cluster. */
   cluster: z.string().default(''),
-  /** Addresses of all servers in that cluster, including this one. */
+  /** Addresses of all servers in that cluster, beginning with this one. A server may have several. */
   connect_urls: z.array(z.string()).default([]),
 });
 export type ServerInfo = z.infer<typeof infoSchema>;
@@ -110,7 +110,7 @@ export function readGreeting(url: string, timeoutMs: number): Promise<ServerInfo
 async function probeSocket(url: string, tls: TlsGiven | undefined, timeoutMs: number): Promise<ServerProbe> {
   const address = parseAddress(url);
   if (address === null) throw new Error('it is not an address');
-  const { host: hostname, port, scheme } = address;
+  const { host: hostname, port } = address;
   const socket = connect({ host: hostname, port });
   const sockets = [socket];
   const giveUp = (): void => void sockets.at(-1)?.destroy(new Silence(`no answer within ${timeoutMs} ms`));
@@ -132,8 +132,7 @@ async function probeSocket(url: string, tls: TlsGiven | undefined, timeoutMs: nu
     await once(socket, 'connect');
     const first = tls?.handshakeFirst === true ? await secured() : null;
     const info = await infoFrom(first ?? socket);
-    const speaksTls: boolean = info.tls_required || (info.tls_available && (tls !== undefined || scheme === 'tls'));
-    const examined = first ?? (speaksTls ? await secured() : null);
+    const examined = first ?? (offersTls(info) ? await secured() : null);
     const found = examined && tlsOf(examined);
     // Close in an orderly way, or the server misses the end of the handshake, and logs an error.
     if (examined !== null) await finished(examined.resume().end()).catch(() => undefined);
@@ -196,7 +195,7 @@ const examining = ({ ca, cert, key, secureContext }: TlsGiven = {}) => ({
   cert,
   key,
   secureContext,
-  ...trustsIntermediates,
+  ...trustIntermediates(ca),
   rejectUnauthorized: false,
 });
 

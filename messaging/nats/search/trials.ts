@@ -7,6 +7,8 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { NatsConnection } from 'nats';
 import { addressOf, parseAddress, withPort } from '../address.js';
+import { offersTls } from '../credentials/certificates.js';
+import { announcedBy } from '../dial/announced.js';
 import { type Pin, serverOf } from '../dial/move.js';
 
 export interface Candidate {
@@ -47,11 +49,13 @@ const plainListMin = 3;
 export const systemLookup: Lookup = async (host) => (await lookup(host, { all: true })).map(({ address }) => address);
 
 /** A server of a NATS cluster that knows none of the dialled addresses as its own may be one of several behind them. */
-export function mayBeBalancer({ info }: Pick<NatsConnection, 'info'>, dialled: readonly string[]): boolean {
+export function mayBeBalancer(connection: Pick<NatsConnection, 'info'>, dialled: readonly string[]): boolean {
+  const { info } = connection;
   if (info?.cluster === undefined) return false;
-  const own = [withPort(info.host, info.port), ...(info.connect_urls ?? [])];
+  const announced = announcedBy(connection);
+  const own = [withPort(info.host, info.port), ...announced];
   // Servers behind a balancer may all be set to announce its address, which then is the only one.
-  const announcesOnlyAlias = new Set(info.connect_urls).size === 1 && !dialled.includes(own[0] ?? '');
+  const announcesOnlyAlias = new Set(announced).size === 1 && !dialled.includes(own[0] ?? '');
   return announcesOnlyAlias || !dialled.some((address) => own.includes(address));
 }
 
@@ -63,7 +67,7 @@ async function candidatesOf(
 ): Promise<readonly Listed[]> {
   const { host = '', port = 0, hostAndPort = server } = parseAddress(server) ?? {};
   const ips = isIP(host) === 0 ? [...new Set(await lookup(host).catch(() => []))] : [];
-  const isTls = from.info?.tls_required === true;
+  const isTls = offersTls(from.info);
   if (ips.length > 1)
     return ips
       .slice(0, addressesOfNameMax)

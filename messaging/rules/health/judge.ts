@@ -27,7 +27,7 @@ import {
 } from './members.js';
 import { missingServerReasons, payloadReasons, spareNatsServers } from './nats-servers.js';
 import { noMemberReason } from './no-member.js';
-import { withPartialView } from './partial-view.js';
+import { scatteredReasons, withPartialView } from './partial-view.js';
 import { statementOf } from './reason.js';
 import {
   alarmReasons,
@@ -87,6 +87,7 @@ function judgeView(remembered: ClusterFacts, commands: RemedyCommands): Health {
     ...certificateReasons(facts),
     ...alarmReasons(facts),
     ...surroundingReasons(facts),
+    ...scatteredReasons(facts),
     ...configurationReasons(known.configuration, rows),
     ...leftoverReasons(facts),
     ...routerReasons(leader, commands),

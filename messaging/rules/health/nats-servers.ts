@@ -39,6 +39,20 @@ export function natsServersOf(facts: ClusterFacts): readonly NatsServerStatus[] 
   return servers.sort((a, b) => byText(a.address, b.address));
 }
 
+/** How many servers are known to be up, and how many there are. An address that may lead to several leaves that unknown. */
+export function countNatsServers(facts: ClusterFacts): { readonly up: number; readonly all: number | 'unknown' } {
+  const servers = natsServersOf(facts);
+  const up = servers.filter(isUp).length;
+  const inUse = new Set(
+    statusesOf(withoutSilent(facts)).flatMap(({ state, nats }) =>
+      state === 'member' && nats !== undefined ? [nats.name || nats.server, ...(nats.raftServers ?? [])] : [],
+    ),
+  ).size;
+  const mayHideOthers =
+    servers.some(({ cluster }) => cluster !== undefined) && (servers.length === 1 || inUse > servers.length);
+  return mayHideOthers ? { up: Math.max(up, inUse), all: 'unknown' } : { up, all: servers.length };
+}
+
 /**
  * How many more NATS servers may fail. Null if no controller reports them. They are `uncounted` if only one is visible,
  * and it either runs on the machine of a development cluster, or hides its peers, as behind a load balancer.

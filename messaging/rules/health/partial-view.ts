@@ -1,5 +1,6 @@
 /** The view through some of the NATS servers is never taken for the whole. Pure. */
 
+import { inOrder } from '../../util/words.js';
 import type { NodeStatus } from '../../wire/schemas/status.js';
 import { type ClusterFacts, withoutSilent } from './members.js';
 import { natsServersOf } from './nats-servers.js';
@@ -10,6 +11,8 @@ import { serverOfMember } from './routes.js';
 
 /** The reasons whose advice starts or gives up a controller. */
 const aboutSilence = ['no-quorum', 'member-silent', 'no-cluster', 'nobody-heard', 'all-silent'];
+/** The reasons that a lost route can cause while all statuses arrive. */
+const aboutRaft = ['no-quorum', 'no-leader', 'no-writes', 'writes-stalled', 'out-of-contact', 'not-acknowledging'];
 
 /** Servers that have lost their routes do not announce the others, so a NATS cluster is assumed to have this many. */
 export const usualServers = 3;
@@ -45,8 +48,24 @@ function isDownForAll(facts: ClusterFacts, id: string): boolean {
   );
 }
 
-/** Says so once, before the first such advice. */
+/** The members whose Raft messages take other routes than their statuses, from which lost routes are found. */
+function scatteredMembers(facts: ClusterFacts): readonly string[] {
+  return statusesOf(withoutSilent(facts)).flatMap(({ node, state, nats }) =>
+    state === 'member' && nats?.raftServers !== undefined ? node : [],
+  );
+}
+
+export function scatteredReasons(facts: ClusterFacts): readonly Reason[] {
+  const ids = scatteredMembers(facts);
+  if (ids.length === 0) return [];
+  const sentence = `The connections of ${inOrder(ids)} are scattered over several NATS servers, so this is a partial view of the routes.`;
+  const remedy = 'Give controllers the addresses of the servers in --nats, and that of a balancer only in --advertise.';
+  return [{ code: 'nats-scattered', level: 'info', sentence, remedy, node: null }];
+}
+
+/** Says once, before the first advice that depends on it, what the view may lack. */
 export function withPartialView(facts: ClusterFacts, reasons: readonly Reason[]): readonly Reason[] {
+  const onRaft = scatteredMembers(facts).length > 0 ? reasons.find(({ code }) => aboutRaft.includes(code)) : undefined;
   const first = reasons.find(
     ({ code, node }) =>
       aboutSilence.includes(code) &&
@@ -54,7 +73,11 @@ export function withPartialView(facts: ClusterFacts, reasons: readonly Reason[])
       (node === null || (behindLostRoute(facts, node) === null && !isDownForAll(facts, node))),
   );
   const caution = `This view is through ${partOfServers(facts.connection.serversViewed)}, so first check the process on its machine.`;
-  return reasons.map((each) => (each === first ? { ...each, remedy: `${caution} ${each.remedy}` } : each));
+  const routeCaution = 'Scattered connections can hide a lost route, so first run `quorate check nats`.';
+  return reasons.map((each) => {
+    if (each === first) return { ...each, remedy: `${caution} ${each.remedy}` };
+    return each === onRaft ? { ...each, remedy: `${routeCaution} ${each.remedy}` } : each;
+  });
 }
 
 export const leads = ({ state, raft, supersededBy }: NodeStatus): boolean =>

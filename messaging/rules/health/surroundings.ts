@@ -7,7 +7,7 @@ import { volatile } from '../../util/phrase.js';
 import { formatDuration } from '../../util/words.js';
 import { clockOffsetMsMax } from './limits.js';
 import { type ClusterFacts, configurationOf, isFresh, leaderOf } from './members.js';
-import { natsServersOf } from './nats-servers.js';
+import { countNatsServers, natsServersOf } from './nats-servers.js';
 import { type Reason, statementOf } from './reason.js';
 import { majority } from './voters.js';
 
@@ -64,17 +64,19 @@ function natsReasons(facts: ClusterFacts): readonly Reason[] {
   );
   const voters = configurationOf(facts)?.configuration.voters.length ?? 0;
   const survives = voters - majority(voters);
-  if (known.length === 0 || servers > survives) return [];
-  if (natsServersOf(facts).some(({ cluster }) => cluster !== undefined) && servers === 1)
+  if (known.length === 0 || survives < 1) return [];
+  if (natsServersOf(facts).length === 1 && countNatsServers(facts).all === 'unknown')
     return [
       {
         code: 'few-nats-servers',
         level: 'info',
-        sentence: 'The controllers see only one server of their NATS cluster, so they cannot watch any others.',
+        sentence:
+          'The controllers know only one address of their NATS cluster, so they cannot watch its other servers.',
         remedy: 'Give each controller the addresses of all servers in --nats.',
         node: null,
       },
     ];
+  if (servers > survives) return [];
   return [
     {
       code: 'few-nats-servers',

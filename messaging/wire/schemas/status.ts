@@ -297,6 +297,8 @@ export const nodeStatusSchema = z.object({
       /** The name of that server, as in `natsServers`. Absent before 0.8.0. */
       name: z.string().optional(),
       servers: z.int(),
+      /** The names of any other servers that carry the controller's Raft messages. Absent before 0.11.0. */
+      raftServers: z.array(z.string()).optional(),
     })
     .optional(),
   /** The NATS servers that the cluster should have, as this controller finds them. Its preferred server comes first. */

@@ -9,6 +9,7 @@ import type { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';
 import type { ServerAudit } from '../enrolment/server-audit.js';
 import type { ControllerFacts } from '../observe/index.js';
+import { natsStatusOf } from '../publish/nats-status.js';
 import { buildStatus, StatusPublisher } from '../publish/status.js';
 import type { StagedRollouts } from '../rollouts/staged-rollouts.js';
 import type { Leftovers } from './leftovers.js';
@@ -62,6 +63,7 @@ export class Report {
       rejectedSender: watches.senders.rejected,
       raftDropped: Object.values(transport.dropped).reduce((sum, each) => sum + each, 0),
     };
+    const watched = this.#context.hostWatch?.status();
     const status = buildStatus(
       {
         ...this.#context,
@@ -79,14 +81,14 @@ export class Report {
         operation: services.operations?.running() ?? null,
         logTimeline: state.logTimeline(),
         backup: backups?.status() ?? null,
-        nats: connections.service.info,
+        nats: natsStatusOf(connections, watched?.natsServers ?? []),
       },
       sequence,
     );
     const rollouts = state.isLeading && state.hasModel ? this.#deps.stagedRollouts.summary() : undefined;
     return {
       ...status,
-      ...this.#context.hostWatch?.status(),
+      ...watched,
       clusterId: state.clusterId(),
       instability: status.raft === null ? undefined : replica.member?.timeout.instability(),
       peers:

@@ -1,6 +1,5 @@
 /** The status of this controller, built from its parts, and published on change and once a second. */
 
-import { addressOf } from '../../../messaging/nats/address.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { lacksOf } from '../../../messaging/nats/credentials/security.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
@@ -54,8 +53,7 @@ export interface StatusSources {
   readonly operation: string | null;
   readonly logTimeline: Timeline | null;
   readonly backup: BackupStatus | null;
-  /** The information that the NATS server sends about itself. */
-  readonly nats?: NatsConnection['info'];
+  readonly nats?: NodeStatus['nats'];
   readonly tickMs: number;
 }
 
@@ -114,13 +112,7 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
       modelBytes: storage.model.sizeBytes(),
       entities: { ...storage.model.countsByKind() },
     },
-    ...(sources.nats !== undefined && {
-      nats: {
-        server: sources.nats.server_id,
-        name: sources.nats.server_name,
-        servers: serverCountOf(sources.nats, config.nats.servers),
-      },
-    }),
+    ...(sources.nats !== undefined && { nats: sources.nats }),
     backup: sources.backup,
     insecure: lacksOf([...config.nats.servers, ...config.advertise], config.nats),
     writesRefused: refusalOf(sources, raft),
@@ -128,17 +120,6 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
     alarms: [...sources.alarms],
     ignoredSettings: [...sources.ignoredSettings],
   };
-}
-
-/**
- * Estimates the number of NATS servers. A server does not always advertise its peers, so the configured servers are
- * counted too.
- */
-function serverCountOf(
-  { cluster, connect_urls = [] }: NonNullable<NatsConnection['info']>,
-  configured: readonly string[],
-): number {
-  return Math.max(1, connect_urls.length, cluster === undefined ? 0 : new Set(configured.map(addressOf)).size);
 }
 
 function refusalOf(

@@ -1,8 +1,10 @@
 /** Watches the controller's machine and the NATS servers for the status. It opens sockets, so the simulator has none. */
 import { statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
+import { freeBytesIn } from '../../../messaging/files/free-space.js';
 import { addressOf } from '../../../messaging/nats/address.js';
 import { connect, type NatsConnection, toNatsOptions } from '../../../messaging/nats/connection.js';
+import { announcedBy } from '../../../messaging/nats/dial/announced.js';
 import { ownFirst } from '../../../messaging/nats/dial/server-order.js';
 import { type Inspection, ServerInspector } from '../../../messaging/nats/probes/server-inspector.js';
 import { serversOfMembers } from '../../../messaging/rules/health/places.js';
@@ -80,7 +82,7 @@ export class HostWatch {
     this.#last = now;
     this.#isLooking = true;
     const disk = await statfs(this.#config.dataDirectory).catch(() => undefined);
-    this.#freeBytes = disk && disk.bavail * disk.bsize;
+    this.#freeBytes = disk && freeBytesIn(disk);
     this.#seen = new Map();
     this.#servers = await this.#list.look(known, now.atMs);
     this.#usable = this.#servers.flatMap(({ address, state, certificateExpiresAt }) => {
@@ -112,6 +114,6 @@ export class HostWatch {
     const { info } = this.#connection;
     const name = info?.server_name || info?.server_id;
     const status = { address: this.#connection.getServer(), name, cluster: info?.cluster, state: 'up' } as const;
-    return { status, peers: info?.connect_urls ?? [] };
+    return { status, peers: announcedBy(this.#connection) };
   }
 }

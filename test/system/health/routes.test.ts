@@ -1,6 +1,8 @@
 /** The rules for lost routes between NATS servers, from given statuses. */
 
 import test from 'ava';
+import * as fc from 'fast-check';
+import type { ServerInfo } from 'nats';
 import { quorumFinding } from '../../../console/deploy/quorum-check.js';
 import { type MoveFacts, serverWithLeader } from '../../../console/leader-search/leader-choice.js';
 import { LeaderTracker } from '../../../console/leader-search/search.js';
@@ -9,15 +11,17 @@ import { factsOf } from '../../../console/session/cluster-view.js';
 import type { ApiClient, RequestOptions } from '../../../messaging/clients/api/client.js';
 import { hostsOf } from '../../../messaging/rules/health/hosts.js';
 import { judgeHealth } from '../../../messaging/rules/health/judge.js';
-import { natsServersOf } from '../../../messaging/rules/health/nats-servers.js';
+import { countNatsServers, natsServersOf } from '../../../messaging/rules/health/nats-servers.js';
 import { canElect, type LostRoute, lostRoutesAmong, spareVotersOver } from '../../../messaging/rules/health/routes.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { prioritiesOf } from '../../../node/server/leader/preference.js';
+import { natsStatusOf } from '../../../node/server/publish/nats-status.js';
 import { Liveness } from '../../../node/server/routers/presence/liveness.js';
 import type { Seen } from '../../../node/server/routers/presence/router-record.js';
 import { NatsServerList } from '../../../node/server/watch/nats-servers.js';
 import { PeerWatch } from '../../../node/server/watch/peers.js';
+import { testSeed } from '../../support/seed.js';
 import { at, blankStatus, progressOf, statusOf } from '../../ui/console/fixtures.js';
 
 type More = Parameters<typeof statusOf>[1];
@@ -329,4 +333,37 @@ test("a small max_payload of the command's own server is not blamed on the clust
   t.regex(sentenceWith({}), /^This command's own connection carries messages of up to 1024 bytes/);
   const natsServers = [{ address: 'a:4222', state: 'up' as const, maxPayloadBytes: 2048 }];
   t.regex(sentenceWith({ natsServers }), /^NATS accepts messages of up to 2048 bytes/);
+});
+
+const scattered = { nats: { server: 'id', name: 's-n1', servers: 3, raftServers: ['s-n2'] } };
+
+test('scattered connections leave a cluster healthy, and qualify the advice if Raft stalls', (t) => {
+  const healthy = healthOf(member('n1', scattered), ...members('n2, n3'));
+  t.like(healthy, { level: 'ok', reasons: [{ code: 'nats-scattered' }] });
+  const adviceWith = (more: More) =>
+    healthOf(...['n1', 'n2', 'n3'].map((id) => member(id, { ...leaderless, ...more }))).reasons[0]?.remedy ?? '';
+  t.regex(adviceWith(scattered), /can hide a lost route/);
+  t.notRegex(adviceWith({}), /lost route/);
+});
+
+for (const [addresses, more, expected] of [
+  [['lb'], {}, { up: 1, all: 'unknown' }],
+  [['lb'], scattered, { up: 2, all: 'unknown' }],
+  [['s-n1', 's-n2', 's-n3'], scattered, { up: 3, all: 3 }],
+] as const)
+  test(`at ${addresses.join()}, ${expected.up} of ${expected.all} servers are up`, (t) => {
+    const natsServers = addresses.map((name) => ({ address: `${name}:1`, name, cluster: 'c', state: 'up' as const }));
+    t.deepEqual(countNatsServers(factsOf([member('n1', { ...more, natsServers })], 'demo')), expected);
+  });
+
+test('a status counts servers, however many addresses each has', async (t) => {
+  const names = fc.array(fc.constantFrom('a', 'b', 'c'), { minLength: 1 });
+  const counts = fc.property(names, (drawn) => {
+    const watched = drawn.map((name, port) => ({ name, address: `host:${port}` }));
+    const info = { server_id: 'id', cluster: 'c', connect_urls: watched.map(({ address }) => address) } as ServerInfo;
+    return (
+      natsStatusOf({ control: { info }, bulk: { info }, service: { info } }, watched)?.servers === new Set(drawn).size
+    );
+  });
+  await t.notThrowsAsync(fc.assert(counts, { seed: testSeed() }));
 });

@@ -104,24 +104,13 @@ withHaproxy('no way of beginning a cluster overlooks a leader behind a lost rout
   await statusSays(/n0 belonged\s+to\s+it/, cutOff);
 });
 
-for (const balance of ['roundrobin', 'leastconn'])
-  withHaproxy(`behind a balancer with ${balance}, a controller keeps its connections on one server`, async (t) => {
-    const { nats, front, startNode } = await startSite(t, balance);
-    const homeAmong = (servers: typeof nats.servers) =>
-      eventually(
-        async () => {
-          const lists = await Promise.all(
-            servers.map(async ({ monitorUrl }) => (await fetch(`${monitorUrl}/connz`)).text()),
-          );
-          return servers.find((_, at) => lists[at]?.match(/n0 (control|bulk|service)"/g)?.length === 3);
-        },
-        { what: 'all connections on one server', timeoutMs },
-      );
-    await startNode('n0', front, '--bootstrap');
-    const home = await homeAmong(nats.servers);
-    await home.stop();
-    t.not(await homeAmong(nats.servers.filter((each) => each !== home)), home);
-  });
+withHaproxy('a controller leaves its connections where a balancer has put them, and the status says so', async (t) => {
+  const { nats, front, startNode, statusSays } = await startSite(t, 'roundrobin');
+  await startNode('n0', front, '--bootstrap');
+  await statusSays(/connections of n0 are scattered/);
+  for (const { monitorUrl } of nats.servers)
+    t.notRegex(await (await fetch(`${monitorUrl}/connz?state=closed`)).text(), /n0 (control|bulk|service)"/);
+});
 
 withHaproxy('a rollout waits for a canary whose server has no controller, and whose routes drop bytes', async (t) => {
   const { nats, startNode, quorate, statusSays } = await startSite(t, 'roundrobin');

@@ -122,6 +122,7 @@ function commandFor(state: State, { code, node, operation, resumable, change, sh
       return 'routers';
     case 'few-nats-servers':
     case 'nats-server-missing':
+    case 'nats-scattered':
     case 'nats-route-lost':
     case 'certificate-expires':
     case 'authority-expires':

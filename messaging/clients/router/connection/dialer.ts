@@ -1,6 +1,7 @@
 import { urlOf } from '../../../nats/address.js';
 import { type ConnectionOptions, type NatsConnection, NatsEvents } from '../../../nats/connection.js';
-import { addServers, type Pin, serverOf } from '../../../nats/dial/move.js';
+import { addServers } from '../../../nats/dial/announced.js';
+import { type Pin, serverOf } from '../../../nats/dial/move.js';
 import { type Candidate, hangUp, searchServers, type Trial } from '../../../nats/search/trials.js';
 import { backoffMs } from '../../../util/backoff.js';
 import { toQuorateError } from '../../../wire/errors.js';
