@@ -52,7 +52,7 @@ async function save(
     });
     const { sizeBytes, sha256, manifest } = inspectSnapshot(made.path, path);
     chmodSync(made.path, 0o600);
-    await deliver(made.path);
+    await deliver(made.path, out);
     const { uncommitted, incomplete } = made;
     const saved = { node: manifest.createdBy, path, sizeBytes, sha256, position: manifest.meta.position };
     out.result({ ...saved, uncommitted, incomplete }, () => savedLines(out, saved, directory));

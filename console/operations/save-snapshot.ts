@@ -39,7 +39,7 @@ export function saveSnapshot(context: CommandContext, given: SaveOptions): Promi
       const { node, sizeBytes, sha256, position } = await fetchInto(file, { ...context, out }, given);
       await file.sync();
       await verify(context, unfinished);
-      await deliver(unfinished);
+      await deliver(unfinished, out);
       const saved = { node, path, sizeBytes, sha256, position };
       out.result(saved, () => savedLines(out, saved, `${node}${inTarget(context)}`));
     } finally {

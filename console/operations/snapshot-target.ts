@@ -1,10 +1,19 @@
 /** Where `snapshot save` puts its file. A snapshot is written and verified in a private folder first. */
 import { createReadStream, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { renameDurably } from '../../messaging/files/atomic-file.js';
-import { type Destination, destinationOf, writeBinary } from '../../messaging/files/destination.js';
+import {
+  type Destination,
+  destinationOf,
+  type FileDestination,
+  replaceAt,
+  writeBinary,
+} from '../../messaging/files/destination.js';
+import { snapshotHeaderProblem } from '../../messaging/files/sqlite-header.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import type { Output } from '../terminal/output.js';
 
 export interface SnapshotTarget {
   readonly destination: Destination;
@@ -12,7 +21,7 @@ export interface SnapshotTarget {
   readonly path: string;
   readonly workFolder: string;
   /** Moves or sends the verified file to its destination. */
-  deliver(verified: string): Promise<void>;
+  deliver(verified: string, out: Output): Promise<void>;
 }
 
 /** The folder is created first, so that no work is done if the path is not writable. */
@@ -35,9 +44,9 @@ export async function withSnapshotTarget(
   // A signal may end the process while it waits for the controller, and `finally` then never runs.
   const discard = (): void => rmSync(workFolder, { recursive: true, force: true });
   process.once('exit', discard);
-  const deliver = async (verified: string) =>
+  const deliver = async (verified: string, out: Output) =>
     destination.type === 'file'
-      ? renameDurably(verified, destination.path)
+      ? putInPlace(verified, destination, out)
       : writeBinary(destination, () => createReadStream(verified));
   try {
     await save({ destination, path, workFolder, deliver });
@@ -45,6 +54,19 @@ export async function withSnapshotTarget(
     process.off('exit', discard);
     discard();
   }
+}
+
+/**
+ * A link to a snapshot in its own folder, such as `latest`, names an older backup, which must survive. Any other link may
+ * lead to a share, and is followed. A file that cannot be read counts as a snapshot.
+ */
+function putInPlace(verified: string, destination: FileDestination, out: Output): void {
+  const { path, exists, links } = destination;
+  const link = links.find((each) => dirname(each) === dirname(path));
+  if (link !== undefined && exists && tryOr(() => snapshotHeaderProblem(path), null) === null) {
+    renameDurably(verified, link);
+    out.note(`The new snapshot replaces the link ${link}. The older snapshot ${path} is kept.`);
+  } else replaceAt(destination, (file) => renameDurably(verified, file));
 }
 
 function folderBeside(path: string): string {

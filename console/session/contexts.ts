@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { replaceFileSync } from '../../messaging/files/atomic-file.js';
-import { fileBehind } from '../../messaging/files/destination.js';
+import { fileDestinationOf, replaceAt } from '../../messaging/files/destination.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { firstProblem, plainWords } from '../../messaging/util/schema-problem.js';
@@ -134,7 +134,8 @@ export function changeContexts<Changed extends Contexts>(
   makeDirectory(dirname(path));
   return withFileLock(path, () => {
     const changed = change(readContexts(path));
-    replaceFileSync(fileBehind(path), toYaml(withUnknownKeys(changed, path)), { isShared: true });
+    const text = toYaml(withUnknownKeys(changed, path));
+    replaceAt(fileDestinationOf(path), (file) => replaceFileSync(file, text, { isShared: true }));
     return changed;
   });
 }

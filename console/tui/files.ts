@@ -4,7 +4,7 @@
 import { existsSync, promises, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { replaceFile } from '../../messaging/files/atomic-file.js';
-import { fileBehind } from '../../messaging/files/destination.js';
+import { fileDestinationOf } from '../../messaging/files/destination.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
@@ -61,7 +61,8 @@ export function readHistory(path: string): readonly string[] {
 }
 
 export async function writeHistory(path: string, history: readonly string[]): Promise<void> {
-  return replaceFile(fileBehind(path), `${history.join('\n')}\n`, { isShared: true });
+  // No warning about a replaced link, because it would garble the screen.
+  return replaceFile(fileDestinationOf(path).path, `${history.join('\n')}\n`, { isShared: true });
 }
 
 /** Writes a new file in the folder where the console was started. Existing files are never overwritten. */

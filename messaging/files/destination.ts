@@ -1,10 +1,11 @@
 /**
- * Asks what a path is before a command writes to it. Only a regular file is ever replaced. A link, a pipe or a device is used
- * only if root or the caller owns it, because another user could otherwise steer the write.
+ * Asks what a path is before a command writes to it. A link, a pipe or a device is used only if root or the caller owns it,
+ * because another user could otherwise steer the write. Another user's link is replaced, unless it leads to a stream.
  */
 import {
   closeSync,
   constants,
+  existsSync,
   fstatSync,
   lstatSync,
   openSync,
@@ -21,12 +22,22 @@ import { isatty } from 'node:tty';
 import { promisify } from 'node:util';
 import { tryOr } from '../util/try-or.js';
 import { QuorateError } from '../wire/errors.js';
+import { keptFiles } from './keep-aside.js';
 import { mountPoints } from './mounts.js';
 import { reasonOf } from './text-file.js';
 
-export type Destination =
-  /** `path` has no link at its end. */
-  { readonly type: 'file'; readonly path: string; readonly exists: boolean } | Stream;
+export type Destination = FileDestination | Stream;
+
+export interface FileDestination {
+  readonly type: 'file';
+  /** The name to replace by a rename. It is a link only if `foreignLink` is set. */
+  readonly path: string;
+  readonly exists: boolean;
+  /** The links that were followed to `path`, in order. */
+  readonly links: readonly string[];
+  /** The link of another user that was not followed. */
+  readonly foreignLink?: string;
+}
 
 export type Stream =
   | { readonly type: 'descriptor'; readonly path: string; readonly descriptor: number }
@@ -36,6 +47,7 @@ type Pieces = Iterable<string | Uint8Array> | AsyncIterable<Uint8Array>;
 
 const linksMax = 40;
 const retryMs = 5;
+const descriptorFolder = /^\/(?:dev|proc\/(\d+)(?:\/task\/\d+)?)\/fd$/;
 
 const refusal = (path: string, problem: string): QuorateError =>
   new QuorateError('invalid-path', `${path} ${problem}`, 'Give the name of a regular file.');
@@ -54,29 +66,59 @@ export function problemOf({ mode, uid }: Pick<Stats, 'mode' | 'uid'>, caller: nu
 export function destinationOf(given: string): Destination {
   if (given === '-') return described(given, 1);
   let path = given;
-  for (let links = 0; links <= linksMax; links += 1) {
+  const links: string[] = [];
+  while (links.length <= linksMax) {
     if (path.endsWith('/')) throw refusal(path, 'is not a file');
-    const folder = tryOr(() => realpathSync.native(dirname(path)), dirname(path));
-    const ofProcess = /^\/proc\/(\d+)(?:\/task\/\d+)?\/fd$/.exec(folder)?.[1];
+    const folder = folderOf(path);
+    const real = join(folder, basename(path));
+    const ofProcess = descriptorFolder.exec(folder)?.[1];
     if (folder === '/dev/fd' || (ofProcess !== undefined && ofProcess === readlinkSync('/proc/self')))
       return described(given, Number(basename(path)));
     // The link of another process's descriptor names no file that could be replaced.
     const found = (ofProcess === undefined ? lstatSync : statSync)(path, { throwIfNoEntry: false });
     const problem = found && problemOf(found, process.geteuid?.());
+    if (problem && found.isSymbolicLink() && !leadsToStream(path))
+      return { type: 'file', path: links[0] ?? real, exists: existsSync(path), links: [], foreignLink: real };
     if (problem) throw refusal(path, problem);
-    if (found?.isFile() && mountPoints().includes(join(folder, basename(path))))
+    if (found?.isFile() && mountPoints().includes(real))
       throw new QuorateError(
         'invalid-path',
         `${path} is a mount point, which cannot be replaced`,
         'Mount its folder instead.',
       );
     if (found === undefined || (found.isFile() && ofProcess === undefined))
-      return { type: 'file', path: join(folder, basename(path)), exists: found !== undefined };
+      return { type: 'file', path: real, exists: found !== undefined, links };
     if (!found.isSymbolicLink()) return { type: 'device', path, found };
-    const target = readlinkSync(path);
-    path = isAbsolute(target) ? target : `${folder}/${target}`;
+    links.push(real);
+    path = behindLink(path);
   }
   throw refusal(given, 'is a loop of links');
+}
+
+const folderOf = (path: string): string => tryOr(() => realpathSync.native(dirname(path)), dirname(path));
+
+function behindLink(link: string): string {
+  const target = readlinkSync(link);
+  return isAbsolute(target) ? target : `${folderOf(link)}/${target}`;
+}
+
+/** `stat` would take a descriptor for the file to which it is redirected, so this looks at each link. */
+function leadsToStream(link: string): boolean {
+  for (let path = link, links = 0; links <= linksMax; path = behindLink(path), links += 1) {
+    if (descriptorFolder.test(folderOf(path))) return true;
+    const found = tryOr(() => lstatSync(path), undefined);
+    if (found === undefined || found.isFile() || found.isDirectory()) return false;
+    if (!found.isSymbolicLink()) return true;
+  }
+  return false;
+}
+
+/** Runs `replace`, which must rename a file to the path that it gets. Warns if a link of another user was in the way. */
+export function replaceAt({ path, foreignLink }: FileDestination, replace: (path: string) => void): void {
+  replace(path);
+  if (foreignLink === undefined) return;
+  const what = foreignLink === path ? 'was' : `led to ${foreignLink},`;
+  keptFiles.emit('kept', `${path} ${what} a link of another user, and is now a file; the link's target is unchanged`);
 }
 
 function described(path: string, descriptor: number): Stream {
@@ -102,11 +144,18 @@ function isReadHere(descriptor: number): boolean {
   return ends.some((name) => targetOf(name) === target && isReader(name));
 }
 
-/** The regular file to replace for a path that may be a link. @throws QuorateError `invalid-path` */
-export function fileBehind(path: string): string {
+/** Like `destinationOf`, for data that cannot go to a stream. @throws QuorateError `invalid-path` */
+export function fileDestinationOf(path: string): FileDestination {
   const destination = destinationOf(path);
   if (destination.type !== 'file') throw refusal(path, 'is not a file');
-  return destination.path;
+  return destination;
+}
+
+/** The regular file behind links of root or the caller. @throws QuorateError `invalid-path` */
+export function fileBehind(given: string): string {
+  const { path, foreignLink } = fileDestinationOf(given);
+  if (foreignLink !== undefined) throw refusal(foreignLink, 'is a link that belongs to another user');
+  return path;
 }
 
 /** @param contents is told whether the stream is a terminal */

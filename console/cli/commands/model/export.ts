@@ -1,7 +1,7 @@
 /** `quorate export`: writes the whole model as text. */
 
 import { replaceFileSync } from '../../../../messaging/files/atomic-file.js';
-import { destinationOf, writeStream } from '../../../../messaging/files/destination.js';
+import { destinationOf, replaceAt, writeStream } from '../../../../messaging/files/destination.js';
 import { reasonOf } from '../../../../messaging/files/text-file.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
@@ -62,7 +62,7 @@ export const exportCommand = defineCommand({
       return;
     }
     if (destination.type === 'file')
-      writing(file, () => replaceFileSync(destination.path, pieces(false), { isShared: true }));
+      writing(file, () => replaceAt(destination, (path) => replaceFileSync(path, pieces(false), { isShared: true })));
     else await writeStream(destination, pieces);
     const out = context.out.beside(destination);
     const { position, counts, entitiesSha256 } = made.head;
