@@ -62,7 +62,8 @@ export async function showEvents(context: CommandContext, given: EventOptions): 
       const notes = cuts.flatMap((cut) => cutNotes(cut, from));
       for (const note of notes) out.note(note);
       // Stdout holds only events. No error can follow, so stderr still has one object at most.
-      if (out.json && once && notes.length > 0) out.io.stderr.write(`${JSON.stringify({ cuts, notes })}\n`);
+      if (out.json && !out.quiet && once && notes.length > 0)
+        out.io.stderr.write(`${JSON.stringify({ cuts, notes })}\n`);
     };
     return replay(session, read, once, show, done.signal);
   });

@@ -105,6 +105,8 @@ test.serial('after a restore, the record names the backup that has its earlier p
   const [backup] = /before-restore-\S+\.snapshot/.exec(await succeed('model history')) ?? ['none'];
   for (const since of ['90d', '90d --json', '0'])
     t.true((await succeed(`events --since ${since} --kind model --no-follow`)).includes(backup), since);
+  for (const format of ['', ' --json', ' -o yaml'])
+    t.false((await succeed(`events --since 90d --kind model --no-follow --quiet${format}`)).includes(backup), format);
   await succeed(`snapshot save ${saved} --name ${backup}`);
   const bytes = readFileSync(saved);
   t.regex(await succeed(`model history --since 1h --from ${saved}`), /service late/);
