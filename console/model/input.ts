@@ -90,9 +90,9 @@ export function parseTags(given: readonly string[]): Record<string, string | nul
 /**
  * Parses flags such as `--set cost=5`, `--set 'roleAttributes=[a, b]'` and `--set address.host=web`. The key is a path
  * within the spec. Values of text fields are used literally, and other values are parsed as YAML. `null` removes a
- * field.
+ * field. So does an empty YAML document, unless a text may be meant; within a config's data, `config` decides that.
  */
-export function parseSets(given: readonly string[]): Record<string, unknown> {
+export function parseSets(given: readonly string[], config: DataShape = {}): Record<string, unknown> {
   const spec: Record<string, unknown> = {};
   for (const each of given) {
     const [key, value] = keyAndValue(each, '--set');
@@ -102,13 +102,30 @@ export function parseSets(given: readonly string[]): Record<string, unknown> {
     const [field = ''] = path;
     const within = Object.values(documentFields).find((name) => name === field);
     const isField = path.length === 1 && within === undefined;
-    putIn(
-      spec,
-      path,
-      isField ? parseField(field, value.replace(/[\r\n]+$/, ''), each) : parseValue(value, each, within),
-    );
+    const parsed = isField ? parseField(field, value.replace(/[\r\n]+$/, ''), each) : parseValue(value, each, within);
+    const isEmptyDocument = parsed === null && value.includes('\n') && !nullWord.test(value.trim());
+    const mayBeText = path.length > 1 && !(field === 'data' && isCollectionAt(path.slice(1), config));
+    putIn(spec, path, isEmptyDocument && mayBeText ? value : parsed);
   }
   return spec;
+}
+
+/** The stored data of a config, and the schema of its type. */
+interface DataShape {
+  readonly data?: unknown;
+  readonly schema?: unknown;
+}
+
+/** Whether the path holds a list or a map. If it holds nothing, the schema decides. */
+function isCollectionAt([key, ...rest]: readonly string[], { data, schema }: DataShape): boolean {
+  const { type, properties, items, additionalProperties } = Object(schema);
+  if (key !== undefined)
+    return isCollectionAt(rest, {
+      data: Object(data)[key],
+      schema: properties?.[key] ?? items ?? additionalProperties,
+    });
+  if (data !== undefined && data !== null) return typeof data === 'object';
+  return [type].flat().every((each) => ['array', 'object', 'null'].includes(each));
 }
 
 /** The unquoted texts in valid `--set` flags for a config's data that resemble a boolean or a number. */
@@ -176,8 +193,6 @@ function parseValue(value: string, given: string, within?: string): unknown {
   const parsed = parseAsYaml(value, given, within);
   // YAML would join the lines of a text without quotes, such as a certificate, and drop its final newline.
   if (typeof parsed === 'string' && value.includes('\n') && !/^\s*(?:["'|>]|!!)/.test(value)) return value;
-  // A text of only comments and blank lines is an empty document, which would remove the key.
-  if (parsed === null && value.includes('\n') && !nullWord.test(value.trim())) return value;
   // Reject a YAML comment in a single-line value, because it is never intended as a comment. A multi-line value comes
   // from a file, which may have real comments.
   const comment = value.includes('\n') ? undefined : [...new Lexer().lex(value)].find((token) => token.startsWith('#'));

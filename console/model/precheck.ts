@@ -112,19 +112,24 @@ export async function precheckUpdates(updates: readonly Update[], options: Prech
   });
 }
 
+/** Undefined if the type cannot be read. The write that follows then reports the cause. */
+export async function configTypeOf(client: ApiClient, { type: id }: Draft['spec']) {
+  if (typeof id !== 'string') return undefined;
+  return (await client.request('model.get', { kind: 'configType', id }).catch(() => null))?.entity;
+}
+
 /** Warns about the unquoted texts in a config's data that its schema does not ask for. */
 export async function warnOfUnquoted(
   out: Output,
   client: ApiClient,
   unquoted: readonly UnquotedText[] | undefined,
-  { type: id, data }: Draft['spec'],
+  spec: Draft['spec'],
 ): Promise<void> {
-  if (unquoted === undefined || unquoted.length === 0 || typeof id !== 'string') return;
-  // If the type cannot be read, the write that follows reports the cause.
-  const type = await client.request('model.get', { kind: 'configType', id }).catch(() => null);
-  if (type === null) return;
+  if (unquoted === undefined || unquoted.length === 0) return;
+  const type = await configTypeOf(client, spec);
+  if (type === undefined) return;
   const rules = await entityRules({ version: softwareVersion }, ['config']);
-  for (const warning of uncheckedTexts(unquoted, data, type.entity, rules)) out.warn(clean(warning));
+  for (const warning of uncheckedTexts(unquoted, spec['data'], type, rules)) out.warn(clean(warning));
 }
 
 async function rulesFor(

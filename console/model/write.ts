@@ -29,7 +29,14 @@ import { type ClientSettings, type Session, withSession } from '../session/sessi
 import { confirm } from '../terminal/confirm.js';
 import { type CommandContext, inTarget, usageError } from '../terminal/context.js';
 import { mergedData, parseSets, parseTags, readFiles, setsWithinData, unquotedInSets } from './input.js';
-import { type PrecheckOptions, precheckCreates, precheckUpdates, type Update, warnOfUnquoted } from './precheck.js';
+import {
+  configTypeOf,
+  type PrecheckOptions,
+  precheckCreates,
+  precheckUpdates,
+  type Update,
+  warnOfUnquoted,
+} from './precheck.js';
 import { getEntity, kinds, type Written } from './read.js';
 import { warnOfValidKeys } from './router-keys.js';
 
@@ -102,13 +109,7 @@ export async function updateEntities(context: CommandContext, given: Input & Sta
       await context.out.during('Checking the file', checking);
     }
     const editAt = (update: Update, place: number): Promise<Edit & { readonly name: string }> =>
-      editOf(
-        context,
-        client,
-        update,
-        given.requestId && nthRequestId(given.requestId, place + 1),
-        setsWithinData(given.sets),
-      );
+      editOf(context, client, update, given.requestId && nthRequestId(given.requestId, place + 1), given.sets);
     const readEdits = () => Promise.all(updates.map(editAt));
     if (await abortForEdits(context, state, given, readEdits)) {
       updates = updates.map((update) => ({ ...update, version: undefined }));
@@ -243,15 +244,24 @@ async function editOf(
   client: ApiClient,
   { kind, ref, version: asked, patch: wanted, unquoted }: Update,
   requestId: string | undefined,
-  isWithinData: boolean,
+  sets: readonly string[],
 ): Promise<Edit & { readonly name: string }> {
   const { entity } = await entityToChange(client, kind, ref, { requestId, newName: wanted.name });
   const patch: EntityPatch = { ...wanted, name: wanted.name === entity.name ? undefined : wanted.name };
+  const isWithinData = setsWithinData(sets);
   // A patch replaces `data` as a whole. When merging into it, require the version that was read, so that a concurrent
   // change is not overwritten.
   const version = asked ?? (isWithinData ? entity.version : undefined);
-  if (isWithinData && patch.spec !== undefined)
-    patch.spec = { ...patch.spec, data: mergedData(entity.spec['data'], patch.spec['data']) };
+  if (isWithinData && patch.spec !== undefined) {
+    const { data } = entity.spec;
+    // Only the meaning of a value with several lines can depend on the schema.
+    const needsSchema = sets.some((each) => each.includes('\n'));
+    const type = needsSchema ? await configTypeOf(client, { ...entity.spec, ...patch.spec }) : undefined;
+    patch.spec = {
+      ...patch.spec,
+      data: mergedData(data, parseSets(sets, { data, schema: type?.spec['schema'] })['data']),
+    };
+  }
   await warnOfUnquoted(out, client, unquoted, { ...entity.spec, ...patch.spec });
   return { kind, id: entity.id, name: entity.name, version, patch };
 }

@@ -88,11 +88,12 @@ function scalarsOf(document: Document): readonly Scalar[] {
 /**
  * Whether a string must be double-quoted, which is the only style that allows escapes. It is also true for these
  * strings, which the library would leave unquoted: `=` and `<<`, which have types in YAML 1.1; a line with a tab, which
- * PyYAML rejects; and lines of only spaces, which a block scalar loses.
+ * PyYAML rejects; a block that begins with a tab, which libyaml rejects; and lines of only spaces, which a block
+ * scalar loses.
  */
 function needsDoubleQuotes(text: string): boolean {
   const isBlank = text !== '' && text.trim() === '';
-  const hasTab = text.includes('\t') && !text.includes('\n');
+  const hasTab = (text.includes('\t') && !text.includes('\n')) || /^\n*\t/.test(text);
   return (
     text === '=' ||
     text === '<<' ||

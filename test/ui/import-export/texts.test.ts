@@ -68,6 +68,10 @@ forTexts('YAML is read back by our parser, and as YAML 1.1 and 1.2', 1500, (text
   for (const read of [parseYaml(yaml), parse(yaml), parse(yaml, { version: '1.1' })]) assert.deepEqual(read, value);
 });
 
+forTexts('no block of YAML begins with a tab, which libyaml refuses', 300, (text) => {
+  for (const start of ['\t', '\n\t', '\n\n\t']) assert.match(toYaml({ conf: start + text }), /^conf: "/);
+});
+
 for (const syntax of ['json', 'yaml', 'csv'] as const)
   forTexts(`an export as ${syntax} is read back by import and apply`, 200, async (text) => {
     const entity = configOf(text);
@@ -103,6 +107,20 @@ forTexts('--set keeps a quoted text, and never turns several lines into another 
   if (!text.trim().includes('\n') || /^\s*(?:["'|>]|!!)/.test(text)) return;
   const read: unknown = tryOr(() => Object(parseSets([`data.conf=${text}`])['data']).conf, undefined);
   if (typeof read === 'string' || read === null) assert.equal(read, text);
+});
+
+forTexts('--set with only comments empties a list or a map, and stays a text elsewhere', 100, (text) => {
+  const comments = text.replaceAll(/[^ -~\n]/g, '').replaceAll(/^/gm, '# ');
+  const data = { list: [1], map: { inner: [{}] }, text: 'old' };
+  const schema = { properties: { absent: { type: 'array' }, either: { type: ['array', 'string'] } } };
+  for (const value of ['\n', '---\n', '  # first\n'].map((start) => `${start}${comments}\n`)) {
+    const read = (key: string): unknown =>
+      key.split('.').reduce((held, name) => Object(held)[name], parseSets([`${key}=${value}`], { data, schema }));
+    for (const key of ['roleAttributes', 'configs', 'schema', 'data', 'data.list', 'data.map.inner.0', 'data.absent'])
+      assert.equal(read(key), null, key);
+    for (const key of ['data.text', 'data.new', 'data.either', 'schema.description'])
+      assert.equal(read(key), value, key);
+  }
 });
 
 forTexts('a context keeps its values', 60, (text) => {
