@@ -22,7 +22,7 @@ tests:
         alertname: QuorateControllerDown
         exp_alerts:
           - exp_labels: { severity: critical, job: quorate, instance: "a:4280" }
-            exp_annotations:
+            exp_annotations: &down
               summary: Controller at a:4280 cannot be scraped
               description: Prometheus gets no response from the controller at a:4280. The process is down, or the network path to it is broken.
               remedy: Restart the controller on its data directory; it catches up automatically. If it does not start, read its last log line, and inspect the directory with `quorate doctor --data-dir DIR`.
@@ -30,6 +30,24 @@ tests:
       - eval_time: 105s
         alertname: QuorateControllerDown
         exp_alerts: []
+
+  - name: a controller that is down has the label of its last cluster
+    interval: 15s
+    input_series:
+      - series: up{job="quorate", instance="a:4280"}
+        values: 1 1 1 0+0x40
+      - series: quorate_info{job="quorate", instance="a:4280", cluster="before", version="1"}
+        values: 1 stale
+      - series: quorate_info{job="quorate", instance="a:4280", cluster="c", version="1"}
+        values: _ 1 stale
+      - series: quorate_info{job="quorate", instance="a:4280", cluster="c", version="2"}
+        values: _ _ 1 stale
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: QuorateControllerDown
+        exp_alerts:
+          - exp_labels: { severity: critical, job: quorate, instance: "a:4280", cluster: c }
+            exp_annotations: *down
 
   - name: the quorum is lost, and comes back
     interval: 15s

@@ -3,6 +3,8 @@
 # Tested with `promtool test rules quorate.rules.test.yaml`.
 groups:
   - name: quorate
+    # The default of one minute would delay an alert by up to two minutes.
+    interval: 5s
     rules:
       - alert: QuorateNoLeader
         expr: max by (cluster) (quorate_raft_has_leader) == 0
@@ -30,7 +32,11 @@ groups:
           runbook_url: file:///opt/quorate/docs/guides/operations.md#writes-stall
 
       - alert: QuorateControllerDown
-        expr: up{job="quorate"} == 0
+        # `up` has no `cluster` label, so it gets the one that the target reported last, if that was within a day.
+        expr: >-
+          (up{job="quorate"} == 0) * on (instance) group_left (cluster)
+          topk by (instance) (1, max_over_time(timestamp(quorate_info{job="quorate"})[1d:15s]))
+          or on (instance) up{job="quorate"} == 0
         for: 30s
         labels:
           severity: critical

@@ -1,5 +1,5 @@
 /** The shipped alert rules and dashboard use only existing metrics and labels, and the rules fire as described. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
@@ -7,6 +7,7 @@ import * as z from 'zod';
 import { metrics } from '../../../node/server/observe/metrics.js';
 import { findTool, toolPath } from '../../support/checkout.js';
 import { runProcess } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { alertRules, rulesPath } from './alert-rules.js';
 import { dashboardPanels } from './dashboard.js';
 
@@ -102,4 +103,26 @@ test('each tile shows the present, and is red without data', (t) => {
     t.like(fieldConfig.defaults.thresholds.steps[0], { color: 'red' }, title);
     t.notRegex(targets[0].expr, /vector\(/, title);
   }
+});
+
+test('no alert depends on the default interval of Prometheus, which is a minute', (t) => {
+  for (const { interval } of parse(readFileSync(rulesPath, 'utf8')).groups) t.is(interval, '5s');
+});
+
+withPromtool('no tile is red for a healthy standalone controller', async (t) => {
+  const { panels } = JSON.parse(readFileSync(path.join(rulesPath, '../../grafana/quorate.json'), 'utf8'));
+  const input_series = ['info{', 'ready{', 'model_index{', 'state{state="standalone",', 'routers{state="in-sync",'].map(
+    (start) => ({ series: `quorate_${start}cluster="$cluster",node="n"}`, values: '1+0x8' }),
+  );
+  const promql_expr_test: object[] = [];
+  for (const { type, targets, fieldConfig } of panels) {
+    if (type !== 'stat') continue;
+    const [, green, red] = fieldConfig.defaults.thresholds.steps;
+    const expr = `count((${targets[0].expr}) >= ${green.value} < ${red?.value ?? 'Inf'})`;
+    promql_expr_test.push({ expr, eval_time: '2m', exp_samples: [{ labels: '{}', value: 1 }] });
+  }
+  const file = path.join(temporaryDirectory('tiles'), 'test.yaml');
+  writeFileSync(file, JSON.stringify({ tests: [{ interval: '15s', input_series, promql_expr_test }] }));
+  const { code, stdout, stderr } = await runProcess(toolPath('promtool'), ['test', 'rules', file]);
+  t.is(code, 0, `${stdout}${stderr}`);
 });
