@@ -63,7 +63,8 @@ export class EditKeeper {
     // An agent with a shell of its own starts no real programs.
     const problem = shell === undefined ? copyAttributes(from, descriptor) : undefined;
     const code = 'router.file.attributes' satisfies RouterLogCodeName;
-    if (problem !== undefined) log('warn', `${from} may have lost its ACL: ${problem}`, { code, type: name });
+    if (problem !== undefined)
+      log('warn', `${from} may have lost its ACL or extended attributes: ${problem}`, { code, type: name });
   };
 
   async #keep(copy: string, bytes: Buffer): Promise<void> {

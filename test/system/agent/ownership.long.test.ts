@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, renameSync, rmdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
+import { attributesWarning, copyAttributes } from '../../../console/agent/attributes.js';
 import { sha256Of } from '../../../console/agent/file-version.js';
 import { Agent } from '../../../console/agent/index.js';
 import { noConfig } from '../../../messaging/clients/router/config/guard-state.js';
@@ -13,7 +14,7 @@ import { machine, never } from './support/machine.js';
 const withPython = spawnSync('python3', ['-c', 'import os; os.setxattr']).status === 0 ? test : test.skip;
 const withMounts = process.getuid?.() === 0 && spawnSync('unshare', ['-m', 'true']).status === 0 ? test : test.skip;
 
-withPython('a replaced file keeps its ACL and its extended attributes', async (t) => {
+withPython('a replaced file keeps its ACL and its extended attributes, unless the agent has warned', async (t) => {
   const { start, site, file, writeByHand } = machine();
   const python = (code: string) =>
     execFileSync('python3', ['-c', `import os, struct, sys; f = sys.argv[1]; ${code}`, file], { encoding: 'utf8' });
@@ -26,7 +27,16 @@ withPython('a replaced file keeps its ACL and its extended attributes', async (t
   );
   const before = attributes();
   await start().apply('new');
-  t.deepEqual([site(), attributes()], ['new\n', before]);
+  t.deepEqual([site(), attributes() === before], ['new\n', attributesWarning() === undefined]);
+});
+
+test.serial('cp copies an SELinux label as an attribute, and its complaints count even if it exits with 0', (t) => {
+  const [folder, before] = [temporaryDirectory('cp'), process.env['PATH']];
+  writeFileSync(path.join(folder, 'cp'), '#!/bin/sh\necho "$@" >&2', { mode: 0o755 });
+  process.env['PATH'] = folder;
+  t.teardown(() => void Object.assign(process.env, { PATH: before }));
+  t.regex(copyAttributes('file', 1) ?? '', /--no-preserve=\S*context/);
+  t.regex(attributesWarning() ?? '', /install GNU/);
 });
 
 withMounts('a file that is a mount point is written in place', async (t) => {
