@@ -6,7 +6,7 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
 import { done } from '../terminal/output.js';
-import { keptIn, stepWords } from './host-steps.js';
+import { stepWords, warningsIn } from './host-steps.js';
 import { archiveFolder } from './layout.js';
 import { neededMebibytes, type PackageFile, readPackageFile } from './package-file.js';
 import { lackFinding } from './programs.js';
@@ -152,7 +152,7 @@ export async function putArchive(
     withTimeToDiagnose(options),
   );
   const { failure, stdout, stderr } = await out.during(`Copying the archive to ${login.address}`, putting);
-  for (const kept of keptIn(stdout)) out.warn(`${login.address} has kept in ${kept}`);
+  for (const warning of warningsIn(stdout)) out.warn(`${login.address} ${warning}`);
   if (failure === null)
     return out.note(`  ${done(out, `version ${version} is in ${archiveFolder} on ${login.address}`)}`);
   throw new QuorateError('operation-failed', `the archive was not installed on ${login.address}: ${failure}`, {

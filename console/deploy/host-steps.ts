@@ -49,5 +49,6 @@ export async function greetingsFrom(
   return new Map(found.map((greeting, at) => [addresses[at] ?? '', greeting]));
 }
 
-/** Where a step has kept files of the operator, each as `PATH: WHAT`. */
-export const keptIn = (stdout: string): readonly string[] => stdout.match(/(?<=^Kept in ).*/gm) ?? [];
+/** The warnings of a step, such as where it has kept files of the operator. Each follows the name of the host. */
+export const warningsIn = (stdout: string): readonly string[] =>
+  stdout.replaceAll(/^Kept in /gm, 'Warning: has kept in ').match(/(?<=^Warning: ).*/gm) ?? [];

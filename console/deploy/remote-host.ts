@@ -9,7 +9,7 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import type { PlannedHost } from '../auth/plan-file.js';
 import { NothingChanged } from '../terminal/refusal.js';
 import { recordSchema } from './host-checks.js';
-import { answerIn, keptIn, type Observation, observeFrom, stepWords } from './host-steps.js';
+import { answerIn, type Observation, observeFrom, stepWords, warningsIn } from './host-steps.js';
 import { savedFolder } from './layout.js';
 import type { PackageFile } from './package-file.js';
 import { neededMebibytes } from './package-file.js';
@@ -72,8 +72,8 @@ const refusedExitCode = 3;
 const lockedExitCode = 75;
 
 interface HostOptions extends SshOptions {
-  /** Receives a sentence for each folder in which a step has kept the operator's files. */
-  readonly onKept?: (sentence: string) => void;
+  /** Receives each warning of a step. */
+  readonly onWarning?: (sentence: string) => void;
 }
 
 export class RemoteHost {
@@ -193,8 +193,8 @@ export class RemoteHost {
       input,
       withTimeToDiagnose(this.#options),
     );
-    for (const kept of keptIn(result.stdout))
-      this.#options.onKept?.(`${this.id} on ${this.planned.address} has kept in ${kept}`);
+    for (const warning of warningsIn(result.stdout))
+      this.#options.onWarning?.(`${this.id} on ${this.planned.address} ${warning}`);
     return result;
   }
 }

@@ -93,7 +93,7 @@ discard() {
 
 # Whether something is mounted below the folder $1. `find -xdev` would not notice a bind mount from the same disk.
 holds_mount() {
-  cut -d ' ' -f 5 /proc/self/mountinfo | sed 's/^/ /' | grep -qF " $(readlink -m "$1" | sed 's/\\/\\134/g; s/ /\\040/g')/"
+  cut -d ' ' -f 5 /proc/self/mountinfo | sed 's/^/ /' | grep -qF " $(readlink -f "$1" | sed 's/\\/\\134/g; s/ /\\040/g')/"
 }
 
 # Removes the package in the folder $1. Of an archive, only the files that match its list are deleted. The others stay in a
@@ -116,10 +116,10 @@ retire() {
     what="the files that were added to $package, or changed there"
     (
       cd "$own" &&
-        find . -xdev -type f -exec sha256sum {} + | grep -aFxf $listed | cut -c 67- | xargs -r -d '\n' rm -f -- &&
+        find . -xdev -type f -exec sha256sum {} + | grep -aFxf $listed | cut -c 67- | tr '\n' '\0' | xargs -r0 rm -f -- &&
         folders=$(cut -c 67- $listed | sed 's,^\./,,' | sed -n 's,/[^/]*$,,p' | sort -ru) &&
         rm -f $listed $checksums $switched && {
-        printf '%s' "$folders" | xargs -r -d '\n' rmdir -p --
+        printf '%s' "$folders" | tr '\n' '\0' | xargs -r0 rmdir -p --
         rmdir "$own"
       } 2>/dev/null
     ) || :
@@ -237,9 +237,12 @@ stage() {
   rm -rf "$staging"
   mkdir -p "$staging/$1"
   trap 'rm -rf "$staging"' EXIT
-  free=$(df -Pm "$staging" | sed -n '2s/.* \([0-9][0-9]*\)  *[0-9]*% .*/\1/p')
-  [ -z "$free" ] || [ "$free" -ge "${2:-0}" ] ||
-    refuse "$(dirname "$staging") has $free MiB free, but the package needs $2 MiB." 'Free space there, and run the same command again.'
+  free=$(df -Pk "$staging" | sed -n '2s/.* \([0-9][0-9]*\)  *[0-9]*% .*/\1/p')
+  if [ -z "$free" ]; then
+    printf '\nWarning: could not check the free space in %s with `df -Pk`\n' "$(dirname "$staging")"
+  elif [ $((free / 1024)) -lt "${2:-0}" ]; then
+    refuse "$(dirname "$staging") has $((free / 1024)) MiB free, but the package needs $2 MiB." 'Free space there, and run the same command again.'
+  fi
   cd "$staging/$1"
   timeout "$seconds" cat >quorate.tgz
   echo "$1  quorate.tgz" | sha256sum -c --status || refuse 'the package did not arrive completely'

@@ -26,8 +26,8 @@ function debianMirror() {
     .find(([uri, release]) => /debian/.test(uri) && /^[a-z]+$/.test(release ?? ''))?.[0];
 }
 
-/** Downloads a package from the given Debian release, using a private sources.list. Returns whether that worked. */
-function downloadFromSuite({ name, suite }, folder) {
+/** Downloads a package and its `libraries` from a Debian release, using a private sources.list. Returns whether that worked. */
+function downloadFromSuite({ name, suite, libraries = [] }, folder) {
   const mirror = debianMirror();
   if (mirror === undefined || !existsSync(keyring)) return false;
   const home = path.join(folder, 'sources');
@@ -39,7 +39,7 @@ function downloadFromSuite({ name, suite }, folder) {
     run('apt-get', [...sandbox, ...ownLists(home), ...sources, '-o', 'Acquire::Languages=none', '-q', ...args], {
       cwd: folder,
     }).ok;
-  return apt('update') && apt('download', `${name}/${suite}`);
+  return apt('update') && apt('download', ...[name, ...libraries].map((each) => `${each}/${suite}`));
 }
 
 /** Stops apt from dropping root's privileges, because the download folder may be accessible only to root. */

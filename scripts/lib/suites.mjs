@@ -26,6 +26,8 @@ export const suites = {
       'sshd',
       'tcsh',
       'fish',
+      'rust-coreutils',
+      'busybox',
       'nginx',
       'jq',
       'promtool',

@@ -193,6 +193,28 @@ export const tools = [
     remedies: [`Debian, Ubuntu: apt-get install ${name}`],
   })),
   {
+    name: 'rust-coreutils',
+    versionArguments: ['--version'],
+    versionPattern: /coreutils (\d+)\.(\d+)/,
+    versionMin: [0, 2],
+    package: { name: 'rust-coreutils', suite: 'forky', libraries: ['libc6', 'libsystemd0'] },
+    file: 'usr/bin/coreutils',
+    onRequest: true,
+    without: 'the tests with the coreutils of uutils are skipped',
+    remedies: ['it comes from the package rust-coreutils of Debian testing'],
+  },
+  {
+    name: 'busybox',
+    versionArguments: ['--help'],
+    versionPattern: /BusyBox v(\d+)\.(\d+)/,
+    versionMin: [1, 30],
+    package: { name: 'busybox', suite: 'bookworm' },
+    file: 'bin/busybox',
+    onRequest: true,
+    without: 'the tests with BusyBox are skipped',
+    remedies: ['Debian, Ubuntu: apt-get install busybox'],
+  },
+  {
     name: 'qemu-aarch64',
     versionArguments: ['--version'],
     versionPattern: /version (\d+)\.(\d+)/,
@@ -325,6 +347,12 @@ function locate(tool) {
 function wrapperFor(tool, program) {
   const libraries = fetchedLibraries(tool);
   if (!program.startsWith(folder) || libraries.length === 0) return undefined;
+  // A fetched libc works only with its own loader, and must not reach the programs that this one starts.
+  const loader = libraries
+    .flatMap((each) => ['ld-linux-x86-64.so.2', 'ld-linux-aarch64.so.1'].map((name) => path.join(each, name)))
+    .find(existsSync);
+  if (loader !== undefined)
+    return `#!/bin/sh\nexec '${loader}' --library-path '${libraries.join(':')}' '${program}' "$@"\n`;
   return `#!/bin/sh\nLD_LIBRARY_PATH='${libraries.join(':')}' exec '${program}' "$@"\n`;
 }
 

@@ -24,6 +24,8 @@ export type ToolName =
   | 'qemu-aarch64'
   | 'tcsh'
   | 'fish'
+  | 'rust-coreutils'
+  | 'busybox'
   | 'jq';
 
 /** Root of the checkout. This file runs as `dist/test/support/checkout.js`. */

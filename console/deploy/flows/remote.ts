@@ -37,7 +37,7 @@ export async function lockHost(
   host: PlannedHost,
 ): Promise<RemoteHost> {
   const locking = RemoteHost.lock({ ...host, user: given.sshUser }, originOf(), {
-    onKept: (sentence) => out.warn(sentence),
+    onWarning: (sentence) => out.warn(sentence),
     env,
     signal,
     timeoutMs: given.hostTimeoutMs,

@@ -33,7 +33,7 @@ exec unshare ${namespace?.join(' ')} sh -c 'mount -n --bind run /run && mount -n
 
 withMounts('a host counts as locked while another command holds it, and not after another refusal', async (t) => {
   const root = installedHost();
-  const env = { PATH: `${root}/bin:/usr/bin:/bin` };
+  const env = { PATH: `${root}/bin:${process.env['PATH']}:/usr/bin:/bin` };
   const options = { env, signal: new AbortController().signal, timeoutMs: 60_000 };
   const held = await RemoteHost.lock(planned, 'alice', options);
   t.teardown(() => held.unlock());
@@ -50,7 +50,7 @@ withMounts('a missing installation is not blamed on ssh', async (t) => {
   const program = 'ExecStart=/run/gone/runtime/node /run/gone/dist/packed/quorate.js';
   writeFileSync(path.join(root, 'etc/systemd/system/quorate-controller.service.d/10-program.conf'), program);
   const options = {
-    env: { PATH: `${root}/bin:/usr/bin:/bin` },
+    env: { PATH: `${root}/bin:${process.env['PATH']}:/usr/bin:/bin` },
     signal: new AbortController().signal,
     timeoutMs: 60_000,
   };

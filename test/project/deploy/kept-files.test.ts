@@ -37,10 +37,10 @@ onLinux('added and changed files are kept whatever their names, and only those',
   const property = fc.property(fc.uniqueArray(name, { maxLength: 4 }), (names) => {
     const said = inInstallation(
       `for each; do echo ours >"docs/$each"; done; echo mine >deploy/site.jq; retire "$package"
-      cd "$own"; find . ! -type d -printf '|%P'`,
+      cd "$own"; find . ! -type d -exec printf '|%s' {} +`,
       names,
     );
-    const [notice = '', ...kept] = said.split('|');
+    const [notice = '', ...kept] = said.split('|./');
     assert.match(notice, /^Kept in .*quorate\.kept-/m);
     assert.deepEqual(kept.sort(), ['deploy/site.jq', ...names.map((each) => `docs/${each}`)].sort());
   });
@@ -48,7 +48,7 @@ onLinux('added and changed files are kept whatever their names, and only those',
 });
 
 onLinux('an untouched archive leaves nothing, one without a list stays whole, and no link is followed', (t) => {
-  t.is(inInstallation('retire "$package"; ls -A "$OPT"'), '');
+  t.is(inInstallation('cd /; retire "$package"; ls -A "$OPT"'), '');
   t.regex(inInstallation('mkdir docs/empty; retire "$package"; ls "$own/docs"'), /\nempty\n$/);
   t.regex(inInstallation('ln -s "$package" ../link; retire "$OPT/link"; cat docs/page'), /the link.*\nours\n$/);
   t.regex(inInstallation('rm $listed; retire "$package"; cat "$own/docs/page"'), /whole replaced.*\nours\n$/);
@@ -64,6 +64,11 @@ onLinux('a host is judged by its installed version, whatever marker is left', (t
 onLinux('a package that does not fit is refused before it is received', (t) => {
   t.regex(inInstallation('stage sum 999999999999'), /has \d+ MiB free, but the package needs/);
   t.regex(inInstallation('stage sum 1'), /did not arrive completely/);
+});
+
+onLinux('if the free space is unknown, the step warns and continues', (t) => {
+  const said = inInstallation('df() { return 1; }; stage sum 1');
+  t.regex(said, /^Warning: could not check the free space.*did not arrive completely/ms);
 });
 
 withMounts('nothing is deleted through a mount, from an archive or from a package of npm', (t) => {
