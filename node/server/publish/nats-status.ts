@@ -2,11 +2,10 @@
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import type { NatsServerStatus } from '../../../messaging/wire/schemas/hosts.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import type { ConnectionName } from '../context/nats-outage.js';
 
 /** @param watched the probed servers. They are counted by name, because a server may have several addresses. */
 export function natsStatusOf(
-  { control, bulk, service: { info } }: Readonly<Record<ConnectionName, Pick<NatsConnection, 'info'>>>,
+  { control, bulk, service: { info } }: Readonly<Record<'control' | 'bulk' | 'service', Pick<NatsConnection, 'info'>>>,
   watched: readonly Pick<NatsServerStatus, 'name' | 'address'>[],
 ): NodeStatus['nats'] {
   if (info === undefined) return undefined;
