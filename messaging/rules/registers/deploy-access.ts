@@ -2,7 +2,7 @@
 import { shellOperands } from '../../util/shell-word.js';
 import { QuorateError } from '../../wire/errors.js';
 import type { Entity, EntityPatch } from '../../wire/schemas/model.js';
-import { keyTags, retiredTag } from './revocation.js';
+import { keyTags, retiredTag, revokedTag } from './revocation.js';
 
 /** These tags of a router record its keys, or exempt a write from the rollout policy. */
 export const adminTags: readonly string[] = [...keyTags, retiredTag];
@@ -13,7 +13,7 @@ export interface RouterWrite {
   readonly patch: EntityPatch;
 }
 
-export interface HeldRouter extends Pick<Entity, 'tags'> {
+export interface HeldRouter extends Pick<Entity, 'tags'>, Partial<Pick<Entity, 'spec'>> {
   /** Whether the register has a valid key or token of the router. */
   readonly hasKey: boolean;
 }
@@ -21,6 +21,9 @@ export interface HeldRouter extends Pick<Entity, 'tags'> {
 export function needsAdmin(what: string, remedy?: string): QuorateError {
   return new QuorateError('access-denied', `${what} needs admin access, and this key has deploy access`, { remedy });
 }
+
+export const mayEnable = ({ spec }: EntityPatch): boolean =>
+  spec?.['disabled'] !== undefined && spec['disabled'] !== true;
 
 export function deployRefusal({ type, id, patch }: RouterWrite, held: HeldRouter | undefined): QuorateError | null {
   if (type === 'deleted')
@@ -30,6 +33,8 @@ export function deployRefusal({ type, id, patch }: RouterWrite, held: HeldRouter
           `An administrator can retire it: \`quorate routers retire ${shellOperands(id)}\`.`,
         )
       : null;
+  if (mayEnable(patch) && held?.tags[revokedTag] !== undefined && held.spec?.['disabled'] === true)
+    return needsAdmin(`enabling the revoked router ${id}`, 'An administrator can enrol it again.');
   const changed = adminTags.find(
     (tag) => patch.tags?.[tag] !== undefined && patch.tags[tag] !== (held?.tags[tag] ?? null),
   );

@@ -248,6 +248,8 @@ export const apiVerbs = {
       details: z.boolean().default(false),
       /** Also returns the rollout policy. */
       policy: z.boolean().default(false),
+      /** Also returns the completed parts of the change whose rollouts have ids that begin with this text. */
+      series: z.string().length(24).optional(),
     }),
     result: rolloutViewSchema,
   },

@@ -212,6 +212,17 @@ export const stageProgressSchema = z.object({
 });
 export type StageProgress = z.infer<typeof stageProgressSchema>;
 
+/** The completed parts of a change in parts, as far as the model still has what they wrote. */
+const completedPartsSchema = z.object({
+  parts: z.int(),
+  /** The first 2,000 routers that keep them, and the number of all. */
+  routers: z.array(z.string()),
+  routerCount: z.int(),
+  /** The undo of this position covers them all. Null if nothing stays. */
+  position: positionSchema.nullable(),
+});
+export type CompletedParts = z.infer<typeof completedPartsSchema>;
+
 export const rolloutViewSchema = z.object({
   /** The current rollout, or else the most recent one. Null if there was none since the last restore. */
   rollout: stagedRolloutSchema.nullable(),
@@ -229,6 +240,8 @@ export const rolloutViewSchema = z.object({
       allowsReturn: z.boolean().optional(),
     })
     .optional(),
+  /** With `series`, or with `details` if the rollout is part of a larger change. Absent before 0.11.0. */
+  completedParts: completedPartsSchema.optional(),
   /** Only with `policy`, and only if the feature `rollout-policy` is enabled. */
   policy: policyViewSchema.optional(),
 });

@@ -7,21 +7,24 @@ import {
   type RouterWrite,
   withoutAdminTags,
 } from '../../../messaging/rules/registers/deploy-access.js';
+import { revertIdOf } from '../../../messaging/wire/identifiers.js';
 import type { RolloutPlan } from '../../../messaging/wire/schemas/stages.js';
 import { type EntityCommand, subjectOf } from '../../model/commands.js';
 import { changeTypeOf, valuesSetBy } from '../../model/entities.js';
+import { unfinishedRollout } from '../../model/rollout.js';
 import type { ModelStore } from '../../model/store.js';
 
 export class DeployGuard {
-  readonly #model: Pick<ModelStore, 'get'>;
+  readonly #model: Pick<ModelStore, 'get' | 'record'>;
   readonly #hasKey: (router: string) => boolean;
 
-  constructor(model: Pick<ModelStore, 'get'>, hasKey: (router: string) => boolean) {
+  constructor(model: Pick<ModelStore, 'get' | 'record'>, hasKey: (router: string) => boolean) {
     this.#model = model;
     this.#hasKey = hasKey;
   }
 
   command(command: EntityCommand): EntityCommand {
+    this.#refuseBorrowedId(command);
     const { kind, id } = subjectOf(command);
     if (kind !== 'router') return command;
     this.#check({ type: changeTypeOf[command.type], id, patch: valuesSetBy(command) });
@@ -43,14 +46,22 @@ export class DeployGuard {
     for (const write of writes.filter(({ kind }) => kind === 'router')) {
       const tag = adminTags.find((each) => write.patch.tags?.[each] !== undefined);
       if (tag !== undefined) throw needsAdmin(`a rollout that changes the tag ${tag}`);
-      if (!isAbort) this.#check(write);
+      // A rollout leaves a router disabled that was revoked after its start.
+      if (!isAbort) this.#check({ ...write, patch: { tags: write.patch.tags } });
     }
+  }
+
+  /** A write under one of a rollout's request ids would take the place of the rollout's own. */
+  #refuseBorrowedId({ rollout, requestId }: EntityCommand): void {
+    const id = rollout === undefined ? unfinishedRollout(this.#model)?.id : undefined;
+    if (id !== undefined && [id, revertIdOf(id)].some((prefix) => requestId.startsWith(prefix)))
+      throw needsAdmin('a write with a request id of the unfinished rollout', 'Use another request id.');
   }
 
   #check(write: RouterWrite): void {
     const held = this.#model.get('router', write.id);
     const hasKey = write.type === 'deleted' && this.#hasKey(write.id);
-    const refusal = deployRefusal(write, held && { tags: held.tags, hasKey });
+    const refusal = deployRefusal(write, held && { ...held, hasKey });
     if (refusal !== null) throw refusal;
   }
 }

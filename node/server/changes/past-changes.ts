@@ -88,7 +88,7 @@ export function changesOf(
   });
 }
 
-async function* matching(
+export async function* matching(
   rows: AsyncGenerator<ChangeRow>,
   isWanted: (row: ChangeRow) => boolean,
 ): AsyncGenerator<ChangeRow> {

@@ -213,8 +213,10 @@ async function rowsOf(store: Store, { change, only }: Params, { rollout }: Stamp
   // A rollout writes a shared config once for each stage, and the config cannot return to one of those stages.
   const followsStage = row.entity.kind === 'config' && row.replaced?.spec?.['next'] != null;
   if (only && !followsStage) return [whole(row, change)];
+  // Clients choose request ids, so a rollout's own writes are those of the entities that it has locked.
   const isWanted = ({ entity, index }: ChangeRow): boolean =>
-    !only || (index <= row.index && entityKey(entity) === entityKey(row.entity));
+    (rollout === undefined || store.record('rolloutLock', entityKey(entity)) !== undefined) &&
+    (!only || (index <= row.index && entityKey(entity) === entityKey(row.entity)));
   const command = commandIdOf(row);
   // A rollout that fails takes back only its own part.
   const scope = (!only && rollout === undefined && (await seriesOf(store, command))) || {
@@ -233,10 +235,14 @@ async function rowsOf(store: Store, { change, only }: Params, { rollout }: Stamp
 async function seriesOf(store: Store, command: string) {
   const prefix = parsePartId(command)?.series;
   if (prefix === undefined) return undefined;
-  const reverts = new Set<string>();
-  for await (const each of changesBack(store, { requestText: revertIdOf(prefix) })) reverts.add(commandIdOf(each));
-  const has = (id: string): boolean => !reverts.has(revertIdOf(id));
+  const has = await partsNotReverted(store, prefix);
   return has(command) ? { prefix, has } : undefined;
+}
+
+export async function partsNotReverted(store: Journal, series: string): Promise<(part: string) => boolean> {
+  const reverts = new Set<string>();
+  for await (const each of changesBack(store, { requestText: revertIdOf(series) })) reverts.add(commandIdOf(each));
+  return (part) => !reverts.has(revertIdOf(part));
 }
 
 /** Refuses the undo if a row is trimmed, so that a command is never undone in part, or with incomplete values. */

@@ -2,6 +2,7 @@
 
 import { rolloutEventOf } from '../../../messaging/rules/rollout/events.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import { revertIdOf } from '../../../messaging/wire/identifiers.js';
 import type { Position } from '../../../messaging/wire/position.js';
 import type { RolloutPlan, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { unlessPaused } from '../../member/callers/pause.js';
@@ -50,6 +51,12 @@ export class RolloutStore {
   async lastWrite(writer: string): Promise<Position | null> {
     const row = await this.#lastRow(writer);
     return row === undefined ? null : positionOfRow(requireMeta(this.#storage.model), row.index);
+  }
+
+  /** The writes of a rollout and of its undo are known by their request ids. @throws QuorateError `invalid-request` */
+  async refuseUsedId(id: string): Promise<void> {
+    if (((await this.#lastRow(id)) ?? (await this.#lastRow(revertIdOf(id)))) === undefined) return;
+    throw new QuorateError('invalid-request', `an earlier change has the id ${id}`, 'Give each rollout a new id.');
   }
 
   async lastWriteAt(writer: string): Promise<number | undefined> {

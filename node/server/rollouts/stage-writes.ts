@@ -20,6 +20,7 @@ import {
   type RolloutPlan,
   type StagedRollout,
 } from '../../../messaging/wire/schemas/stages.js';
+import { commandIdOf } from '../../model/entity-history.js';
 import {
   type EntityCommand,
   type ModelStore,
@@ -31,8 +32,9 @@ import {
   writerOf,
 } from '../../model/index.js';
 import { keyEntries } from '../../model/keys.js';
+import type { ChangeRow } from '../../model/store.js';
 import { partOfStamp } from '../changes/entity-writes.js';
-import { changesBack, firstOf } from '../changes/past-changes.js';
+import { changesBack, firstOf, matching } from '../changes/past-changes.js';
 import { needsSchemaCheck, type SchemaChecks } from '../changes/schema-checks.js';
 import { planUndo } from '../changes/undo.js';
 
@@ -153,7 +155,9 @@ export class StageWrites {
   async #inverses(keep: (error: unknown) => void): Promise<readonly EntityCommand[]> {
     const { model, schemas } = this.#deps;
     const { id, written } = this.#rollout;
-    const row = await firstOf(changesBack(model, { requestText: id }));
+    const entities = new Set(this.#plan.writes.map(entityKey));
+    const isOwn = (each: ChangeRow): boolean => commandIdOf(each) === id && entities.has(entityKey(each.entity));
+    const row = await firstOf(matching(changesBack(model, { requestText: id }), isOwn));
     for (const [at, planned] of this.#plan.writes.entries())
       if (
         planned.stage <= written &&

@@ -129,6 +129,7 @@ export class StagedRollouts {
       for (const planned of plan.writes) commandOf(planned, { requestId: given.id, at: startedAt, by: startedBy });
       const found = this.#store.current();
       if (found?.id === given.id) return found;
+      await this.#store.refuseUsedId(given.id);
       const stalled = found?.id === replaces ? this.#stalled(leading) : undefined;
       const { replaced, holders } = stalled ? replacementOf(stalled, plan) : {};
       const failures = stalled ? this.#failuresOf(stalled, leading) : found?.failures;

@@ -1,7 +1,9 @@
 /** Verbs about routers and rollouts. */
 
+import { parsePartId } from '../../../../messaging/wire/identifiers.js';
 import { type RequestContext, readBarrier } from '../../../member/callers/requests.js';
 import type { Context } from '../../context/index.js';
+import { CompletedPartsReader } from '../../rollouts/completed-parts.js';
 import type { ReportCounter } from '../../rollouts/report-counter.js';
 import { RolloutTimer } from '../../rollouts/rollout-timer.js';
 import type { LeaderContext, StagedRollouts } from '../../rollouts/staged-rollouts.js';
@@ -33,16 +35,16 @@ export function routerVerbs({ replica, routerService }: Serving, counter: Report
 export function rolloutVerbs(
   context: Context,
   { replica, routerService }: Serving,
-  { gates, policy, schemas, currentGuard, write }: Writer,
+  { gates, policy, schemas, deployGuard, currentGuard, write }: Writer,
   counter: ReportCounter,
   stagedRollouts: StagedRollouts,
 ) {
-  const leading = (request: Pick<RequestContext, 'from' | 'overridePolicy'>): LeaderContext => ({
+  const leading = (request: Pick<RequestContext, 'from' | 'overridePolicy' | 'isDeployKey'>): LeaderContext => ({
     replica: replica(),
     reports: routerService().reports,
     counter,
     schemas,
-    write: (command) => write(command, true),
+    write: async (command) => write(request.isDeployKey ? deployGuard.command(command) : command, true),
     by: request.from,
     policy,
     overridesPolicy: policy.isOverridden(request),
@@ -50,6 +52,7 @@ export function rolloutVerbs(
 
   const rolloutTimer = new RolloutTimer(context, () => stagedRollouts.attend((from) => leading({ from })));
 
+  const completedParts = new CompletedPartsReader(context.storage);
   const verbs = {
     'rollout.start': async (params, context) => {
       const plan = context.isDeployKey ? (await currentGuard()).plan(params.plan) : params.plan;
@@ -65,7 +68,9 @@ export function rolloutVerbs(
       return stagedRollouts.end(leading(context), params);
     },
     'rollout.get': async (params, context) => {
-      const view = await stagedRollouts.view(leading(context), params);
+      const found = await stagedRollouts.view(leading(context), params);
+      const series = params.series ?? (params.details ? parsePartId(found.rollout?.id ?? '')?.series : undefined);
+      const view = series === undefined ? found : { ...found, completedParts: await completedParts.of(series) };
       return params.policy && gates.isRaised('rollout-policy') ? { ...view, policy: policy.view() } : view;
     },
     'rollout.set-policy': (params, context) => policy.set(replica(), params.policy, context),
