@@ -1,7 +1,7 @@
 /** Plans the writes that make the model match the files. Pure. */
 import { createHash } from 'node:crypto';
 import { merge, patchBetween } from '../../../messaging/rules/model/patch.js';
-import { checkVersion } from '../../../messaging/rules/model/rules.js';
+import { checkVersion, referencesOf } from '../../../messaging/rules/model/rules.js';
 import { revokedTag } from '../../../messaging/rules/registers/revocation.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
@@ -81,8 +81,6 @@ class ApplyPlanning {
   readonly #described = new Map<string, Manifest>();
   /** The members of the set that will be deleted, by kind and id. */
   #pruned: ReadonlyMap<string, Entity> = new Map();
-  /** The routers that have left the files, but stay because of their keys. */
-  #unretired: readonly Entity[] = [];
   readonly #steps: Step[] = [];
   readonly #writes: Step[] = [];
 
@@ -252,12 +250,24 @@ class ApplyPlanning {
     const surplus = this.#trial.all().filter((each) => this.#mayPrune(each) && !this.#described.has(entityKey(each)));
     // Routers with keys are not pruned. Controllers accept a router that is not in the model, so deleting its
     // entity would not revoke its keys, and would remove an existing revocation from the model.
-    this.#unretired = surplus.filter((each) => this.#hasKeys(each));
-    for (const router of this.#unretired)
+    const kept = new Map(surplus.filter((each) => this.#hasKeys(each)).map((each) => [entityKey(each), each]));
+    for (const router of kept.values())
       this.#notes.push(
         `the router ${router.name} is not deleted, because ${hasKeyTags(router) ? 'its entity records its keys' : 'its key would stay valid'}: ${retireCommand(router)}`,
       );
-    return surplus.filter((each) => !this.#hasKeys(each)).sort((a, b) => byReferences(b.kind, a.kind));
+    const deleted = new Map(
+      surplus.filter((each) => !kept.has(entityKey(each))).map((each) => [entityKey(each), each]),
+    );
+    // The loop also visits the entities that it adds.
+    for (const { kind, name, spec } of kept.values())
+      for (const key of referencesOf(kind, spec).map(entityKey)) {
+        const needed = deleted.get(key);
+        if (needed === undefined) continue;
+        deleted.delete(key);
+        kept.set(key, needed);
+        this.#notes.push(`the ${needed.kind} ${needed.name} stays as long as the ${kind} ${name} refers to it`);
+      }
+    return [...deleted.values()].sort((a, b) => byReferences(b.kind, a.kind));
   }
 
   #prune(): void {
@@ -266,12 +276,7 @@ class ApplyPlanning {
       try {
         this.#trial.deleteUnused(entity);
       } catch (error) {
-        const failure = toQuorateError(error);
-        const isHeld =
-          entity.kind === 'config' && this.#unretired.some((each) => configIdsOf(each).includes(entity.id));
-        const commands = this.#unretired.map((each) => `\`${retireCommand(each)}\``).join(', ');
-        const remedy = `Nothing was changed. Let an administrator retire each enrolled router that has left the files, and apply again: ${commands}.`;
-        throw atPlace('--prune', isHeld ? QuorateError.fromWire({ ...failure.toWire(), remedy }) : failure);
+        throw atPlace('--prune', toQuorateError(error));
       }
       this.#add({ type: 'deleted', kind: entity.kind, entity, before: entity, fields: [], version });
     }
