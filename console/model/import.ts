@@ -34,17 +34,22 @@ import { type ImportOutcome, runImport } from '../model-files/import/run-import.
 import type { SavedModel } from '../model-files/import/saved-order.js';
 import { countsInWords, formatCount, formatDuration, plural } from '../presentation/format.js';
 import { clean } from '../presentation/text.js';
-import { contradiction } from '../rollout/flows/override.js';
-import { checkedCreations } from '../rollout/flows/plan.js';
-import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
-import { pendingEntities } from '../rollout/pending-entities.js';
+import { creationOf } from '../rollout/edit-plan.js';
+import type { WaitSettings } from '../rollout/flows/wait.js';
+import { contradiction, pendingEntities } from '../rollout/pending-entities.js';
 import { unfinishedRollout } from '../rollout/start.js';
-import { requireAccess } from '../session/access.js';
 import { type ClientSettings, withSession } from '../session/session.js';
-import { type ConfirmFlags, confirm, namedInScript, refuseUnnamed, refuseWrongName } from '../terminal/confirm.js';
+import {
+  type ConfirmFlags,
+  namedInScript,
+  type Question,
+  refuseUnnamed,
+  refuseWrongName,
+} from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, followUp, inTarget, usageError } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
 import { ProgressLine } from '../terminal/progress.js';
+import { type AwaitRouters, creating, runWrite } from '../write/run.js';
 
 export interface ImportOptions extends ClientSettings, WaitSettings, ConfirmFlags {
   readonly files: readonly string[];
@@ -55,8 +60,9 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
   const [first = '', ...others] = given.files;
   const where = others.length === 0 ? nameOfGiven(first) : 'the merged files';
   const file = await (others.length === 0 ? readFile(first, given.kind) : readFiles(given.files, given.kind));
-  const session = { ...given, overridePolicy: given.understood === given.cluster ? given.cluster : undefined };
-  return withSession(context, session, async ({ client, connection }) => {
+  const settings = { ...given, overridePolicy: given.understood === given.cluster ? given.cluster : undefined };
+  return withSession(context, settings, async (session) => {
+    const { client } = session;
     const { out, signal } = context;
     const leader = await client.request('status.get', {}, { node: 'leader', signal });
     const source = await fitted(file, client, leader, signal);
@@ -72,26 +78,28 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
       (source.entitiesSha256 === null || plan.kinds.length === 0 ? null : closedGate('model-import', leader)) ??
       (plan.usesConfigs ? closedGate('typed-config', leader) : null);
     await warnOfRollout(context, client, leader, source);
-    await checkedCreations(context, client, session, entitiesByKind(source).get('router') ?? []);
-    await prepareWait(client, given);
-    if (given.dryRun) {
-      const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];
-      if (out.json) out.printJson(planJson(source, plan));
-      else out.print([...lines, '', 'Nothing was changed.', ...inScript].join('\n'));
-      if (missing !== null) throw missing;
-      if (widensAccess) refuseWrongName(given.understood, withoutPostureChecks);
-      if (plan.refused.length > 0) throw wouldBeRefused(plan.refused);
-      return 0;
-    }
-    if (missing !== null) throw missing;
-    out.noteData(lines.join('\n'));
     const count = sumOf(plan.create);
-    if (count > 0 && !given.yes) await requireAccess('deploy', connection, given);
-    if (count > 0) await confirmImport(context, given, { count, widensAccess });
-    const outcome = await carryOut(context, client, plan);
-    if (signal.aborted) return 1;
-    await report(context, client, given, { source, plan, outcome });
-    return 0;
+    await runWrite(context, session, given, async () => ({
+      ...(await creating(client, settings, Array.from(entitiesByKind(source).get('router') ?? [], creationOf))),
+      preview() {
+        const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];
+        if (out.json) out.printJson(planJson(source, plan));
+        else out.print([...lines, '', 'Nothing was changed.', ...inScript].join('\n'));
+        if (missing !== null) throw missing;
+        if (widensAccess) refuseWrongName(given.understood, withoutPostureChecks);
+        if (plan.refused.length > 0) throw wouldBeRefused(plan.refused);
+      },
+      show() {
+        if (missing !== null) throw missing;
+        out.noteData(lines.join('\n'));
+      },
+      question: () => (count > 0 ? questionOf(context, given, { count, widensAccess }) : undefined),
+      async writeAtOnce(_plan, awaitRouters) {
+        const outcome = await carryOut(context, client, plan);
+        if (!signal.aborted) await report(context, client, awaitRouters, { source, plan, outcome });
+      },
+    }));
+    return signal.aborted ? 1 : 0;
   });
 }
 
@@ -108,7 +116,7 @@ async function warnOfRollout(
   const wanted = entitiesByKind(source)
     .values()
     .flatMap((ofKind) => ofKind);
-  const found = contradiction(context, unfinished, pendingEntities(unfinished, entities, wanted));
+  const found = contradiction(unfinished, pendingEntities(unfinished, entities, wanted));
   if (found !== null) context.out.warn(clean(found.message));
 }
 
@@ -168,25 +176,24 @@ function wouldBeRefused(refused: readonly Remark[]): QuorateError {
  */
 const withoutPostureChecks = 'without-posture-checks';
 
-async function confirmImport(
+function questionOf(
   context: CommandContext,
   given: ImportOptions,
   { count, widensAccess }: { readonly count: number; readonly widensAccess: boolean },
-): Promise<void> {
+): Omit<Question, 'yes'> {
   const what = `import ${plural(count, 'entity')}${inTarget(context)}`;
-  if (!widensAccess) return confirm(context, { action: 'import', word: given.cluster, purpose: what, yes: given.yes });
+  if (!widensAccess) return { action: 'import', word: given.cluster, purpose: what };
   refuseUnnamed(
     given,
     'import policies that lose their posture checks, and may grant more access than before',
     withoutPostureChecks,
   );
-  return confirm(context, {
+  return {
     action: 'import',
     word: withoutPostureChecks,
     purpose: `${what}, although its policies may grant more access than before`,
-    yes: given.yes,
     inScript: namedInScript(withoutPostureChecks),
-  });
+  };
 }
 
 /**
@@ -237,7 +244,7 @@ async function carryOut({ out, signal }: CommandContext, client: ApiClient, plan
 async function report(
   context: CommandContext,
   client: ApiClient,
-  given: WaitSettings,
+  awaitRouters: AwaitRouters,
   { source, plan, outcome }: { readonly source: Source; readonly plan: ImportPlan; readonly outcome: TimedOutcome },
 ): Promise<void> {
   const { out, signal } = context;
@@ -253,7 +260,7 @@ async function report(
     if (imported > 0) out.print(out.style('dim', `in ${formatDuration(tookMs)}, ${formatCount(perSecond)} a second`));
     for (const line of remarkLines(out, 'Refused', refused)) out.print(line);
   }
-  const routers = verified ? await waitForRouters(context, client, given, outcome.written) : undefined;
+  const routers = verified ? await awaitRouters(outcome.written) : undefined;
   const done = { imported, existed, refused, verified, position, tookMs, routers };
   if (out.json) out.printJson(Object.assign(planJson(source, plan), done));
   if (verified) return;

@@ -7,16 +7,13 @@ import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { defaultId } from '../../messaging/rules/model/labels.js';
 import { merge } from '../../messaging/rules/model/patch.js';
 import { referencesOf } from '../../messaging/rules/model/rules.js';
-import { softwareVersion } from '../../messaging/version.js';
 import { ignoring, QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { usesConfigs } from '../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { EntityPatch } from '../../messaging/wire/schemas/model.js';
 import { atPlace, closedGate, type Draft, type EntityRules, entityRules } from '../model-files/cluster/entity-rules.js';
 import { TrialModel } from '../model-files/cluster/trial-model.js';
-import { type UnquotedText, uncheckedTexts } from '../model-files/formats/unquoted.js';
-import { clean } from '../presentation/text.js';
-import type { Output } from '../terminal/output.js';
+import type { UnquotedText } from '../model-files/formats/unquoted.js';
 
 export interface Update {
   readonly kind: string;
@@ -116,20 +113,6 @@ export async function precheckUpdates(updates: readonly Update[], options: Prech
 export async function configTypeOf(client: ApiClient, { type: id }: Draft['spec']) {
   if (typeof id !== 'string') return undefined;
   return (await client.request('model.get', { kind: 'configType', id }).catch(() => null))?.entity;
-}
-
-/** Warns about the unquoted texts in a config's data that its schema does not ask for. */
-export async function warnOfUnquoted(
-  out: Output,
-  client: ApiClient,
-  unquoted: readonly UnquotedText[] | undefined,
-  spec: Draft['spec'],
-): Promise<void> {
-  if (unquoted === undefined || unquoted.length === 0) return;
-  const type = await configTypeOf(client, spec);
-  if (type === undefined) return;
-  const rules = await entityRules({ version: softwareVersion }, ['config']);
-  for (const warning of uncheckedTexts(unquoted, spec['data'], type, rules)) out.warn(clean(warning));
 }
 
 async function rulesFor(

@@ -2,12 +2,14 @@
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { merge } from '../../messaging/rules/model/patch.js';
+import { referencesOf } from '../../messaging/rules/model/rules.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { nthRequestId } from '../../messaging/wire/identifiers.js';
-import { formatPosition } from '../../messaging/wire/position.js';
+import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
 import { EditFile } from '../local/editor.js';
 import type { PlacedDocument } from '../model-files/apply/entity-files.js';
+import { readModel } from '../model-files/cluster/read-model.js';
 import {
   type EntityDocument,
   entityYaml,
@@ -19,26 +21,19 @@ import { withoutKeyTags, withoutSetTag } from '../model-files/formats/key-tags.j
 import { editFileName, keptEditText, submitCommand } from '../presentation/kept-edit.js';
 import { clean } from '../presentation/text.js';
 import type { Edit } from '../rollout/edit-plan.js';
-import { abortForEdits, abortForOverride, abortNotice, rolloutBlockingDeletion } from '../rollout/flows/override.js';
-import { checkedCreations, checkedWrites, type StageFlags } from '../rollout/flows/plan.js';
-import { rollOutEdits, stagingOfEdits } from '../rollout/flows/staged-edits.js';
-import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
-import { readRolloutState, type WritePlan } from '../rollout/plan-write.js';
-import { requireAccess } from '../session/access.js';
+import { creationOf } from '../rollout/edit-plan.js';
+import { prepareWait, type WaitSettings } from '../rollout/flows/wait.js';
+import { readRolloutState } from '../rollout/plan-delivery.js';
+import type { StageFlags } from '../rollout/stage-flags.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
-import { confirm } from '../terminal/confirm.js';
 import { type CommandContext, inTarget, usageError } from '../terminal/context.js';
+import { abortNotice } from '../write/override.js';
+import { creating, runWrite } from '../write/run.js';
+import { runUpdates, stagingOfEdits } from './edits.js';
 import { mergedData, parseSets, parseTags, readFiles, setsWithinData, unquotedInSets } from './input.js';
-import {
-  configTypeOf,
-  type PrecheckOptions,
-  precheckCreates,
-  precheckUpdates,
-  type Update,
-  warnOfUnquoted,
-} from './precheck.js';
+import { oneByOne } from './one-by-one.js';
+import { configTypeOf, type PrecheckOptions, precheckCreates, precheckUpdates, type Update } from './precheck.js';
 import { getEntity, kinds, type Written } from './read.js';
-import { warnOfValidKeys } from './router-keys.js';
 
 export interface WriteSettings extends ClientSettings, WaitSettings {
   readonly yes: boolean;
@@ -71,25 +66,25 @@ export async function createEntities(context: CommandContext, given: Input): Pro
     for (const warning of warnings) context.out.warn(clean(`${each.placeOf()}: ${warning}`));
     return { kind, id: each.id, name: each.name, tags, spec: each.spec ?? {} };
   });
-  return withSession(context, given, async ({ client }) => {
+  return withSession(context, given, async (session) => {
+    const { client } = session;
     if (drafts.length > 1) {
       const checking = precheckCreates(drafts, precheckOptions(context, client, given, documents));
       await context.out.during('Checking the file', checking);
     }
-    const plan = await checkedCreations(context, client, given, drafts);
-    const report = await reporter(context, client, given, drafts.length, plan);
-    for (const [place, draft] of drafts.entries()) {
-      context.signal.throwIfAborted();
-      await warnOfUnquoted(context.out, client, documents[place]?.unquoted, draft.spec);
-      const created = client.request('model.create', draft);
-      await report('created', await context.out.during(`Creating ${draft.kind} ${draft.name}`, created));
-    }
+    const writes = drafts.map((draft, at) => ({ ...creationOf(draft), unquoted: documents[at]?.unquoted }));
+    await runWrite(context, session, given, async () => ({
+      ...(await creating(client, given, writes)),
+      writeAtOnce: oneByOne(context, 'created', drafts, (draft) =>
+        context.out.during(`Creating ${draft.kind} ${draft.name}`, client.request('model.create', draft)),
+      ),
+    }));
   });
 }
 
 export async function updateEntities(context: CommandContext, given: Input & StageFlags): Promise<void> {
   const documents = await documentsOf(context, given);
-  let updates = documents.map((each): Update => {
+  const updates = documents.map((each): Update => {
     const kind = kindOf(each, given.kind);
     const ref = given.ref ?? each.id ?? each.name;
     if (ref === undefined)
@@ -101,51 +96,28 @@ export async function updateEntities(context: CommandContext, given: Input & Sta
     const patch = { name: each.name, tags, spec: each.spec };
     return { kind, ref, version: given.version ?? each.version, patch, unquoted: each.unquoted };
   });
-  return withSession(context, given, async ({ client }) => {
-    let state = await readRolloutState(client, given);
-    const staging = stagingOfEdits(given, updates, state.policy);
-    if (updates.length > 1) {
-      const checking = precheckUpdates(updates, precheckOptions(context, client, given, documents));
-      await context.out.during('Checking the file', checking);
-    }
-    const editAt = (update: Update, place: number): Promise<Edit & { readonly name: string }> =>
-      editOf(context, client, update, given.requestId && nthRequestId(given.requestId, place + 1), given.sets);
-    const readEdits = () => Promise.all(updates.map(editAt));
-    if (await abortForEdits(context, state, given, readEdits)) {
-      updates = updates.map((update) => ({ ...update, version: undefined }));
-      state = { ...state, unfinished: null };
-    }
-    // Of several updates, one may name an entity that an earlier one renames, so each is resolved in its turn.
-    const single = updates.length === 1 ? await readEdits() : undefined;
-    const tried = staging && (await rollOutEdits(context, state, single ?? (await readEdits()), staging, given));
-    if (tried === 'done') return;
-    const writes = single ?? updates.map(({ kind, ref, patch }) => ({ kind, id: ref, patch }));
-    const plan =
-      tried ??
-      (await checkedWrites(
-        context,
-        state,
-        given,
-        writes.map((each) => ({ ...each, type: 'updated' })),
-      ));
-    const report = await reporter(context, client, given, updates.length, plan);
-    for (const [place, update] of updates.entries()) {
-      context.signal.throwIfAborted();
-      const { name, ...edit } = single?.[0] ?? (await editAt(update, place));
-      const updated = client.request('model.update', edit);
-      await report('updated', await context.out.during(`Updating ${edit.kind} ${name}`, updated));
-    }
+  return withSession(context, given, async (session) => {
+    const { client } = session;
+    const precheck = () =>
+      context.out.during(
+        'Checking the file',
+        precheckUpdates(updates, precheckOptions(context, client, given, documents)),
+      );
+    const resolve = (update: Update, place: number) =>
+      editOf(client, update, given.requestId && nthRequestId(given.requestId, place + 1), given.sets);
+    await runUpdates(context, session, given, {
+      updates,
+      resolve,
+      precheck: updates.length > 1 ? precheck : undefined,
+    });
   });
 }
 
 /** An editor that returns this quickly may only have opened a window, in which the file is saved later. */
 const detachedEditorMaxMs = 3_000;
 
-export async function editEntity(
-  context: CommandContext,
-  given: Named & StageFlags,
-  { client }: Session,
-): Promise<void> {
+export async function editEntity(context: CommandContext, given: Named & StageFlags, session: Session): Promise<void> {
+  const { client } = session;
   // Refuse wrong flags before the editor opens.
   stagingOfEdits(given, [given], (await readRolloutState(client, given)).policy);
   const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
@@ -161,7 +133,7 @@ export async function editEntity(
     const beganAtMs = performance.now();
     const after = await file.edit(before, context.env);
     if (after !== before) {
-      await storeEdit(context, given, client, entity, parseEdited(after, 'the edited file'));
+      await storeEdit(context, given, session, entity, parseEdited(after, 'the edited file'));
       return file.discard();
     }
     context.out.note('Nothing was changed.');
@@ -185,64 +157,60 @@ export async function editEntity(
 async function storeEdit(
   context: CommandContext,
   given: Named & StageFlags,
-  client: ApiClient,
+  session: Session,
   entity: Entity,
   document: EntityDocument,
 ): Promise<void> {
-  await warnOfUnquoted(context.out, client, document.unquoted, document.spec ?? {});
-  const patch = patchOf(entity, document);
-  const { kind, id } = entity;
-  const found = await readRolloutState(client, given);
-  const hasAborted = await abortForEdits(context, found, given, async () => [{ ...entity, patch }]);
-  const version = hasAborted ? undefined : entity.version;
-  const state = hasAborted ? { ...found, unfinished: null } : found;
-  const staging = stagingOfEdits(given, [given], state.policy);
-  const tried =
-    staging && (await rollOutEdits(context, state, [{ kind, id, version, patch }], staging, { retry: given.retry }));
-  if (tried === 'done') return;
-  const plan = tried ?? (await checkedWrites(context, state, given, [{ type: 'updated', kind, id, patch }]));
-  const report = await reporter(context, client, given, 1, plan);
-  await report('updated', await client.request('model.update', { kind, id, version, patch }));
+  const { kind, id, name } = entity;
+  const updates = [
+    { kind, ref: id, version: entity.version, patch: patchOf(entity, document), unquoted: document.unquoted },
+  ];
+  await runUpdates(context, session, given, {
+    updates,
+    resolve: async ({ version, patch }) => ({ kind, id, name, version, patch }),
+  });
 }
 
 export async function deleteEntity(context: CommandContext, given: Named, session: Session): Promise<void> {
-  const { client, connection } = session;
+  const { out, signal } = context;
+  const { client } = session;
   const { kind, ref, requestId } = given;
-  const { entity } = await context.out.during('Asking the leader', entityToChange(client, kind, ref, { requestId }));
-  const state = await readRolloutState(client, given);
-  const writes = [{ type: 'deleted', kind, id: entity.id, patch: {} }] as const;
-  const plan = await checkedWrites(context, state, {}, writes);
-  await warnOfValidKeys(context, state, given, writes);
-  const report = await reporter(context, client, given, 1, plan);
-  const isExpected = (given.version ?? entity.version) === entity.version;
-  const inTheWay = isExpected ? await rolloutBlockingDeletion(context, state, given, entity) : null;
-  if (inTheWay !== null) context.out.note(abortNotice(inTheWay));
-  if (!given.yes) await requireAccess('deploy', connection, given);
+  const { entity } = await out.during('Asking the leader', entityToChange(client, kind, ref, { requestId }));
+  const { id, name } = entity;
   const recheck = async () => {
-    const now = (await entityToChange(client, kind, entity.id, { requestId })).entity;
+    const now = (await entityToChange(client, kind, id, { requestId })).entity;
     return now.version === entity.version
       ? []
-      : [`${kind} ${entity.name} was changed: version ${now.version} instead of ${entity.version}`];
+      : [`${kind} ${name} was changed: version ${now.version} instead of ${entity.version}`];
   };
-  await confirm(context, {
-    action: 'delete',
-    word: entity.name,
-    purpose: `delete this ${given.kind}${inTarget(context)}`,
-    yes: given.yes,
-    recheck,
+  const question = { action: 'delete', word: name, purpose: `delete this ${kind}${inTarget(context)}`, recheck };
+  /** No rollout is aborted for a deletion that would be refused afterwards. */
+  const wouldPass = async (): Promise<boolean> => {
+    const { entities } = await readModel({ client, kinds: [], signal });
+    const used = entities.flatMap((each) => referencesOf(each.kind, each.spec).map(entityKey));
+    return (given.version ?? entity.version) === entity.version && !used.includes(entityKey(entity));
+  };
+  await runWrite(context, session, given, async (hasAborted) => {
+    const state = await readRolloutState(client, given);
+    const claims = state.isOverride && state.unfinished && (await wouldPass()) ? [entityKey(entity)] : [];
+    // Delete only the version that the operator confirmed, not a newer one.
+    const version = hasAborted ? undefined : (given.version ?? (given.yes ? undefined : entity.version));
+    return {
+      state,
+      intent: { writes: [{ type: 'deleted', kind, id, patch: {} }], claims },
+      show: ({ aborts }) => aborts && out.note(abortNotice(aborts)),
+      question: () => (hasAborted ? undefined : question),
+      writeAtOnce: oneByOne(context, 'deleted', [{ kind, id, version }], (params) =>
+        out.during('Deleting', client.request('model.delete', params)),
+      ),
+    };
   });
-  // Delete only the version that the operator confirmed, not a newer one.
-  const version = given.version ?? (given.yes ? undefined : entity.version);
-  if (inTheWay !== null) await abortForOverride(context, state, inTheWay);
-  const deleted = client.request('model.delete', { kind, id: entity.id, version: inTheWay ? undefined : version });
-  await report('deleted', await context.out.during('Deleting', deleted));
 }
 
 /** Finds the entity of an update, and builds its patch. `name` is the entity's name before the update. */
 async function editOf(
-  { out }: CommandContext,
   client: ApiClient,
-  { kind, ref, version: asked, patch: wanted, unquoted }: Update,
+  { kind, ref, version: asked, patch: wanted }: Update,
   requestId: string | undefined,
   sets: readonly string[],
 ): Promise<Edit & { readonly name: string }> {
@@ -262,7 +230,6 @@ async function editOf(
       data: mergedData(data, parseSets(sets, { data, schema: type?.spec['schema'] })['data']),
     };
   }
-  await warnOfUnquoted(out, client, unquoted, { ...entity.spec, ...patch.spec });
   return { kind, id: entity.id, name: entity.name, version, patch };
 }
 
@@ -332,29 +299,4 @@ function kindOf(document: EntityDocument, given: string | undefined): string {
   if (kind === undefined)
     throw usageError('KIND is missing: kind of entity', `Give one of ${kinds.join(', ')}, or \`kind:\` in the file.`);
   return kind;
-}
-
-/**
- * Returns a function that prints the outcome of each write, and waits for the routers after the last one. Must be
- * called before the first write.
- */
-async function reporter(
-  context: CommandContext,
-  client: ApiClient,
-  given: WaitSettings,
-  writes: number,
-  { stopping, lostServices }: WritePlan,
-): Promise<(verb: string, written: Written) => Promise<void>> {
-  const { out } = context;
-  await prepareWait(client, given);
-  let reported = 0;
-  return async (verb, { entity, position }) => {
-    reported += 1;
-    const details = `id ${entity.id}, version ${entity.version}, position ${formatPosition(position)}`;
-    if (!out.json) out.print(`${entity.kind} ${entity.name} ${verb}${inTarget(context)}  ${out.style('dim', details)}`);
-    const routers =
-      reported === writes ? await waitForRouters(context, client, { ...given, stopping }, position) : undefined;
-    if (out.json && writes === 1) out.printJson({ entity, position, routers, lostServices });
-    else if (out.json) out.printJsonLine({ entity, position, routers, lostServices });
-  };
 }

@@ -2,11 +2,13 @@
 
 import { createHash } from 'node:crypto';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { parseStages } from '../../messaging/rules/rollout/stage-sizes.js';
 import { afterWrites, type PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
 import { configIdsOf, withoutStagedData } from '../../messaging/wire/kinds/config.js';
 import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
+import type { CurrentPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { type Draft, entityRules } from '../model-files/cluster/entity-rules.js';
 import { readModel } from '../model-files/cluster/read-model.js';
@@ -91,14 +93,16 @@ function mayTakeServices({ type, kind, patch: { spec = {} } }: PendingWrite): bo
  * has no steps, and the leader validates each write. The `id` of an update may be a name.
  */
 export async function changeOfWrites(
-  { client, policy }: { readonly client: ApiClient; readonly policy: object | null },
+  { client, policy }: { readonly client: ApiClient; readonly policy: Pick<CurrentPolicy, 'stages'> | null },
   writes: readonly PendingWrite[],
 ): Promise<Change> {
   const risky = writes.filter((write) => mayHarm(write) && (write.kind === 'router' || write.kind === 'config'));
   const isLimited = policy === null ? risky.filter(({ kind }) => kind === 'router').length > 1 : risky.length > 0;
   const policies = writes.some(mayTakeServices) ? await allOfKind(client, 'policy') : [];
   const services = policies.length > 0 ? await allOfKind(client, 'service') : [];
-  const routers = isLimited || services.length > 0 ? await allOfKind(client, 'router') : [];
+  const mayWiden =
+    parseStages(policy?.stages ?? '1')?.[0]?.type === 'selector' && writes.some(({ kind }) => kind === 'router');
+  const routers = isLimited || mayWiden || services.length > 0 ? await allOfKind(client, 'router') : [];
   // A leader of 0.2.0 does not know the kind `config`.
   const hasConfigs = isLimited && (policy !== null || routers.some((router) => configIdsOf(router).length > 0));
   const before = [...routers, ...policies, ...services, ...(hasConfigs ? await allOfKind(client, 'config') : [])];

@@ -1,4 +1,7 @@
 /** Finds the entities that an unfinished rollout has yet to change. A file that matches one now will not later. Pure. */
+
+import { plural } from '../../messaging/util/words.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { nextOfConfig } from '../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
@@ -21,4 +24,19 @@ export function pendingEntities(
     entity.updatedAt < rollout.startedAt ||
     (entity.kind === 'router' ? waiting.has(entity.id) : nextOfConfig(entity) !== undefined);
   return held.filter((entity) => locked.has(entityKey(entity)) && isPending(entity));
+}
+
+/** The refusal of files that an unfinished rollout is about to depart from. */
+export function contradiction(
+  unfinished: UnfinishedRollout | null,
+  [first, ...others]: readonly Entity[],
+): QuorateError | null {
+  if (unfinished === null || first === undefined) return null;
+  const { title, startedBy } = unfinished.rollout;
+  const more = others.length === 0 ? '' : ` and ${plural(others.length, 'other entity')}`;
+  return new QuorateError(
+    'rollout-running',
+    `the unfinished rollout of ${title} by ${startedBy} is still changing the ${first.kind} ${first.name}${more} of these files`,
+    `Nothing was changed. To take that rollout back, run \`quorate rollout abort\`, and repeat this command.`,
+  );
 }

@@ -3,108 +3,161 @@
 import { isTroubled } from '../../messaging/rules/rollout/reports.js';
 import type { StageSize } from '../../messaging/rules/rollout/stage-sizes.js';
 import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
+import { byText } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { newSeries, parsePartId, seriesPrefix } from '../../messaging/wire/identifiers.js';
-import { formatPosition } from '../../messaging/wire/position.js';
+import { newPartId, newSeries } from '../../messaging/wire/identifiers.js';
 import { settledRouters } from '../model-files/cluster/read-routers.js';
 import type { Change } from './edit-plan.js';
 import { lostServices } from './lost-services.js';
-import { planWrite, type RolloutState, type StagedWrite, type WriteOptions, type WritePlan } from './plan-write.js';
+import {
+  type Delivery,
+  type DeliveryOptions,
+  planDelivery,
+  type RolloutState,
+  type StagedWrite,
+  type Staging,
+} from './plan-delivery.js';
+import { abandonedSeries, type BegunSeries, seriesContinuedBy } from './series.js';
 import { splitChange } from './split-change.js';
 import { fleetOf } from './split-stages.js';
-import { placeSteps, stagedRouters } from './stage-plan.js';
+import { assignStages, placeSteps, stagedRouters } from './stage-plan.js';
+import { startRollout } from './start.js';
 
 export interface Part {
   readonly change: Change;
   readonly staged: StagedWrite;
 }
 
-export interface SeriesPlan extends WritePlan {
+export interface Series extends BegunSeries {
+  /** The parts that are left. */
+  readonly parts: readonly Part[];
+}
+
+export interface SeriesPlan extends Delivery {
   /** If present, `staged` is that of the first part. */
-  readonly series?: { readonly id: string; readonly isContinued: boolean; readonly parts: readonly Part[] };
+  readonly series?: Series;
 }
 
 /**
- * Like {@link planWrite}. Every part is judged before the first is written.
+ * Like {@link planDelivery}. Every part is judged before the first is written.
  * @param input the same for each run of one command
  */
 export async function planInParts(
   state: RolloutState,
   change: Change,
-  options: WriteOptions,
+  options: DeliveryOptions,
   input: string,
 ): Promise<SeriesPlan> {
   const { staging } = options;
-  const whole = await planWrite(state, change, options);
+  const whole = await planDelivery(state, change, options);
   if (change.replacement && whole.refusal?.code === 'too-large') {
     const remedy =
       'A change in parts cannot replace a rollout. Run `quorate rollout abort`, and then this command again.';
     return { ...whole, refusal: new QuorateError('too-large', whole.refusal.message, remedy) };
   }
-  if (
-    !staging ||
-    staging.detach ||
-    staging.untilStage !== undefined ||
-    change.replacement ||
-    !(whole.staged ?? whole.refusal)
-  )
-    return whole;
-  const begun = await unfinishedSeries(state, input, change.steps.length);
-  const earlier = begun === undefined && !input.startsWith('undo ') ? await abandonedSeries(state) : [];
-  if (begun === undefined && whole.refusal?.code !== 'too-large')
-    return { ...whole, warnings: [...whole.warnings, ...earlier] };
+  if (!staging || change.steps.length === 0) return whole;
+  const maySplit = !staging.detach && staging.untilStage === undefined && !change.replacement;
+  const begun = maySplit ? await seriesContinuedBy(state, input, change.steps) : undefined;
+  const isTooLarge = maySplit && whole.refusal?.code === 'too-large';
+  const isOtherChange = begun === undefined && !input.startsWith('undo ') && (whole.staged || isTooLarge);
+  const earlier = isOtherChange ? await abandonedSeries(state) : [];
+  const inParts =
+    begun !== undefined || isTooLarge
+      ? await planSeries(state, change, { ...options, staging }, begun ?? { id: newSeries(input), done: 0 })
+      : null;
+  const plan = inParts ?? (isTooLarge && whole.refusal ? { ...whole, refusal: unsplittable(whole.refusal) } : whole);
+  return { ...plan, warnings: [...plan.warnings, ...earlier] };
+}
 
-  const { isOnline, appliedOf } = fleetOf(await settledRouters(state.client));
-  const mayBeCanary = (id: string): boolean =>
-    isOnline(id) && appliedOf(id) !== undefined && !isTroubled(appliedOf(id));
-  const changes = splitChange({ change, sizes: staging.sizes, mayBeCanary });
-  if (changes === null)
-    return whole.refusal?.code === 'too-large' ? { ...whole, refusal: unsplittable(whole.refusal) } : whole;
-  const lost = lostServices(change.before, change.after);
+/** Null if the change cannot be split. */
+async function planSeries(
+  state: RolloutState,
+  change: Change,
+  options: DeliveryOptions & { readonly staging: Staging },
+  begun: BegunSeries,
+): Promise<SeriesPlan | null> {
+  const { staging } = options;
+  const { policy } = state;
+  const { isOnline, isInService, appliedOf } = fleetOf(await settledRouters(state.client));
+  const counted = new Set(policy?.allowance.used.map(({ router }) => router));
+  const changes = splitChange({
+    change,
+    sizes: staging.sizes,
+    mayBeCanary: (id) => isOnline(id) && appliedOf(id) !== undefined && !isTroubled(appliedOf(id)),
+    needsCanary: policy ? isInService : isOnline,
+    goesFirst: (id) => counted.has(id),
+  });
+  if (changes === null) return null;
+  // Each part bakes, so what counts against the allowance now no longer does when a later part starts.
+  const later = { ...state, policy: policy && { ...policy, allowance: { ...policy.allowance, used: [] } } };
   const parts: Part[] = [];
-  const warnings = new Set(earlier);
+  const warnings = new Set<string>();
   for (const [at, part] of changes.entries()) {
-    const sizes = at === 0 && begun === undefined ? staging.sizes : withOwnCanary(staging.sizes, part, isOnline);
-    const plan = await planWrite(state, part, { ...options, staging: { ...staging, sizes, isOptional: false } });
-    if (plan.refusal !== undefined) return plan;
-    if (plan.staged === undefined) return whole;
+    const isFirst = begun.done + at === 0;
+    const sizes = isFirst ? staging.sizes : withOwnCanary(staging.sizes, part, isOnline);
+    const plan = await planPart(
+      at === 0 ? state : later,
+      part,
+      { ...options, staging: { ...staging, sizes, isOptional: false } },
+      isFirst,
+    );
+    if (plan.staged === undefined) return plan;
     parts.push({ change: part, staged: plan.staged });
     for (const warning of plan.warnings) warnings.add(warning);
   }
   if (/^0\.\d\./.test(state.leader.version)) warnings.add('a leader before 0.10.0 undoes only one part at a time');
-  const series = { id: begun ?? newSeries(input), isContinued: begun !== undefined, parts };
-  return { staged: parts[0]?.staged, series, lostServices: lost, warnings: [...warnings] };
+  const lost = lostServices(change.before, change.after);
+  return { staged: parts[0]?.staged, series: { ...begun, parts }, lostServices: lost, warnings: [...warnings] };
 }
 
-/** The series of this input that has stopped with as many writes left. */
-async function unfinishedSeries(
-  { client, leader }: RolloutState,
-  input: string,
-  writes: number,
-): Promise<string | undefined> {
-  if (leader.lastRollout === undefined) return undefined;
-  const { changes } = await client.request('model.history', {
-    requestIdPrefix: seriesPrefix(input),
-    limit: 1,
-    trimmed: true,
-  });
-  const part = parsePartId(changes[0]?.requestId ?? '');
-  return part !== undefined && [part.before, part.after].includes(writes) ? part.series : undefined;
+/** Returns stages or a refusal. Unless it `needsCanary`, a part without an online router is judged as a write without stages. */
+async function planPart(
+  state: RolloutState,
+  part: Change,
+  options: DeliveryOptions & { readonly staging: Staging },
+  needsCanary: boolean,
+): Promise<Delivery> {
+  const placed = placeSteps(part);
+  const routers = [...new Set(placed.flatMap(({ concerned }) => [...concerned]))].sort(byText);
+  const isAway = !routers.some(fleetOf(await settledRouters(state.client)).isOnline);
+  const atOnce = isAway && !needsCanary ? await planDelivery(state, part, { ...options, staging: null }) : undefined;
+  const plan = atOnce && !atOnce.refusal ? atOnce : await planDelivery(state, part, options);
+  if (plan.staged ?? plan.refusal) return plan;
+  const stages = [routers];
+  const planned = {
+    plan: { stages, writes: assignStages(placed, stages) },
+    unstaged: [],
+    unable: [],
+    unhealthy: [],
+    stopped: [],
+  };
+  const { steps, input } = part;
+  return {
+    ...plan,
+    staged: { ...options.staging, steps, input, planned, retry: options.retry === true, isUnwatched: true },
+  };
 }
 
-/** Other files are another change, although they may only correct the one that has stopped. Returns a warning of that. */
-async function abandonedSeries({ client, leader }: RolloutState): Promise<readonly string[]> {
-  if (leader.lastRollout === undefined) return [];
-  const { rollout } = await client.request('rollout.get', {});
-  const last = parsePartId(rollout?.id ?? '');
-  const left = rollout?.state === 'completed' ? last?.after : last?.before;
-  if (last === undefined || left === 0) return [];
-  const { changes } = await client.request('model.history', { requestIdPrefix: last.series, trimmed: true });
-  const completed = changes.find(({ requestId }) => parsePartId(requestId)?.after === left);
-  if (completed === undefined) return [];
-  return [
-    `an earlier change in parts has stopped, and this is another change. Its undo will not cover the parts that stayed; for those, also run \`quorate model undo ${formatPosition(completed.position)}\`.`,
-  ];
+/** For example `part 2 of 3`. @param at counts only the parts that are left */
+export const partName = ({ done, parts }: Series, at: number): string =>
+  `part ${done + at + 1} of ${done + parts.length}`;
+
+export const writesFrom = ({ parts }: Series, at: number): number =>
+  parts.slice(at).reduce((sum, { change }) => sum + change.steps.length, 0);
+
+/** Plans the part again before it starts, because its canary may have gone while the earlier parts were running. */
+export async function startPart(state: RolloutState, series: Series, part: Part) {
+  const { client } = state;
+  const at = series.parts.indexOf(part);
+  const { isUnwatched, ...staging } = part.staged;
+  // Routers that have all gone offline since the plan may have been cut off by an earlier part.
+  const needsCanary = series.done + at === 0 || !isUnwatched;
+  const { staged, refusal } = await planPart(state, part.change, { staging, retry: staging.retry }, needsCanary);
+  if (staged === undefined) throw refusal;
+  const id = newPartId(series.id, writesFrom(series, at), writesFrom(series, at + 1));
+  const begun = await startRollout(client, staged, { part: { id, name: partName(series, at) } });
+  const rollout = staged.isUnwatched ? await client.request('rollout.end', { id, as: 'completed' }) : begun;
+  return { rollout, staged };
 }
 
 /** The routers that the first stage selects are in the first parts. A later part begins with one router of its own. */
@@ -126,6 +179,6 @@ function unsplittable({ message, remedy }: QuorateError): QuorateError {
   return new QuorateError(
     'too-large',
     message,
-    `It cannot be split by router: each part needs a healthy online router, and a changed shared config holds all its routers together. ${remedy}`,
+    `It cannot be split by router: each part with a router in service needs a healthy online one, and a changed shared config holds all its routers together. ${remedy}`,
   );
 }

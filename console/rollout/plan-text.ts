@@ -6,6 +6,7 @@ import { toleratedAmong } from '../../messaging/rules/rollout-policy/settings.js
 import { formatCount, plural } from '../presentation/format.js';
 import { bakeText } from '../presentation/stages.js';
 import { clean } from '../presentation/text.js';
+import type { SeriesPlan } from './plan-parts.js';
 import type { StagePlan } from './stage-plan.js';
 
 export function planLines(
@@ -44,4 +45,28 @@ function toleranceText(stages: readonly (readonly string[])[], tolerate: string)
     return formatCount(Math.max(0, Math.min(toleratedAmong(reached, tolerate), reached - 1)));
   });
   return `failed routers tolerated up to each stage (${tolerate}): ${counts.join(', ')}`;
+}
+
+export function stageLines({ staged, series }: SeriesPlan): readonly string[] {
+  if (series !== undefined)
+    return [
+      `  ${series.done > 0 ? 'continuing an unfinished change' : 'too large for one rollout'}: ${plural(series.parts.length, 'part')}, one after another, each with its own canary`,
+      ...series.parts.flatMap((part, at) =>
+        (part.staged.isUnwatched
+          ? ['written at once, because no online router can try it']
+          : planLines(part.staged.planned, part.staged)
+        ).map((line, place) => `  ${place === 0 ? `part ${series.done + at + 1}:` : ' '} ${line}`),
+      ),
+    ];
+  return staged === undefined ? [] : planLines(staged.planned, staged).map((line) => `  ${line}`);
+}
+
+/** The keys that a plan adds to the JSON of a dry run. */
+export function planJson({ staged, series, lostServices }: SeriesPlan): Record<string, unknown> {
+  const plans = series?.parts.map((part) => part.staged.planned) ?? (staged && [staged.planned]);
+  return {
+    stages: plans?.flatMap(({ plan }, at) => plan.stages.map((routers) => ({ routers, part: series && at + 1 }))),
+    unstaged: plans?.flatMap(({ unstaged }) => unstaged.map(({ kind, entity: { id, name } }) => ({ kind, id, name }))),
+    lostServices,
+  };
 }

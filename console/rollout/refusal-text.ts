@@ -21,7 +21,7 @@ export function stopRemedy(
   const remaining = routersById(after);
   const deleted = stopped.filter((id) => !remaining.has(id));
   if (deleted.length > 0)
-    return `To remove ${namesText(deleted, deleted.length)} for good, run \`quorate routers retire ID\` for each, and then repeat the command.`;
+    return `To remove ${namesText(deleted, deleted.length)} for good, let an administrator run \`quorate routers retire ID\` for each, and then repeat the command.`;
   const how = policy
     ? `for ${plural(policy.allowance.limit, 'router')} every ${formatDuration(policy.bakeMs)}`
     : 'with `--stages none`';
@@ -44,4 +44,19 @@ export function conflictError({ title, startedBy }: StagedRollout, step?: Step):
 /** Ends the advice to repeat a change that has failed or was aborted. */
 export function withRetryFlag({ rolloutPolicy }: Pick<NodeStatus, 'rolloutPolicy'>): string {
   return rolloutPolicy?.retry === 'manual' ? ' with `--retry-failed`' : '';
+}
+
+/** The ways to make a change that no online router can try, the safest first. */
+export function noCanaryRemedy(
+  offline: readonly string[],
+  policy: FleetChange['policy'],
+  withoutStages: string,
+): string {
+  const atOnce = `To give the change to all routers at once, add ${withoutStages}${policy ? ', which needs admin access' : ''}.`;
+  if (offline.length === 0) return `See \`quorate routers\`. ${atOnce}`;
+  const wait = `Repeat the command when ${offline.length > 1 ? 'one of ' : ''}${namesText(offline, offline.length)} is online: see \`quorate routers\`.`;
+  const slowly = policy
+    ? ` Or change ${plural(policy.allowance.limit, 'router')} every ${formatDuration(policy.bakeMs)}, with \`--stages none\`.`
+    : '';
+  return `${wait}${slowly} ${atOnce}`;
 }

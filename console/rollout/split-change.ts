@@ -4,7 +4,7 @@
  * - All that changes one router stays in one part.
  * - A new config goes with the first router that refers to it, and new config types go first.
  * - Deletions, services and all else that has no stage go last.
- * - Each part gets its share of the routers that can be a canary.
+ * - Each part gets its share of the routers that can be a canary. If they are too few, the routers that need none go last.
  */
 
 import type { StageSize } from '../../messaging/rules/rollout/stage-sizes.js';
@@ -26,6 +26,10 @@ export interface SplitInput {
   readonly change: Change;
   readonly sizes: readonly StageSize[];
   readonly mayBeCanary: (router: string) => boolean;
+  /** Whether the router's part must have a canary. Default: true. */
+  readonly needsCanary?: (router: string) => boolean;
+  /** Whether the router belongs in the first part, because it can be a canary without a wait. */
+  readonly goesFirst?: (router: string) => boolean;
 }
 
 /** Leaves room for the brackets and the numbers of the stages. */
@@ -38,7 +42,13 @@ const bytesOf = (placed: readonly Placed[]): number => jsonBytes([routersOf(plac
 const totalOf = (units: readonly Unit[]): number => units.reduce((sum, { bytes }) => sum + bytes, 0);
 
 /** Null if no such parts fit. */
-export function splitChange({ change, sizes, mayBeCanary }: SplitInput): readonly Change[] | null {
+export function splitChange({
+  change,
+  sizes,
+  mayBeCanary,
+  needsCanary = () => true,
+  goesFirst = () => false,
+}: SplitInput): readonly Change[] | null {
   const placed = placeSteps(change);
   if (bytesOf(placed) <= partBytesMax) return [change];
   const entities = routersById(change.after);
@@ -51,28 +61,39 @@ export function splitChange({ change, sizes, mayBeCanary }: SplitInput): readonl
     able = [],
     unable = [],
   } = Object.groupBy(
-    unitsOf(placed).sort((one, other) => ringOf(one) - ringOf(other)),
+    unitsOf(placed).sort(
+      (one, other) =>
+        ringOf(one) - ringOf(other) || Number(other.routers.some(goesFirst)) - Number(one.routers.some(goesFirst)),
+    ),
     (unit) => {
       if (unit.placed.some(({ placement }) => placement.type === 'last')) return 'last';
       if (unit.placed.some(isCommon)) return 'early';
       return unit.routers.some(mayBeCanary) ? 'able' : 'unable';
     },
   );
+  const { watched = [], free = [] } = Object.groupBy(unable, ({ routers }) =>
+    routers.some(needsCanary) ? 'watched' : 'free',
+  );
+  if (able.length === 0 && watched.length > 0) return null;
   const fewest = Math.max(1, Math.ceil(totalOf([...able, ...unable]) / partBytesMax));
   const isLastAlone = bytesOf(last.flatMap((unit) => unit.placed)) > partBytesMax / 2;
-  for (let count = fewest; count <= Math.min(able.length, 4 * fewest); count += 1) {
+  for (let count = fewest; count <= 4 * fewest; count += 1) {
     const numbers = new Map<Placed, number>();
     const put = (unit: Unit, number: number): void => {
       for (const each of unit.placed) numbers.set(each, number);
     };
-    for (const units of [able, unable]) {
-      const share = totalOf(units) / count;
+    const spread = (units: readonly Unit[], from: number, to: number): void => {
+      const share = totalOf(units) / Math.max(1, to - from);
       let bytes = 0;
       for (const unit of units) {
-        put(unit, Math.floor(bytes / share));
+        put(unit, from + Math.floor(bytes / share));
         bytes += unit.bytes;
       }
-    }
+    };
+    const tried = Math.min(count, able.length);
+    spread(able, 0, tried);
+    spread(tried === count ? unable : watched, 0, tried);
+    if (tried < count) spread(free, tried, count);
     for (const unit of last) put(unit, isLastAlone ? count : count - 1);
     const partOfRouter = new Map(
       [...numbers].flatMap(([{ step }, number]) => (step.kind === 'router' ? [[step.entity.id, number]] : [])),

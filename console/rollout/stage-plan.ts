@@ -33,7 +33,7 @@ import {
   refuseLargePlan,
 } from '../../messaging/wire/schemas/stages.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
-import { nounOf, stopRemedy } from './refusal-text.js';
+import { noCanaryRemedy, nounOf, stopRemedy } from './refusal-text.js';
 import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
 
 /** The stalled rollout whose place a change takes. */
@@ -125,7 +125,9 @@ export function planStages(given: StageInput): StagePlan | null {
   const known = all.filter((id) => staged.has(id) && views.has(id));
   const canaries = canariesAmong(known, input, effects);
   const witnesses = affected.length > 0 ? affected.filter((id) => canaries.has(id)) : online;
-  if (!witnesses.some(canTakePart)) throw noCanaryError(witnesses.length, affected.length, withoutStages);
+  const offline = all.filter((id) => views.has(id) && !isOnline(id));
+  if (!witnesses.some(canTakePart))
+    throw noCanaryError(witnesses.length, affected.length, noCanaryRemedy(offline, input.policy, withoutStages));
   const unhealthy = online.filter((id) => isTroubled(appliedOf(id)));
   const sharedOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
@@ -367,7 +369,7 @@ export function assignStages(placed: readonly Placed[], stages: readonly (readon
   });
 }
 
-function noCanaryError(online: number, affected: number, withoutStages: string): QuorateError {
+function noCanaryError(online: number, affected: number, remedy: string): QuorateError {
   const cause =
     online === 0
       ? `none of the routers that ${affected === 0 ? 'it concerns' : 'could test it'} is online`
@@ -375,7 +377,7 @@ function noCanaryError(online: number, affected: number, withoutStages: string):
         ? 'none of the routers that it concerns reports what it applies'
         : 'none of the online routers that it concerns takes its config through `onConfig` or a rule of the agent';
   return new QuorateError('check-failed', `no router can confirm the first stage of this change: ${cause}`, {
-    remedy: `Nothing was changed. See \`quorate routers\`. To give the change to all routers at once, add ${withoutStages}.`,
+    remedy: `Nothing was changed. ${remedy}`,
   });
 }
 

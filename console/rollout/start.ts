@@ -1,7 +1,8 @@
 /** Finds an unfinished rollout, and starts a new one. */
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { gateRemedy, QuorateError } from '../../messaging/wire/errors.js';
-import { newRequestId, parsePartId, rolloutIdFor } from '../../messaging/wire/identifiers.js';
+import { newRequestId, rolloutIdFor } from '../../messaging/wire/identifiers.js';
+import { shortened } from '../../messaging/wire/kinds/document.js';
 import type { ApiParams } from '../../messaging/wire/schemas/api.js';
 import { isUnfinished, type RolloutView, type StagedRollout } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
@@ -12,7 +13,7 @@ import type { StagePlan } from './stage-plan.js';
 
 export interface UnfinishedRollout
   extends Required<Pick<RolloutView, 'details'>>,
-    Pick<RolloutView, 'stalled' | 'progress'> {
+    Pick<RolloutView, 'stalled' | 'progress' | 'completedParts'> {
   readonly rollout: StagedRollout;
 }
 
@@ -42,21 +43,28 @@ export function requireStages(
   });
 }
 
+interface PlannedRollout
+  extends Pick<ApiParams<'rollout.start'>, 'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces'> {
+  readonly steps: readonly Step[];
+  readonly planned: StagePlan;
+}
+
+const partTitleMax = 270;
+
 export function startRollout(
   client: ApiClient,
-  steps: readonly Step[],
-  { plan }: StagePlan,
-  given: Pick<ApiParams<'rollout.start'>, 'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces'>,
-  requestId?: string,
-  partId?: string,
+  { steps, planned: { plan }, input, bakeMs, tolerate, retry, replaces }: PlannedRollout,
+  { requestId, part }: { readonly requestId?: string | undefined; readonly part?: Record<'id' | 'name', string> } = {},
 ): Promise<StagedRollout> {
   // The rollout is named after a shared config if it has one, because that is the change that the stages protect from.
   const shared = plan.writes.findIndex((write) => write.shared === true);
   const step = steps[Math.max(0, shared)];
   const more = steps.length > 1 ? ` and ${plural(steps.length - 1, 'other change')}` : '';
-  const title = `${step?.kind} ${step?.entity.name}${more}`;
-  const id = partId ?? (requestId === undefined ? newRequestId() : rolloutIdFor(requestId, newRequestId()));
-  return client.request('rollout.start', { id, title, plan, ...given });
+  const what = `${step?.kind} ${step?.entity.name}${more}`;
+  // Every release shows the title, wherever it reports the rollout.
+  const title = part === undefined ? what : `${part.name} (${shortened(what, partTitleMax)})`;
+  const id = part?.id ?? (requestId === undefined ? newRequestId() : rolloutIdFor(requestId, newRequestId()));
+  return client.request('rollout.start', { id, title, plan, input, bakeMs, tolerate, retry, replaces });
 }
 
 /** The last rollout, if a command with this request id has completed it. */
@@ -69,5 +77,3 @@ export async function completedUnder(
   const { rollout } = await client.request('rollout.get', {});
   return rollout?.state === 'completed' && rollout.id === rolloutIdFor(requestId, rollout.id) ? rollout : null;
 }
-
-export const hasLaterParts = ({ id }: StagedRollout): boolean => (parsePartId(id)?.after ?? 0) > 0;

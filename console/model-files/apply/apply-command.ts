@@ -12,13 +12,13 @@ import { applyIdPrefix, newApplyId, parseApplyRequestId } from '../../../messagi
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { WriteCommand } from '../cluster/run-writes.js';
-import type { ApplyOptions } from './apply-plan.js';
+import type { ApplyOptions, Step } from './apply-plan.js';
+import { isUntouchedSince } from './continuation.js';
 import type { Manifest } from './manifests.js';
 
 export interface ApplyInput extends Pick<ApplyOptions, 'set' | 'prune'> {
   readonly manifests: readonly Manifest[];
-  /** Number of writes in the plan. */
-  readonly writes: number;
+  readonly writes: readonly Step[];
 }
 
 export interface ApplyCommand extends WriteCommand {
@@ -38,7 +38,7 @@ export async function commandOfApply(
   input: ApplyInput,
 ): Promise<ApplyCommand> {
   const prefix = prefixOf(input);
-  const mayContinue = input.writes > 0 && leader.gates.includes('model-undo');
+  const mayContinue = input.writes.length > 0 && leader.gates.includes('model-undo');
   const [last] = mayContinue
     ? (await client.request('model.history', { requestIdPrefix: prefix, limit: 1 })).changes
     : [];
@@ -46,10 +46,10 @@ export async function commandOfApply(
     const { id, planned, number: lastNumber } = parseApplyRequestId(last.requestId);
     const written = last.counts.reduce((sum, { count }) => sum + count, 0);
     // If the numbers do not add up, the apply was finished or undone, or the model has since changed in other ways.
-    if (written + input.writes === planned)
+    if (written + input.writes.length === planned && (await isUntouchedSince(client, input.writes, last)))
       return { id, numbersUsed: lastNumber + planned + randomInt(skippedMax), written };
   }
-  return { id: newApplyId(prefix, input.writes), numbersUsed: 0, written: 0 };
+  return { id: newApplyId(prefix, input.writes.length), numbersUsed: 0, written: 0 };
 }
 
 /** The id prefix for this input. It does not depend on the order or the formatting of the files. */

@@ -38,7 +38,7 @@ import { watch } from '../../terminal/watch.js';
 import { endedElsewhereError, requestTimeoutMs } from '../drive-options.js';
 import { promoteRollout } from '../older-leader.js';
 import type { UnfinishedRollout } from '../start.js';
-import { followUndo, printCompleted, rolloutCommand } from './follow.js';
+import { followUndo, partLines, printCompleted, rolloutCommand, warnOfOtherParts } from './follow.js';
 import { prepareWait, takeBack, waitForRouters } from './wait.js';
 
 export async function confirmAndPromote(
@@ -71,11 +71,12 @@ export async function confirmAndPromote(
     );
   const routers = await waitForRouters(context, client, waiting, rollout.position, lostAfter);
   printCompleted(context, { rollout, routers });
+  await warnOfOtherParts(context, client, rollout);
 }
 
 export async function abortAndFollow(context: CommandContext, client: ApiClient): Promise<ExitCode> {
   const { out } = context;
-  const { rollout: found, details } = await unfinished(client);
+  const { rollout: found, details, completedParts } = await unfinished(client);
   const rollout = await out.during('Undoing', client.request('rollout.end', { id: found.id, as: 'undone' }));
   if (rollout.state === 'completed')
     throw new QuorateError('not-cancellable', `the rollout had already been completed by ${rollout.endedBy}`, {
@@ -84,10 +85,11 @@ export async function abortAndFollow(context: CommandContext, client: ApiClient)
   const restored = await followUndo(context, client, rollout, details.stages);
   const mark = restored.isConfirmed && rollout.kept === undefined ? out.style('good', '✔') : ' ';
   out.result(
-    { rollout, routers: restored.routers },
+    { rollout, routers: restored.routers, completedParts },
     () =>
       `${mark} The rollout of ${clean(rollout.title)} was ${undoneText(rollout)}${inTarget(context)}; ${sparedText(rollout)}.\n  ${out.aimed(restored.text)}`,
   );
+  await warnOfOtherParts(context, client, rollout);
   return rollout.kept === undefined && !restored.routers?.counts.rejected ? 0 : 1;
 }
 
@@ -126,18 +128,21 @@ export async function watchRollout(context: CommandContext, client: ApiClient): 
 }
 
 export async function unfinished(client: ApiClient): Promise<UnfinishedRollout> {
-  const { rollout, details, progress } = await client.request('rollout.get', { details: true });
-  if (rollout !== null && details !== undefined) return { rollout, details, progress };
+  const { rollout, details, progress, completedParts } = await client.request('rollout.get', { details: true });
+  if (rollout !== null && details !== undefined) return { rollout, details, progress, completedParts };
   const last = rollout === null ? '' : `; that of ${rollout.title} was ${rollout.state} by ${rollout.endedBy}`;
   throw new QuorateError('not-found', `there is no unfinished rollout${last}`, {
     remedy: 'Past changes are listed by `quorate model history`.',
   });
 }
 
-export function statusLines(
-  context: CommandContext,
-  { rollout, driven, progress, details }: RolloutView,
-): readonly string[] {
+export function statusLines(context: CommandContext, view: RolloutView): readonly string[] {
+  const [head = '', ...rest] = rolloutLines(context, view);
+  const parts = view.rollout === null ? [] : partLines(context, view.rollout, view.completedParts);
+  return [head, ...parts.map((line) => `  ${line}`), ...rest];
+}
+
+function rolloutLines(context: CommandContext, { rollout, driven, progress, details }: RolloutView): readonly string[] {
   const { out } = context;
   if (rollout === null) return ['There is no staged rollout.'];
   const { state, stage, stages, kept = [] } = rollout;

@@ -1,11 +1,20 @@
 /** Drives a staged rollout from the command line, and prints its progress and its outcome. */
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { isOpenPart, partSentences } from '../../../messaging/rules/rollout/parts.js';
 import { excusedText, judgeReports } from '../../../messaging/rules/rollout/report-verdict.js';
 import { namesText, outcomeText } from '../../../messaging/rules/rollout/reports.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { parsePartId } from '../../../messaging/wire/identifiers.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
 import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
-import { earlyRouters, isPaused, isUnfinished, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import {
+  type CompletedParts,
+  earlyRouters,
+  isPaused,
+  isUnfinished,
+  type StagedRollout,
+} from '../../../messaging/wire/schemas/stages.js';
 import { plural } from '../../presentation/format.js';
 import {
   causeText,
@@ -22,7 +31,8 @@ import { StatusLine } from '../../terminal/progress.js';
 import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultMs } from '../drive.js';
 import { followWrite } from '../follow-write.js';
 import { withRetryFlag } from '../refusal-text.js';
-import { hasLaterParts, requireStages, type UnfinishedRollout } from '../start.js';
+import { completedPartsOf } from '../series.js';
+import { requireStages } from '../start.js';
 import { ifInterrupted, takeBack } from './wait.js';
 
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
@@ -165,17 +175,6 @@ export async function followUndo(
 }
 
 /** Continues the rollout that an earlier run of the same command left unfinished. */
-export function continueRollout(
-  context: CommandContext,
-  client: ApiClient,
-  { rollout, details }: UnfinishedRollout,
-  settings: DriveSettings,
-): Promise<CompletedRollout> {
-  const at = stageText(rollout.stage, rollout.stages.length);
-  context.out.note(`Continuing the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.`);
-  return followRollout(context, client, { rollout, stages: details.stages }, settings);
-}
-
 /** Prints the outcome of a rollout that is complete, paused or detached. `more` is added to the JSON. */
 export function printCompleted(
   context: CommandContext,
@@ -185,8 +184,6 @@ export function printCompleted(
 ): void {
   const { out } = context;
   const { position } = rollout;
-  if (hasLaterParts(rollout))
-    out.warn('this is one part of a larger change; run the command that began it again for the rest');
   if (out.json) return out.printJson({ ...more, position, routers, rollout });
   if (rollout.excused !== undefined) out.print(`  ${out.style('warn', '!')} ${clean(excusedText(rollout.excused))}`);
   if (isUnfinished(rollout)) {
@@ -201,4 +198,29 @@ export function printCompleted(
     `${routers === undefined ? ' ' : out.style('good', '✔')} The rollout of ${clean(title)} is complete${inTarget(context)}`,
   );
   if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
+}
+
+/** What stays and what is left, if the rollout is part of a change that is not complete. */
+export function partLines(
+  context: CommandContext,
+  rollout: StagedRollout,
+  completed: CompletedParts | undefined,
+): readonly string[] {
+  const position = isOpenPart(rollout) && !isUnfinished(rollout) ? completed?.position : null;
+  const undo =
+    position == null
+      ? []
+      : [`Undo the completed parts with: ${followUp(context, 'model undo', formatPosition(position))}`];
+  return [...partSentences(rollout, completed), ...undo];
+}
+
+export async function warnOfOtherParts(
+  context: CommandContext,
+  client: ApiClient,
+  rollout: StagedRollout,
+): Promise<void> {
+  const series = parsePartId(rollout.id)?.series;
+  if (series === undefined || !isOpenPart(rollout)) return;
+  const lines = partLines(context, rollout, await completedPartsOf(client, series));
+  context.out.warn(['this is only one part of a larger change.', ...lines].join('\n  '));
 }

@@ -1,76 +1,128 @@
 /** Runs the rollouts of a series one after another. A failure stops the rest, and the completed parts stay. */
-
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { stayingSentences } from '../../../messaging/rules/rollout/parts.js';
 import { excusedText } from '../../../messaging/rules/rollout/report-verdict.js';
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { plural } from '../../../messaging/util/words.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { newPartId } from '../../../messaging/wire/identifiers.js';
-import { isUnfinished } from '../../../messaging/wire/schemas/stages.js';
+import { parsePartId } from '../../../messaging/wire/identifiers.js';
+import {
+  type CompletedParts,
+  isPaused,
+  isUnfinished,
+  type StagedRollout,
+} from '../../../messaging/wire/schemas/stages.js';
+import { capital } from '../../presentation/format.js';
+import { causeText, stageText } from '../../presentation/stages.js';
 import { clean } from '../../presentation/text.js';
 import type { CommandContext } from '../../terminal/context.js';
-import type { SeriesPlan } from '../plan-parts.js';
-import { planWrite, type RolloutState, readRolloutState, type StagedWrite } from '../plan-write.js';
-import { type CompletedRollout, printCompleted } from './follow.js';
-import { runStages } from './plan.js';
+import type { DriveSettings } from '../drive-options.js';
+import { type RolloutState, readRolloutState } from '../plan-delivery.js';
+import { partName, type Series, startPart, writesFrom } from '../plan-parts.js';
+import { completedPartsOf } from '../series.js';
+import type { UnfinishedRollout } from '../start.js';
+import { type CompletedRollout, followRollout } from './follow.js';
 import { takeBack } from './wait.js';
 
-/** Runs the one rollout of a plan, or all its parts, and prints the outcome. `more` is added to the JSON. */
-export async function runAndPrint(
+export interface CompletedSeries extends CompletedRollout {
+  /** Present for a change in parts: those of this run, and a title for them all. */
+  readonly series?: { readonly parts: readonly CompletedRollout[]; readonly title: string };
+}
+
+export async function runParts(
   context: CommandContext,
   { client, leader, isOverride }: RolloutState,
-  { staged, series }: { readonly staged: StagedWrite } & Pick<SeriesPlan, 'series'>,
-  more: object,
-): Promise<void> {
-  if (series === undefined) return printCompleted(context, await runStages(context, client, staged), more);
+  series: Series,
+): Promise<CompletedSeries> {
   const { out } = context;
-  const { id, parts } = series;
-  const writesFrom = (at: number): number => parts.slice(at).reduce((sum, { change }) => sum + change.steps.length, 0);
-  const done: CompletedRollout[] = [];
-  for (const [at, part] of parts.entries()) {
-    if (!out.json) out.print(out.style('bold', `Part ${at + 1} of ${parts.length}`));
-    try {
-      // The planned canary may have gone while the earlier parts were running.
+  const parts: CompletedRollout[] = [];
+  for (const [at, part] of series.parts.entries()) {
+    if (!out.json) out.print(out.style('bold', capital(partName(series, at))));
+    const run = async (): Promise<CompletedRollout> => {
       const state = await readRolloutState(client, { overridePolicy: isOverride ? leader.cluster : undefined });
-      const plan = await planWrite(state, part.change, { staging: part.staged, retry: part.staged.retry });
-      if (plan.refusal !== undefined) throw plan.refusal;
-      const partId = newPartId(id, writesFrom(at), writesFrom(at + 1));
-      const ended = await runStages(context, client, plan.staged ?? part.staged, undefined, partId);
-      done.push(ended);
-      if (isUnfinished(ended.rollout) || done.length === parts.length)
-        return printCompleted(
-          context,
-          ended,
-          { ...more, parts: done },
-          `${plural(writesFrom(0), 'change')} in ${plural(parts.length, 'part')}`,
-        );
-      const { excused } = ended.rollout;
-      if (excused !== undefined) out.warn(clean(excusedText(excused)));
-    } catch (error) {
-      throw context.signal.aborted ? error : stopped(context, series, done, toQuorateError(error));
-    }
+      const { rollout, staged } = await startPart(state, series, part);
+      const { stages } = staged.planned.plan;
+      if (!staged.isUnwatched) return followRollout(context, client, { rollout, stages }, staged);
+      if (rollout.state !== 'completed')
+        throw new QuorateError('rollout-failed', `the rollout was ${causeText(rollout)}`);
+      out.warn(
+        `no online router could try this part, which concerns ${namesText(stages.flat(), stages.flat().length) || 'none'}`,
+      );
+      return { rollout, routers: parts.at(-1)?.routers };
+    };
+    const ended = await withStayingParts(context, client, series.id, run, {
+      name: partName(series, at),
+      details: { partsDone: at, parts: series.parts.length },
+      completed: completedIn(series, parts),
+    });
+    parts.push(ended);
+    const title = `${plural(writesFrom(series, 0), 'change')} in ${plural(series.parts.length, 'part')}`;
+    if (isUnfinished(ended.rollout) || parts.length === series.parts.length)
+      return { ...ended, series: { parts, title } };
+    if (ended.rollout.excused !== undefined) out.warn(clean(excusedText(ended.rollout.excused)));
+  }
+  throw new Error('a series has no parts');
+}
+
+/** What this run knows of the completed parts. Undefined if an earlier run has completed some. */
+function completedIn({ done, parts }: Series, ended: readonly CompletedRollout[]): CompletedParts | undefined {
+  const routers = parts.slice(0, ended.length).flatMap(({ staged }) => staged.planned.plan.stages.flat());
+  const position = ended.at(-1)?.rollout.position ?? null;
+  return done > 0 ? undefined : { parts: ended.length, routers, routerCount: routers.length, position };
+}
+
+/** Runs one part. A failure or an interruption says what stays of the earlier ones. */
+async function withStayingParts(
+  context: CommandContext,
+  client: ApiClient,
+  series: string,
+  run: () => Promise<CompletedRollout>,
+  part?: { readonly name: string; readonly details: object; readonly completed: CompletedParts | undefined },
+): Promise<CompletedRollout> {
+  const { out, signal } = context;
+  const completed = part?.completed ?? (await completedPartsOf(client, series));
+  const staying = stayingSentences(completed);
+  const onAbort = (): void => out.warn([...staying, 'The same command continues with the rest.'].join(' '));
+  if (signal.aborted) onAbort();
+  signal.throwIfAborted();
+  signal.addEventListener('abort', onAbort);
+  try {
+    return await run();
+  } catch (error) {
+    if (signal.aborted) throw error;
+    const { code, message, remedy, details } = toQuorateError(error);
+    const lines = [
+      staying.length === 0 ? remedy : remedy.replace('Nothing was changed. ', ''),
+      ...staying,
+      'No later part has begun. The command that began the change continues with the rest.',
+      ...(completed?.position == null ? [] : [takeBack(context, completed.position)]),
+    ];
+    throw QuorateError.fromWire({
+      code,
+      message: part === undefined ? message : `${part.name}: ${message}`,
+      remedy: lines.join('\n'),
+      details: { ...details, ...part?.details },
+    });
+  } finally {
+    signal.removeEventListener('abort', onAbort);
   }
 }
 
-function stopped(
+/** Continues an unfinished rollout, which may be a part. */
+export function continueRollout(
   context: CommandContext,
-  { parts, isContinued }: NonNullable<SeriesPlan['series']>,
-  done: readonly CompletedRollout[],
-  { code, message, remedy, details }: QuorateError,
-): QuorateError {
-  const routers = parts.slice(0, done.length).flatMap(({ staged }) => staged.planned.plan.stages.flat());
-  const position = done.at(-1)?.rollout.position;
-  const which = done.length === 1 ? 'Part 1 stays' : `Parts 1 to ${done.length} stay`;
-  const lines = [
-    done.length === 0 ? remedy : remedy.replace('Nothing was changed. ', ''),
-    ...(isContinued ? ['The parts that an earlier run has completed stay.'] : []),
-    ...(done.length === 0 ? [] : [`${which}, on ${namesText(routers, routers.length)}.`]),
-    'No later part has begun. The same command continues with the rest.',
-    ...(position == null ? [] : [takeBack(context, position)]),
-  ];
-  return QuorateError.fromWire({
-    code,
-    message: `part ${done.length + 1} of ${parts.length}: ${message}`,
-    remedy: lines.join('\n'),
-    details: { ...details, partsDone: done.length, parts: parts.length },
-  });
+  client: ApiClient,
+  { rollout, details }: UnfinishedRollout,
+  settings: DriveSettings,
+): Promise<CompletedRollout> {
+  const at = stageText(rollout.stage, rollout.stages.length);
+  context.out.note(
+    `Continuing the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.${pauseNotice(rollout)}`,
+  );
+  const run = () => followRollout(context, client, { rollout, stages: details.stages }, settings);
+  const series = parsePartId(rollout.id)?.series;
+  return series === undefined ? run() : withStayingParts(context, client, series, run);
 }
+
+export const pauseNotice = (rollout: StagedRollout): string =>
+  isPaused(rollout) ? ' A pause does not hold back a command with the same change.' : '';

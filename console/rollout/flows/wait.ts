@@ -25,6 +25,8 @@ export interface WaitSettings {
   readonly requestId?: string;
   /** The online routers that the change stops. They are not counted as applied. */
   readonly stopping?: readonly string[];
+  /** The only routers to wait for. Default: all. */
+  readonly awaited?: readonly string[] | undefined;
 }
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 
@@ -90,7 +92,12 @@ export async function waitForRouters(
   const baseline = baselines.get(client);
   baselines.delete(client);
   const following = () =>
-    follow(context, client, { position, timeoutMs, baseline, lost: 'unconfirmed', lostAfter }, given.stopping);
+    follow(
+      context,
+      client,
+      { position, timeoutMs, baseline, lost: 'unconfirmed', lostAfter, routers: given.awaited },
+      given.stopping,
+    );
   const { result, summary: routers } = await (position === null
     ? following()
     : ifInterrupted(context, 'the change stays in the model, unconfirmed', takeBack(context, position), following));

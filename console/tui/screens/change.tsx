@@ -7,7 +7,7 @@ import { capital, formatCount, plural } from '../../presentation/format.js';
 import { shownValue } from '../../presentation/past-changes.js';
 import { glyphs } from '../../presentation/tones.js';
 import { textLines } from '../../presentation/yaml.js';
-import type { Reach } from '../../rollout/check-write.js';
+import type { Reach } from '../../write/dialogs.js';
 import { confirmationOf, nameOf } from '../state/actions/change.js';
 import { offersStages } from '../state/actions/stages.js';
 import type { ChangeOverlay } from '../state/overlays.js';
@@ -100,7 +100,9 @@ function keptLines({ keptIn }: ChangeOverlay, width: number): readonly Spans[] {
 }
 
 export function warningLines(warnings: readonly string[] | undefined, width: number): readonly Spans[] {
-  return (warnings ?? []).flatMap((warning) => sentenceLines(glyphs.warn, `${capital(warning)}.`, width, 'warn'));
+  return (warnings ?? []).flatMap((warning) =>
+    sentenceLines(glyphs.warn, capital(warning).replace(/\.?$/, '.'), width, 'warn'),
+  );
 }
 
 export function overrideLines(refusal: string, width: number): readonly Spans[] {

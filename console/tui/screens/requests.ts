@@ -5,8 +5,8 @@ import { planChanged } from '../../../messaging/rules/operations/confirmed-plan.
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Beginning } from '../../../messaging/wire/schemas/operations.js';
 import { begin, planBeginning } from '../../operations/leaderless.js';
-import { checkUndo } from '../../rollout/check-write.js';
 import { recheckForOlderLeader, undoDifferences } from '../../session/recheck.js';
+import { checkUndo, type Planning } from '../../write/dialogs.js';
 import { keyFor } from '../key-bindings.js';
 import type { Answer, Effect, Outcome, Request } from '../state/messages.js';
 import { withConsoleRemedy } from '../state/remedies.js';
@@ -17,14 +17,14 @@ type RequestEffect = Extract<Effect, { type: 'request' }>;
 /** The commands in the remedies of the answer are adapted to the console. */
 export async function ask(
   effect: RequestEffect,
-  client: ApiClient,
+  planning: Planning,
   { keymap, origin }: Pick<State, 'keymap' | 'origin'>,
 ): Promise<Answer> {
   const { request } = effect;
   const adapted = <Item extends { readonly remedy: string }>(item: Item): Item =>
     withConsoleRemedy(item, keyFor(keymap, 'palette'), origin.aim);
   const outcome = await outcomeOf(async () => {
-    const value = await send(effect, client);
+    const value = await send(effect, planning);
     return 'findings' in value ? { ...value, findings: value.findings.map(adapted) } : value;
   });
   const shown = outcome.ok ? outcome : { ...outcome, error: adapted(outcome.error) };
@@ -35,7 +35,8 @@ export async function ask(
 const isBeginning = <Params extends { readonly workflow: string }>(params: Params): params is Params & Beginning =>
   params.workflow === 'recover' || params.workflow === 'new-cluster';
 
-async function send({ request, timeoutMs, isRetry }: RequestEffect, client: ApiClient) {
+async function send({ request, timeoutMs, isRetry }: RequestEffect, planning: Planning) {
+  const { client } = planning;
   // A retry would take the effect of its own first attempt for a difference.
   const isFirst = isRetry === false;
   const options = {
@@ -55,7 +56,11 @@ async function send({ request, timeoutMs, isRetry }: RequestEffect, client: ApiC
     return client.request(request.verb, params, options);
   }
   if (request.verb === 'model.plan-undo')
-    return checkUndo(client, await client.request(request.verb, { ...request.params, writes: true }, options));
+    return checkUndo(
+      planning,
+      request.params,
+      await client.request(request.verb, { ...request.params, writes: true }, options),
+    );
   if (isFirst) await recheck(request, timeoutMs, client);
   return client.request(request.verb, request.params, options);
 }

@@ -12,11 +12,10 @@ import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import type { SessionClient } from '../../leader-search/search.js';
 import { homeFolder } from '../../local/user-folders.js';
 import { readLocal, upload } from '../../operations/snapshot-upload.js';
-import { checkWrite, prepareEdit } from '../../rollout/check-write.js';
-import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../../rollout/drive.js';
-import { startRollout } from '../../rollout/start.js';
 import { accessOf } from '../../session/access.js';
 import { loginRefusalOf } from '../../session/cluster-view.js';
+import { checkWrite, driveAll, type Planning, prepareEdit, startPrepared } from '../../write/dialogs.js';
+import { authorOf } from '../../write/intent.js';
 import type { Clusters, OwnCluster } from '../state/clusters.js';
 import { preparingOf } from '../state/data/snapshots.js';
 import { eventsMax, tickMs } from '../state/limits.js';
@@ -238,15 +237,15 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
     stepper.act({ type: 'saved', outcome: await outcomeOf(write) });
   switch (effect.type) {
     case 'request':
-      void ask(effect, options.client, options.initial).then((answer) => stepper.answer(answer));
+      void ask(effect, planningOf(options, stepper), options.initial).then((answer) => stepper.answer(answer));
       return;
     case 'plan-stages':
     case 'start-rollout':
     case 'drive-rollout':
-      void performStaged(effect, options.client, stepper.signal).then((message) => stepper.hear(message));
+      void performStaged(effect, planningOf(options, stepper)).then((message) => stepper.hear(message));
       return;
     case 'check-write':
-      void outcomeOf(() => checkWrite(options.client, effect.write, stepper.signal)).then((outcome) =>
+      void outcomeOf(() => checkWrite(planningOf(options, stepper), effect.write, effect.unquoted)).then((outcome) =>
         stepper.act({ type: 'write-checked', number: effect.number, outcome }),
       );
       return;
@@ -326,30 +325,29 @@ async function sendSnapshot(
 
 async function performStaged(
   effect: Extract<Effect, { type: 'plan-stages' | 'start-rollout' | 'drive-rollout' }>,
-  client: ApiClient,
-  signal: AbortSignal,
+  planning: Planning,
 ): Promise<Message> {
   switch (effect.type) {
     case 'plan-stages':
       return {
         type: 'stages-planned',
         number: effect.number,
-        outcome: await outcomeOf(() => prepareEdit(client, effect, signal)),
+        outcome: await outcomeOf(() => prepareEdit(planning, effect)),
       };
     case 'start-rollout': {
-      const { steps, planned, input, bakeMs, tolerate } = effect.prepared;
-      return {
-        type: 'rollout-started',
-        number: effect.number,
-        outcome: await outcomeOf(() => startRollout(client, steps, planned, { input, bakeMs, tolerate, retry: true })),
-      };
+      const { number, prepared } = effect;
+      const outcome = await outcomeOf(() => startPrepared(planning.client, prepared));
+      return { type: 'rollout-started', number, outcome, series: prepared.series };
     }
     case 'drive-rollout': {
-      const options = { timeoutMs: stageTimeoutDefaultMs, detach: true, signal };
-      const drive = async () => followLeader(client, await driveRollout(client, effect.rollout, options), options);
-      return { type: 'rollout-driven', outcome: await outcomeOf(drive), keptIn: effect.keptIn };
+      const outcome = await outcomeOf(() => driveAll(planning, effect.rollout, effect.series));
+      return { type: 'rollout-driven', outcome, keptIn: effect.keptIn };
     }
   }
+}
+
+function planningOf({ client, connection, initial }: ShellOptions, { signal }: Stepper): Planning {
+  return { client, signal, author: authorOf(connection, { cluster: initial.cluster, as: initial.operator }) };
 }
 
 /** Reports each cluster as soon as it answers, so that an unreachable one does not delay the others. */

@@ -4,7 +4,7 @@ import { plural } from '../../presentation/format.js';
 import { changeText, undoWarnings } from '../../presentation/past-changes.js';
 import { stageText } from '../../presentation/stages.js';
 import { glyphs } from '../../presentation/tones.js';
-import { planLines } from '../../rollout/plan-text.js';
+import { planLines, stageLines } from '../../rollout/plan-text.js';
 import { formOf } from '../state/actions/stage-form.js';
 import { stagesConfirmation } from '../state/actions/stages.js';
 import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay, UndoOverlay } from '../state/overlays.js';
@@ -36,7 +36,7 @@ function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: Stage
   const { width } = viewport;
   const what =
     aim.type === 'start'
-      ? `Roll out ${aim.edit.kind === 'undo' ? `the undo of ${aim.edit.change}` : `config ${aim.edit.base?.name}`}`
+      ? `Roll out ${aim.edit.kind === 'undo' ? `the undo of ${aim.edit.change}` : `${aim.edit.entityKind} ${aim.edit.base?.name}`}`
       : `${titles[aim.type]} the rollout of ${aim.rollout.title}`;
   const title = dialogHeading(what, width);
   if (form !== null) return [title('nothing is changed yet', 'dim'), ...formLines(form, width)];
@@ -75,7 +75,8 @@ function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: Stage
 }
 
 function backText(edit: ChangeOverlay | UndoOverlay): string {
-  if (edit.kind === 'undo') return 'see all steps of the undo, or override the policy';
+  if (edit.kind === 'undo')
+    return `see all steps of the undo, or ${edit.phase.step === 'planned' && edit.phase.plan.exceedsPolicy ? 'override the policy' : 'make it without stages'}`;
   return `return to your edit, ${edit.exceedsPolicy ? 'or override the policy' : 'which you can save without stages'}`;
 }
 
@@ -120,7 +121,12 @@ function sentencesOf({ routerName }: Viewport, aim: StagesOverlay['aim'], isDeta
     : 'This console drives the rollout, and undoes it if a stage fails. If you quit, it stands still.';
   if (aim.type === 'start') {
     if (aim.prepared === null) return [];
-    const { planned } = aim.prepared;
+    const { planned, series } = aim.prepared;
+    if (series !== undefined)
+      return [
+        ...stageLines({ series, warnings: [] }).map((line) => line.trim()),
+        'If you quit, no further part begins. The same undo continues with the rest.',
+      ];
     const stages = planned.plan.stages.map(
       (routers, at) => `stage ${at + 1}: ${namesText(routers.map(routerName), routers.length)}`,
     );

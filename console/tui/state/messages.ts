@@ -16,7 +16,9 @@ import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js'
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { Beginning, ConfirmedPlan } from '../../../messaging/wire/schemas/operations.js';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
-import type { EntityWrite, PreparedEdit, Reach, StagedEdit } from '../../rollout/check-write.js';
+import type { Series } from '../../rollout/plan-parts.js';
+import type { EntityWrite, PreparedEdit, Reach, StagedEdit } from '../../write/dialogs.js';
+import type { IntendedWrite } from '../../write/intent.js';
 import type { ClusterLook, ContextView } from './clusters.js';
 import type { ManagedProcess, ProcessRequest } from './processes.js';
 
@@ -124,7 +126,12 @@ export type Message =
   | { readonly type: 'problem'; readonly error: WireError }
   | { readonly type: 'write-checked'; readonly number: number; readonly outcome: Outcome<Reach> }
   | { readonly type: 'stages-planned'; readonly number: number; readonly outcome: Outcome<PreparedEdit> }
-  | { readonly type: 'rollout-started'; readonly number: number; readonly outcome: Outcome<StagedRollout> }
+  | {
+      readonly type: 'rollout-started';
+      readonly number: number;
+      readonly outcome: Outcome<StagedRollout>;
+      readonly series?: Series;
+    }
   /** The rollout that this console was driving has ended, or can no longer be driven. */
   | { readonly type: 'rollout-driven'; readonly outcome: Outcome<StagedRollout>; readonly keptIn?: string }
   | ({ readonly type: 'mouse' } & MousePress)
@@ -162,7 +169,12 @@ export type Effect =
   /** Sends a snapshot on this machine to the leader; answered by `uploading`, then by `uploaded`. */
   | { readonly type: 'upload'; readonly number: number; readonly path: string; readonly blank?: string }
   /** Validates a write against the whole model; answered by `write-checked`. */
-  | { readonly type: 'check-write'; readonly number: number; readonly write: EntityWrite }
+  | {
+      readonly type: 'check-write';
+      readonly number: number;
+      readonly write: EntityWrite;
+      readonly unquoted?: IntendedWrite['unquoted'];
+    }
   /** Reads the model and the routers, and plans the stages of an edit; answered by `stages-planned`. */
   | {
       readonly type: 'plan-stages';
@@ -174,7 +186,12 @@ export type Effect =
   /** Answered by `rollout-started`. */
   | { readonly type: 'start-rollout'; readonly number: number; readonly prepared: PreparedEdit }
   /** Hands a rollout to the leader, or drives it for an older one; answered by `rollout-driven`. */
-  | { readonly type: 'drive-rollout'; readonly rollout: StagedRollout; readonly keptIn?: string }
+  | {
+      readonly type: 'drive-rollout';
+      readonly rollout: StagedRollout;
+      readonly keptIn?: string;
+      readonly series?: Series;
+    }
   /** Checks the cluster of each context; answered by `contexts`, then by one `looked` for each. */
   | { readonly type: 'look' }
   /** Switches to the cluster of another context, if it can be reached. */

@@ -8,7 +8,7 @@ import type { OperationParameters } from '../../../messaging/wire/schemas/operat
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import type { EntityDocument } from '../../model-files/formats/entity-document.js';
-import type { CheckedUndo, PreparedEdit, Reach } from '../../rollout/check-write.js';
+import type { CheckedUndo, PreparedEdit, Reach } from '../../write/dialogs.js';
 import type { TextInput } from './input/text-input.js';
 
 /** Name of a snapshot, and the controller that holds it. Without a controller, the name is a path on this machine. */

@@ -55,6 +55,7 @@ const consoleRooms = [
   'auth',
   'session',
   'rollout',
+  'write',
   'model',
   'operations',
   'inspect',

@@ -90,7 +90,7 @@ test('an undo that exceeds the policy leads to its stages', (t) => {
     ]);
   t.is(answered(false)[0].view.overlay?.kind, 'undo');
   const [staging, effects] = answered(true);
-  t.like(effects[0], { type: 'plan-stages', edit: { undo: writes }, sizes: [{ amount: 2 }], bakeMs: 5_000 });
+  t.like(effects[0], { type: 'plan-stages', edit: { plan: { writes } }, sizes: [{ amount: 2 }], bakeMs: 5_000 });
   t.regex(frameOf(staging), /Roll out the undo of r9@1/);
   const returned = stateAfter(staging, ...keys('esc'));
   t.regex(frameOf(returned), /policy forbids this undo/);

@@ -7,7 +7,8 @@ import {
   unfinished,
   watchRollout,
 } from '../../../rollout/flows/control.js';
-import { continueRollout, printCompleted } from '../../../rollout/flows/follow.js';
+import { printCompleted, warnOfOtherParts } from '../../../rollout/flows/follow.js';
+import { continueRollout } from '../../../rollout/flows/parts.js';
 import { clientSettings, understoodSetting, watchSetting, yesSetting } from '../../config/common.js';
 import { driveSettings, waitSettings } from '../../flags/rollout.js';
 import { always, defineGroup, defineSessionCommand } from '../../framework/command.js';
@@ -44,10 +45,12 @@ const resumeCommand = defineSessionCommand({
   settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...driveSettings, ...clientSettings, yes: yesSetting },
   examples: { 'Continue, stage by stage': 'quorate rollout resume' },
   async run(context, given, { client }) {
-    printCompleted(
-      context,
-      await continueRollout(context, client, await unfinished(client), { ...given, timeoutMs: given.waitTimeoutMs }),
-    );
+    const ended = await continueRollout(context, client, await unfinished(client), {
+      ...given,
+      timeoutMs: given.waitTimeoutMs,
+    });
+    printCompleted(context, ended);
+    await warnOfOtherParts(context, client, ended.rollout);
   },
 });
 

@@ -13,7 +13,7 @@ import { entityYaml, parseEdited, patchOf } from '../../../model-files/formats/e
 import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
 import { editedTextName, editFileName, withErrorNote, withoutErrorNote } from '../../../presentation/kept-edit.js';
-import type { EntityWrite } from '../../../rollout/check-write.js';
+import type { EntityWrite } from '../../../write/dialogs.js';
 import { keysIn } from '../../key-bindings.js';
 import { clusterText } from '../data/contexts.js';
 import { readEntity, readModel } from '../data/model-data.js';
@@ -134,7 +134,10 @@ function check(state: State, dialog: ChangeOverlay): Step<State> {
   const wanted = writeOf(dialog);
   if (wanted === null) return [state, []];
   const checking = withDialog(state, dialog, { input: emptyInput, phase: { step: 'checking', since: state.now } });
-  return [checking, [{ type: 'check-write', number: dialog.number, write: wanted }]];
+  return [
+    checking,
+    [{ type: 'check-write', number: dialog.number, write: wanted, unquoted: dialog.document?.unquoted }],
+  ];
 }
 
 /** The confirmation is asked for only after the change was found valid. */
@@ -148,12 +151,24 @@ export function takeChecked(state: State, { number, outcome }: MessageOf<'write-
   }
   const exceedsPolicy = outcome.value.forbidden !== undefined;
   const shown = { ...dialog, exceedsPolicy, phase: { step: 'shown', reach: outcome.value } } as const;
-  if (hasDefaultStages(state) && offersStages(shown)) return beginStages(state, shown);
+  if (hasDefaultStages(state) && offersStages(shown) && shown.entityKind === 'config') return beginStages(state, shown);
+  if (exceedsPolicy && state.access === 'deploy') {
+    const phase = { step: 'refused', error: overrideRefusal(outcome.value.forbidden), requestId: null } as const;
+    return [withDialog(state, dialog, { phase }), []];
+  }
   return [withView(state, { overlay: shown }), []];
 }
 
 /** Errors that another attempt with the same text would only repeat. */
 const mistakeCodes: readonly string[] = ['invalid-entity', 'already-exists', 'name-taken', 'reference-missing'];
+
+function overrideRefusal(message = ''): WireError {
+  return {
+    code: 'policy-violation',
+    message,
+    remedy: 'Try again later, or ask an administrator to override the policy.',
+  };
+}
 
 const emptied: WireError = { code: 'invalid-config', message: `${editedTextName} is empty`, remedy: '' };
 
@@ -164,7 +179,12 @@ function nameless(kind: string): WireError {
 /** Handles Enter: writes the change if the typed confirmation matches exactly, and otherwise shows what to type. */
 export function confirmChange(state: State, dialog: ChangeOverlay): Step<State> {
   if (dialog.phase.step !== 'shown') return [state, []];
-  const hint = unconfirmed(state, barredBy(state, 'deploy'), dialog.input.text, confirmationOf(dialog, state.cluster));
+  const hint = unconfirmed(
+    state,
+    barredBy(state, dialog.exceedsPolicy ? 'admin' : 'deploy'),
+    dialog.input.text,
+    confirmationOf(dialog, state.cluster),
+  );
   if (hint !== null) return hint;
   const count = state.count + 1;
   return write({ ...state, count }, dialog, `${state.nonce}-${count}`);

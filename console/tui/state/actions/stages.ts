@@ -1,5 +1,6 @@
 /** The dialog that starts the rollout of an edited config, or continues, completes or aborts the unfinished one. */
 
+import { partSentences } from '../../../../messaging/rules/rollout/parts.js';
 import { promotionRefusal } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { defaultBakeMs, offeredStages, parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import type { QuorateError } from '../../../../messaging/wire/errors.js';
@@ -22,10 +23,11 @@ import { discardEdit, editFileOf } from './kept-edit.js';
 import { barredBy } from './offers.js';
 import { readForm } from './stage-form.js';
 
-/** Whether the edit changes the data of a config. */
+/** Whether the edit changes the data of a config, or the configs of a router. */
 export function offersStages({ entityKind, base, document }: ChangeOverlay): boolean {
-  if (entityKind !== 'config' || base === null || document === null) return false;
-  return fieldChanges(base, document).some(({ field }) => field === 'spec.data');
+  const staged = { config: 'spec.data', router: 'spec.configs' }[entityKind];
+  if (base === null || document === null) return false;
+  return fieldChanges(base, document).some(({ field }) => field === staged);
 }
 
 /** Whether an edit of a config leads to its stages without a key. */
@@ -40,10 +42,19 @@ function defaultsOf(state: State): StageSettings {
 }
 
 function writesOf(dialog: ChangeOverlay | UndoOverlay): Extract<Effect, { type: 'plan-stages' }>['edit'] | null {
-  if (dialog.kind === 'undo') return dialog.phase.step === 'planned' ? { undo: dialog.phase.plan.writes ?? [] } : null;
+  if (dialog.kind === 'undo') {
+    const { change, only, overwrite, phase } = dialog;
+    return phase.step === 'planned' ? { undo: { change, only, overwrite }, plan: phase.plan } : null;
+  }
   const { base, document } = dialog;
   if (base === null || document === null || !offersStages(dialog)) return null;
-  return { kind: base.kind, id: base.id, version: base.version, patch: patchOf(base, document) };
+  return {
+    kind: base.kind,
+    id: base.id,
+    version: base.version,
+    patch: patchOf(base, document),
+    unquoted: document.unquoted,
+  };
 }
 
 export function beginStages(
@@ -52,7 +63,8 @@ export function beginStages(
   settings = defaultsOf(state),
 ): Step<State> {
   const writes = writesOf(edit);
-  if (writes === null) return flashed(state, 'info', "Only a change of a config's data has stages.");
+  if (writes === null)
+    return flashed(state, 'info', "Only a change of a config's data or a router's configs has stages.");
   const [opened, number] = opening(
     state,
     { type: 'start', edit, settings, prepared: null },
@@ -92,6 +104,8 @@ export function rolloutHere(state: State): StagedRollout | null {
   return rollout != null && isUnfinished(rollout) ? rollout : null;
 }
 
+const routersNamedMax = 20;
+
 export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'abort'): Step<State> {
   const rollout = rolloutHere(state);
   const barred = barredBy(state, 'deploy');
@@ -104,7 +118,11 @@ export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'a
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
   const refusal = type === 'promote' ? shownRefusal(state) : null;
   if (refusal !== null) return [flash(state, 'warn', refusal.message, refusal.remedy), []];
-  const warnings = type === 'promote' ? indirectHarmWarnings(state.rollout.staged?.progress) : [];
+  const { progress, completedParts } = state.rollout.staged ?? {};
+  const warnings = [
+    ...(type === 'promote' ? indirectHarmWarnings(progress) : []),
+    ...partSentences(type === 'abort' ? { ...rollout, state: 'undone' } : rollout, completedParts, routersNamedMax),
+  ];
   return [opening(state, { type, rollout, warnings }, { step: 'shown' })[0], []];
 }
 
@@ -170,12 +188,21 @@ export function showStagePlan(state: State, { number, outcome }: MessageOf<'stag
 }
 
 /** The rollout is driven even if the operator has closed the dialog in the meantime. */
-export function takeRolloutStarted(state: State, { number, outcome }: MessageOf<'rollout-started'>): Step<State> {
+export function takeRolloutStarted(
+  state: State,
+  { number, outcome, series }: MessageOf<'rollout-started'>,
+): Step<State> {
   const dialog = dialogFor(state, number);
   if (!outcome.ok) return [refused(state, dialog, outcome), []];
   const [shown, effects] = dialog === null ? [state, []] : goTo(state, 'rollout');
   const keptIn = dialog && editFileOf(state);
-  return [shown, [...effects, { type: 'drive-rollout', rollout: outcome.value, ...(keptIn && { keptIn }) }]];
+  return [
+    shown,
+    [
+      ...effects,
+      { type: 'drive-rollout', rollout: outcome.value, ...(keptIn && { keptIn }), ...(series && { series }) },
+    ],
+  ];
 }
 
 /** An edit counts as stored only when its rollout is complete. */
@@ -195,10 +222,17 @@ function takeRolloutOutcome(state: State, outcome: Outcome<StagedRollout>, keptI
   if (!outcome.ok) return refused(state, null, outcome);
   const rollout = outcome.value;
   const what = `The rollout of ${rollout.title}`;
-  if (rollout.state === 'completed') return flash(state, 'info', `${what} is complete.`);
+  const parts = partSentences(rollout);
+  if (rollout.state === 'completed')
+    return flash(state, parts.length > 0 ? 'warn' : 'info', `${what} is complete.`, parts.join(' '));
   // The Rollout screen shows the cause too.
   const hint = keptIn === undefined ? causeText(rollout) : `Your edit is kept in ${keptIn}. ${causeText(rollout)}`;
-  return flash(state, 'warn', `${what} was ${undoneText(rollout)}; ${sparedText(rollout)}.`, hint);
+  return flash(
+    state,
+    'warn',
+    `${what} was ${undoneText(rollout)}; ${sparedText(rollout)}.`,
+    [...parts, hint].join(' '),
+  );
 }
 
 function refused(state: State, dialog: StagesOverlay | null, { error }: Extract<Outcome<never>, { ok: false }>): State {

@@ -3,6 +3,7 @@ import { formatPosition, type Position } from '../../../../messaging/wire/positi
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { countsText } from '../../../presentation/past-changes.js';
+import type { CheckedUndo } from '../../../write/dialogs.js';
 import type { Action } from '../../key-bindings.js';
 import { clusterText } from '../data/contexts.js';
 import { inDialog } from '../input/moves.js';
@@ -60,9 +61,13 @@ export function takeUndoPlan(state: State, answer: AnswerTo<'model.plan-undo'>):
   const phase: UndoPhase = outcome.ok
     ? { step: 'planned', plan: outcome.value }
     : { step: 'refused', error: outcome.error, retry: null };
-  const needsStages = outcome.ok && outcome.value.mayRun && outcome.value.exceedsPolicy && outcome.value.writes;
+  const needsStages = phase.step === 'planned' && phase.plan.mayRun && hasStages(phase.plan);
   return needsStages ? beginStages(state, { ...dialog, phase }) : [withDialog(state, dialog, { phase }), []];
 }
+
+/** If stages cannot be planned for an undo that exceeds the policy, their dialog says why. */
+const hasStages = (plan: CheckedUndo): boolean =>
+  plan.hasStages === true || (plan.exceedsPolicy === true && (plan.writes ?? plan.writeCount) !== undefined);
 
 export function takeUndone(state: State, answer: AnswerTo<'model.undo'>): Step<State> {
   const dialog = dialogFor(state, answer.request.number);
@@ -105,7 +110,7 @@ function confirm(state: State, dialog: UndoOverlay): Step<State> {
   if (phase.step !== 'planned' || !mayTypeUndo(dialog)) return close(state, dialog);
   const hint = unconfirmed(
     state,
-    barredBy(state, 'deploy'),
+    barredBy(state, phase.plan.exceedsPolicy ? 'admin' : 'deploy'),
     dialog.input.text,
     undoConfirmation(dialog, state.cluster),
   );

@@ -65,7 +65,8 @@ export function takeStagedRollout(state: State, { outcome }: AnswerTo<'rollout.g
     isUnfinished(view.rollout) &&
     view.rollout.id === rollout.staged?.rollout?.id &&
     view.rollout.stages[0] === rollout.staged.rollout.stages[0];
-  const staged = { ...view, details: view.details ?? (isSame ? rollout.staged?.details : undefined) };
+  const { details, completedParts } = view.details === undefined && isSame ? (rollout.staged ?? view) : view;
+  const staged = { ...view, details, completedParts };
   const value = view.progress?.routers ?? (isSame ? rollout.value : null);
   return { ...state, rollout: answered({ ...rollout, staged, value }, now, rolloutPollMs) };
 }

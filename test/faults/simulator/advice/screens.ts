@@ -88,7 +88,9 @@ const scenes: readonly Scene[] = [
 /** Sends the requests of a step, and applies their answers. */
 async function answered({ clients }: Estate, [state, effects]: Step<State>): Promise<State> {
   const requests = effects.filter((effect) => effect.type === 'request');
-  return reduceAll(state, await Promise.all(requests.map((request) => ask(request, clients.api, state))))[0];
+  const author = { access: async () => state.access, hasStaticKey: false };
+  const planning = { client: clients.api, author, signal: new AbortController().signal };
+  return reduceAll(state, await Promise.all(requests.map((request) => ask(request, planning, state))))[0];
 }
 
 /** Each workflow is opened once for a controller that answers, and once for one that does not. */

@@ -179,7 +179,9 @@ class Writer {
     const sizes = parseStages(random.pick(['1', '1', '2', '100%'])) ?? [];
     const planned = planStages({ ...change, routers: (await api.request('routers.list', {})).routers, sizes });
     if (planned === null) return;
-    const rollout = await startRollout(api, change.steps, planned, {
+    const rollout = await startRollout(api, {
+      steps: change.steps,
+      planned,
       input: inputOfEdits(edits),
       bakeMs: random.chance(0.8) ? bakeMs : 0,
     });

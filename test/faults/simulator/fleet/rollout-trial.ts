@@ -72,7 +72,9 @@ export class RolloutTrial {
     if (planned === null) throw new Error('the change has no stages');
     this.#stages = planned.plan.stages;
     site.trace?.(`rollout of ${JSON.stringify(this.#data)}: ${JSON.stringify(planned.plan)}`);
-    ({ id: this.#id } = await startRollout(api, change.steps, planned, {
+    ({ id: this.#id } = await startRollout(api, {
+      steps: change.steps,
+      planned,
       input: inputOfEdits(edits),
       bakeMs: this.#bakeMs,
     }));

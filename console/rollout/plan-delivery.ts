@@ -1,6 +1,6 @@
 /**
- * Plans a write of the model, for every command and for the console: whether it has stages, whether the policy or an
- * unfinished rollout forbids it, and what the operator must be warned of. It changes nothing, and prints nothing.
+ * Plans how a change reaches the routers: at once or in stages, or not at all if the policy or an unfinished rollout forbids
+ * it. It changes nothing, and prints nothing.
  */
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
@@ -71,7 +71,7 @@ export interface Staging extends DriveSettings {
   readonly mayFallBack?: boolean;
 }
 
-export interface WriteOptions {
+export interface DeliveryOptions {
   /** The stages that are asked for, if any. */
   readonly staging?: Staging | null;
   /** Whether the policy's stages are also used for a change that leaves a serving router without any service. */
@@ -89,9 +89,11 @@ export interface StagedWrite extends Staging {
   readonly retry: boolean;
   /** The id of the stalled rollout whose place it takes. */
   readonly replaces?: string | undefined;
+  /** Set for a part of a larger change that has nothing for an online router to try. It is completed at once. */
+  readonly isUnwatched?: true;
 }
 
-export interface WritePlan {
+export interface Delivery {
   /** Absent if the change is written at once. */
   readonly staged?: StagedWrite;
   /** Why the change must not be written: the policy, an unfinished rollout, or required stages that cannot be planned. */
@@ -105,7 +107,11 @@ export interface WritePlan {
 }
 
 /** Returns every refusal in the plan, next to the warnings that explain it. @throws QuorateError if a request fails */
-export async function planWrite(state: RolloutState, change: Change, options: WriteOptions = {}): Promise<WritePlan> {
+export async function planDelivery(
+  state: RolloutState,
+  change: Change,
+  options: DeliveryOptions = {},
+): Promise<Delivery> {
   const { client } = state;
   const { staging } = options;
   const { replacement } = change;
@@ -114,7 +120,7 @@ export async function planWrite(state: RolloutState, change: Change, options: Wr
   const conflict = change.steps.find(({ entity }) => locked.has(entityKey(entity)));
   if (unfinished !== null && conflict !== undefined) return refused(conflictError(unfinished.rollout, conflict));
   const lost = lostServices(change.before, change.after);
-  const withLoss = (plan: WritePlan): WritePlan =>
+  const withLoss = (plan: Delivery): Delivery =>
     lost === undefined ? plan : { ...plan, lostServices: lost, warnings: [lossText(lost), ...plan.warnings] };
   if (staging == null || change.steps.length === 0) return withLoss(await planAtOnce(state, change, options));
 
@@ -161,7 +167,7 @@ export async function planWrite(state: RolloutState, change: Change, options: Wr
   return withLoss({ ...(atOnce ?? (await planAtOnce(state, change, options, routers))), note });
 }
 
-const refused = (refusal: QuorateError): WritePlan => ({ refusal, warnings: [] });
+const refused = (refusal: QuorateError): Delivery => ({ refusal, warnings: [] });
 
 /** A rollout that is replaced no longer locks its entities, or reserves routers. */
 function withoutRollout({ policy }: RolloutState): Pick<RolloutState, 'policy' | 'unfinished'> {
@@ -202,9 +208,9 @@ function stageWarnings({ plan, repeated, stopped }: StagePlan, routers: readonly
 async function planAtOnce(
   state: RolloutState,
   change: Change,
-  { retry, args }: WriteOptions,
+  { retry, args }: DeliveryOptions,
   known?: readonly RouterView[],
-): Promise<WritePlan> {
+): Promise<Delivery> {
   const { client, leader, policy } = state;
   const { before, after } = change;
   const failures = policy?.retry === 'manual' ? await readFailures(state) : [];

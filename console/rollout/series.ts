@@ -1,0 +1,65 @@
+/** Finds out from the history whether a change continues a series of rollouts that has stopped. */
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { isOpenPart, stayingSentences } from '../../messaging/rules/rollout/parts.js';
+import { plural } from '../../messaging/util/words.js';
+import { parseApplyRequestId, parsePartId, revertIdOf, seriesPrefix } from '../../messaging/wire/identifiers.js';
+import { formatPosition } from '../../messaging/wire/position.js';
+import type { PastChange } from '../../messaging/wire/schemas/changes.js';
+import type { CompletedParts } from '../../messaging/wire/schemas/stages.js';
+import type { Step } from '../model-files/apply/apply-plan.js';
+import { historyOf, isUntouchedSince } from '../model-files/apply/continuation.js';
+import type { RolloutState } from './plan-delivery.js';
+
+export interface BegunSeries {
+  readonly id: string;
+  /** Number of its completed parts. */
+  readonly done: number;
+}
+
+/** The series of this input whose rest these steps are. A finished series has no rest. */
+export async function seriesContinuedBy(
+  { client, leader }: RolloutState,
+  input: string,
+  steps: readonly Step[],
+): Promise<BegunSeries | undefined> {
+  if (leader.lastRollout === undefined) return undefined;
+  const {
+    changes: [newest],
+  } = await client.request('model.history', { requestIdPrefix: seriesPrefix(input), limit: 1, trimmed: true });
+  const id = parsePartId(newest?.requestId ?? '')?.series;
+  if (newest === undefined || id === undefined) return undefined;
+  const reverts = await Array.fromAsync(historyOf(client, revertIdOf(id)));
+  const revertOf = (part: string) => reverts.find(({ requestId }) => requestId.startsWith(revertIdOf(part)));
+  const written = await Array.fromAsync(historyOf(client, id), partOf);
+  const completed = [...new Set(written)].filter((part) => revertOf(part) === undefined);
+  if (parsePartId(completed[0] ?? '')?.after !== steps.length) return undefined;
+  return (await isUntouchedSince(client, steps, revertOf(partOf(newest)) ?? newest))
+    ? { id, done: completed.length }
+    : undefined;
+}
+
+const partOf = ({ requestId }: PastChange): string => parseApplyRequestId(requestId).id;
+
+/** Undefined if the leader is too old to say, or does not answer. */
+export function completedPartsOf(client: ApiClient, series: string): Promise<CompletedParts | undefined> {
+  return client.request('rollout.get', { series }).then(
+    ({ completedParts }) => completedParts,
+    () => undefined,
+  );
+}
+
+/** Other files are another change, although they may only correct the one that has stopped. Returns a warning of that. */
+export async function abandonedSeries({ client, leader }: RolloutState): Promise<readonly string[]> {
+  if ((leader.lastRollout ?? leader.rollout) === undefined) return [];
+  const { rollout } = await client.request('rollout.get', {});
+  const last = parsePartId(rollout?.id ?? '');
+  if (rollout === null || last === undefined || !isOpenPart(rollout)) return [];
+  const left = rollout.state === 'completed' ? last.after : last.before;
+  const parts = await Array.fromAsync(historyOf(client, last.series));
+  const completed = parts.find(({ requestId }) => parsePartId(requestId)?.after === left);
+  const staying = stayingSentences(await completedPartsOf(client, last.series));
+  if (completed === undefined || staying.length === 0) return [];
+  return [
+    `an earlier change in parts has stopped with ${plural(left, 'change')} left, and this is another change. ${staying.join(' ')} The undo of this change will not cover the parts that stayed; for those, also run \`quorate model undo ${formatPosition(completed.position)}\`.`,
+  ];
+}

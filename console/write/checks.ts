@@ -1,0 +1,128 @@
+/** The checks of every write. Each returns warnings as text, and refusals as errors, of which the first in this list counts. */
+
+import { adminTags, deployRefusal, mayEnable } from '../../messaging/rules/registers/deploy-access.js';
+import { namesText } from '../../messaging/rules/rollout/reports.js';
+import { parseStages } from '../../messaging/rules/rollout/stage-sizes.js';
+import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
+import { afterWrites } from '../../messaging/rules/rollout-policy/pending-writes.js';
+import { formatCount, plural } from '../../messaging/util/words.js';
+import { softwareVersion } from '../../messaging/version.js';
+import type { QuorateError } from '../../messaging/wire/errors.js';
+import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
+import { entityRules } from '../model-files/cluster/entity-rules.js';
+import { allOfKind, enrolledRouters } from '../model-files/cluster/read-routers.js';
+import { uncheckedTexts } from '../model-files/formats/unquoted.js';
+import type { Change } from '../rollout/edit-plan.js';
+import { contradiction, pendingEntities } from '../rollout/pending-entities.js';
+import type { Delivery, RolloutState } from '../rollout/plan-delivery.js';
+import { replacementWarnings } from '../rollout/replace.js';
+import type { Author, Intent } from './intent.js';
+
+interface Facts {
+  readonly state: RolloutState;
+  readonly intent: Intent;
+  readonly change: Change;
+  readonly delivery: Delivery;
+  readonly author: Author;
+}
+
+type Findings = readonly (string | QuorateError)[];
+
+export const writeChecks = {
+  'pending-rollout': pendingRollout,
+  delivery: ({ delivery: { warnings, refusal } }) => [...warnings, refusal ?? []].flat(),
+  replacement: ({ state: { unfinished }, change, delivery: { staged } }) =>
+    unfinished && change.replacement && staged ? replacementWarnings(unfinished, staged.planned) : [],
+  'admin-access': adminAccess,
+  'valid-keys': validKeys,
+  'unquoted-text': unquotedText,
+  'first-stage': firstStage,
+} satisfies Readonly<Record<string, (facts: Facts) => Findings | Promise<Findings>>>;
+
+/** Files that match the model now would not once the unfinished rollout has ended. */
+function pendingRollout({ state: { unfinished }, intent: { files }, change }: Facts): Findings {
+  if (files === undefined || change.replacement) return [];
+  return [contradiction(unfinished, pendingEntities(unfinished, files.held, files.unchanged)) ?? []].flat();
+}
+
+/** The leader judges a key with the access `deploy` write by write, so it would stop such a change halfway. */
+async function adminAccess({ state: { client, leader }, intent, author }: Facts): Promise<Findings> {
+  const suspects = intent.writes.filter(
+    ({ kind, type, patch }) =>
+      kind === 'router' &&
+      (type === 'deleted' ||
+        (type === 'updated' && mayEnable(patch)) ||
+        adminTags.some((tag) => patch.tags?.[tag] !== undefined)),
+  );
+  if (suspects.length === 0) return [];
+  const enrolled = await enrolledRouters(client, leader);
+  const routers = (await allOfKind(client, 'router')).map((router) => ({ ...router, hasKey: enrolled.has(router.id) }));
+  const byId = new Map(routers.map((router) => [router.id, router]));
+  const byName = new Map(routers.map((router) => [router.name, router]));
+  const refusals = suspects.flatMap((write) => {
+    const held = byId.get(write.id) ?? byName.get(write.id);
+    // An import leaves an existing router as it is.
+    return write.type === 'created' && held !== undefined ? [] : (deployRefusal(write, held) ?? []);
+  });
+  return refusals.length > 0 && (await author.access()) === 'deploy' ? refusals : [];
+}
+
+/**
+ * Deleting a router revokes no key, so the old machine would receive the data of a new router with its id. The cluster has no
+ * register of static keys, so with such a key, every deleted router may have one.
+ */
+async function validKeys({ state: { client, leader }, intent, author }: Facts): Promise<Findings> {
+  const deleted = intent.writes.filter(({ type, kind }) => type === 'deleted' && kind === 'router').map(({ id }) => id);
+  if (deleted.length === 0) return [];
+  const enrolled = author.hasStaticKey ? undefined : await enrolledRouters(client, leader);
+  const routers = deleted.filter((id) => enrolled?.has(id) ?? true);
+  if (routers.length === 0) return [];
+  return [
+    `any key of ${namesText(routers, routers.length)} stays valid after the deletion. Before an id is used again, an administrator must run \`quorate routers retire ID\``,
+  ];
+}
+
+/** Texts in a config's data that YAML may have been meant to read otherwise, and that the schema does not ask for. */
+async function unquotedText({ state: { client }, intent: { writes } }: Facts): Promise<Findings> {
+  const suspects = writes.filter(({ kind, unquoted }) => kind === 'config' && unquoted?.length);
+  if (suspects.length === 0) return [];
+  const rules = await entityRules({ version: softwareVersion }, ['config']);
+  const newTypes = afterWrites(
+    [],
+    writes.filter(({ kind }) => kind === 'configType'),
+  );
+  // If an entity cannot be read, the write that follows reports the cause.
+  const read = (kind: string, ref: string) =>
+    client
+      .request('model.get', { kind, id: ref })
+      .catch(() => client.request('model.get', { kind, name: ref }))
+      .then(
+        ({ entity }) => entity,
+        () => undefined,
+      );
+  const warnings: string[] = [];
+  for (const { type, id, patch, unquoted = [] } of suspects) {
+    const spec = { ...(type === 'created' ? {} : (await read('config', id))?.spec), ...patch.spec };
+    const typeId = typeOfConfig({ spec });
+    const configType = newTypes.find((each) => each.id === typeId) ?? (await read('configType', typeId));
+    if (configType !== undefined) warnings.push(...uncheckedTexts(unquoted, spec['data'], configType, rules));
+  }
+  return warnings;
+}
+
+/** The policy does not limit tags, so a change of them can make most routers canaries. */
+function firstStage({ state: { policy }, change: { before, after } }: Facts): Findings {
+  const [size] = (policy && parseStages(policy.stages)) ?? [];
+  if (size?.type !== 'selector') return [];
+  const shareIn = (model: readonly Entity[]) => {
+    const routers = [...routersById(model).values()];
+    const selected = routers.filter(size.selects).length;
+    return { selected, all: routers.length, isWide: selected > Math.max(1, routers.length / 2) };
+  };
+  const [was, will] = [shareIn(before), shareIn(after)];
+  if (!will.isWide || (was.isWide && will.selected <= was.selected)) return [];
+  return [
+    `after this change, the policy's first stage (${size.text}) holds ${formatCount(will.selected)} of ${plural(will.all, 'router')}, which then all get a change at once`,
+  ];
+}

@@ -1,0 +1,187 @@
+/** Gives the console's dialogs the plan that the command line has, and starts its rollouts. */
+
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { checkVersion } from '../../messaging/rules/model/rules.js';
+import { withClusterName } from '../../messaging/rules/remedy-placeholders.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { ModelGraph } from '../../messaging/wire/model/graph.js';
+import type { ApiResult } from '../../messaging/wire/schemas/api.js';
+import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
+import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
+import type { Step } from '../model-files/apply/apply-plan.js';
+import { type Draft, type EntityRules, entityRules } from '../model-files/cluster/entity-rules.js';
+import { readModel } from '../model-files/cluster/read-model.js';
+import { TrialModel } from '../model-files/cluster/trial-model.js';
+import { fieldChanges } from '../presentation/field-changes.js';
+import { byText } from '../presentation/format.js';
+import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../rollout/drive.js';
+import { type Edit, stepsOfEdits } from '../rollout/edit-plan.js';
+import { readRolloutState, type StagedWrite, type Staging } from '../rollout/plan-delivery.js';
+import { type Series, startPart } from '../rollout/plan-parts.js';
+import { stagingOf } from '../rollout/stage-flags.js';
+import { startRollout } from '../rollout/start.js';
+import { type Author, type IntendedWrite, type Intent, writeOfStep } from './intent.js';
+import { planWrite, type WritePlan } from './plan.js';
+import { type UndoTarget, undoIntent } from './undo-intent.js';
+
+export interface Planning {
+  readonly client: ApiClient;
+  readonly author: Author;
+  readonly signal: AbortSignal;
+}
+
+type Versioned = Pick<Entity, 'kind' | 'id' | 'version'>;
+
+export type EntityWrite =
+  | { readonly verb: 'model.create'; readonly params: Draft }
+  | { readonly verb: 'model.update'; readonly params: Versioned & { readonly patch: EntityPatch } }
+  | { readonly verb: 'model.delete'; readonly params: Versioned };
+
+export interface Reach {
+  /** Names of the routers whose part of the model contains the entity, before or after the write. */
+  readonly concerned: readonly string[];
+  /** Number of routers in the model. */
+  readonly routers: number;
+  /** Why the rollout policy forbids making the write at once, if it does. */
+  readonly forbidden?: string;
+  readonly warnings?: readonly string[];
+}
+
+/** @throws QuorateError the error with which the leader would refuse the write, or that of reading the model */
+export async function checkWrite(
+  { client, author, signal }: Planning,
+  write: EntityWrite,
+  unquoted?: IntendedWrite['unquoted'],
+): Promise<Reach> {
+  const { kind } = write.params;
+  const { entities, status } = await readModel({ client, kinds: [kind], signal });
+  const rules = await entityRules(status, [kind]);
+  const trial = new TrialModel(rules, entities);
+  const step = stepOf(trial, rules, write);
+  const { before } = step;
+  const after = step.type === 'deleted' ? null : step.entity;
+  if (after !== null) trial.put(after);
+  const routersOf = (model: readonly Entity[], entity: Entity | null): Iterable<string> =>
+    entity === null ? [] : new ModelGraph(model).audienceOf(entity);
+  const concerned = new Set([...routersOf(entities, before), ...routersOf(trial.all(), after)]);
+  const routers = [...entities, after ?? []].flat().filter((entity) => entity.kind === 'router');
+  const names = new Map(routers.map(({ id, name }) => [id, name]));
+  const change = { steps: [step], before: entities, after: trial.all(), input: '' };
+  const intent = { writes: [{ ...writeOfStep(step), unquoted }], change, retry: true };
+  const state = await readRolloutState(client, {}, status);
+  const { refusal, warnings } = await planWrite(state, intent, author);
+  // The dialog offers stages or an override for what the policy forbids.
+  if (refusal !== undefined && refusal.code !== 'policy-violation') throw withClusterName(refusal, status.cluster);
+  return {
+    concerned: [...concerned].map((id) => names.get(id) ?? id).sort(byText),
+    routers: names.size,
+    ...(refusal && { forbidden: refusal.message }),
+    ...(warnings.length > 0 && { warnings }),
+  };
+}
+
+function stepOf(trial: TrialModel, rules: EntityRules, write: EntityWrite): Step {
+  const step = (type: Step['type'], before: Entity | null, entity: Entity): Step => ({
+    type,
+    kind: entity.kind,
+    entity,
+    before,
+    fields: fieldChanges(before, entity),
+    version: before?.version,
+  });
+  if (write.verb === 'model.create')
+    return step('created', null, trial.tryCreate({ ...write.params, spec: rules.checkNew(write.params) }));
+  const { kind, id, version } = write.params;
+  const before = trial.get(kind, id);
+  if (before === undefined) throw new QuorateError('not-found', `there is no ${kind} ${id}`);
+  if (write.verb === 'model.update')
+    return step('updated', before, trial.tryUpdate(before, write.params.patch, version));
+  const outdated = checkVersion(before, version);
+  if (outdated !== undefined) throw new QuorateError(outdated.code, outdated.message);
+  trial.deleteUnused(before);
+  return step('deleted', before, before);
+}
+
+export type CheckedUndo = ApiResult<'model.plan-undo'> &
+  Pick<Reach, 'warnings'> & {
+    /** Whether the command line would roll this undo out. */
+    readonly hasStages?: boolean;
+  };
+
+/** The dialogs show an earlier failure, so their confirmation is an operator's retry. */
+const retry = true;
+
+/** Adds the warnings about an undo. The leader has already said whether its policy allows one without stages. */
+export async function checkUndo(
+  { client, author, signal }: Planning,
+  target: UndoTarget,
+  plan: CheckedUndo,
+): Promise<CheckedUndo> {
+  if (!plan.mayRun) return plan;
+  const state = await readRolloutState(client);
+  const { refusal, warnings, staged } = await planWrite(
+    state,
+    await undoIntent(state, target, plan, { flags: { retry }, signal }),
+    author,
+  );
+  if (refusal?.code === 'access-denied') throw refusal;
+  return { ...plan, warnings, hasStages: staged !== undefined };
+}
+
+export type StagedEdit =
+  | (Edit & Pick<IntendedWrite, 'unquoted'>)
+  | { readonly undo: UndoTarget; readonly plan: CheckedUndo };
+
+/** A change with its stages, ready to be rolled out. If it has parts, these are the stages of the first. */
+export interface PreparedEdit
+  extends Pick<StagedWrite, 'steps' | 'planned' | 'input' | 'bakeMs' | 'tolerate'>,
+    Pick<WritePlan, 'series'> {
+  readonly warnings?: readonly string[];
+}
+
+/** @throws QuorateError if the edit cannot have these stages */
+export async function prepareEdit(
+  { client, author, signal }: Planning,
+  { edit, sizes, bakeMs }: Pick<Staging, 'sizes' | 'bakeMs'> & { readonly edit: StagedEdit },
+): Promise<PreparedEdit> {
+  const state = await readRolloutState(client);
+  const flags = { stages: sizes, bakeMs, retry };
+  const intent: Intent =
+    'undo' in edit
+      ? await undoIntent(state, edit.undo, edit.plan, { flags, signal })
+      : {
+          writes: [{ ...edit, type: 'updated' }],
+          change: await stepsOfEdits(client, [edit], signal),
+          staging: stagingOf(flags, state.policy),
+          retry,
+        };
+  const { staged, series, refusal, warnings } = await planWrite(state, intent, author);
+  if (staged !== undefined) return { ...staged, series, warnings };
+  throw withClusterName(
+    refusal ?? new QuorateError('check-failed', 'the change concerns no router that has connected'),
+    state.leader.cluster,
+  );
+}
+
+/** Starts the rollout, or the first part. */
+export async function startPrepared(client: ApiClient, { series, ...staged }: PreparedEdit): Promise<StagedRollout> {
+  if (series?.parts[0] === undefined) return startRollout(client, { ...staged, retry });
+  return (await startPart(await readRolloutState(client), series, series.parts[0])).rollout;
+}
+
+/** Lets the leader drive the rollout, and then each later part. Returns the last rollout that has ended. */
+export async function driveAll(
+  { client, signal }: Planning,
+  first: StagedRollout,
+  series?: Series,
+): Promise<StagedRollout> {
+  const options = { timeoutMs: stageTimeoutDefaultMs, detach: true, signal };
+  const drive = async (rollout: StagedRollout) =>
+    followLeader(client, await driveRollout(client, rollout, options), options);
+  let ended = await drive(first);
+  if (series === undefined) return ended;
+  for (const part of series.parts.slice(1))
+    if (ended.state === 'completed')
+      ended = await drive((await startPart(await readRolloutState(client), series, part)).rollout);
+  return ended;
+}

@@ -1,0 +1,50 @@
+/** What a command or a dialog wants to write, and who wants it. */
+
+import type { NatsConnection } from '../../messaging/nats/connection.js';
+import type { OperatorAccess } from '../../messaging/nats/credentials/permissions.js';
+import { multiplexerOf } from '../../messaging/nats/requests/multiplexer.js';
+import { patchBetween } from '../../messaging/rules/model/patch.js';
+import type { PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
+import type { Step } from '../model-files/apply/apply-plan.js';
+import type { UnquotedText } from '../model-files/formats/unquoted.js';
+import type { Change } from '../rollout/edit-plan.js';
+import type { DeliveryOptions } from '../rollout/plan-delivery.js';
+import { accessOf, type Operator } from '../session/access.js';
+
+/** The `id` of an update may be a name. */
+export interface IntendedWrite extends PendingWrite {
+  /** The texts that had no quotes in the operator's YAML. */
+  readonly unquoted?: readonly UnquotedText[] | undefined;
+}
+
+export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsServices' | 'retry'> {
+  readonly writes: readonly IntendedWrite[];
+  /** The writes as steps on the whole model, which stages need. Without it, only the necessary kinds are read. */
+  readonly change?: Change | undefined;
+  /** The hash by which a later run recognises the rollout of this change. Absent if no rollout is continued. */
+  readonly input?: string | undefined;
+  /** Allows a series of rollouts. A later run with the same text continues it. */
+  readonly inPartsAs?: string;
+  /** The keys of the entities that an override takes from an unfinished rollout, besides those of the steps. */
+  readonly claims?: readonly string[];
+  /** For files that describe the wanted state: the model with its staged data, and the entities that already match. */
+  readonly files?: { readonly held: readonly Entity[]; readonly unchanged: readonly Entity[] };
+}
+
+export interface Author extends Pick<DeliveryOptions, 'args'> {
+  /** Asks NATS, so it is called only if the answer matters. */
+  access(): Promise<OperatorAccess>;
+  readonly hasStaticKey: boolean;
+  /** Whether a rollout that is in the way may be aborted. */
+  readonly mayAbort?: boolean;
+}
+
+export function authorOf(connection: NatsConnection, operator: Operator): Author {
+  const hasStaticKey = multiplexerOf(connection)?.options.nkeySeedFile !== undefined;
+  return { access: () => accessOf(connection, operator), hasStaticKey };
+}
+
+export function writeOfStep({ type, kind, entity, before }: Step): PendingWrite {
+  return { type, kind, id: entity.id, patch: before ? patchBetween(before, entity) : entity };
+}

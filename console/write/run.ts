@@ -1,0 +1,155 @@
+/** Carries out the plan of a write on the command line: dry run, access, confirmation, writing and waiting. */
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { isOpenPart } from '../../messaging/rules/rollout/parts.js';
+import type { Position } from '../../messaging/wire/position.js';
+import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
+import { clean } from '../presentation/text.js';
+import { mayHarm } from '../rollout/edit-plan.js';
+import { type CompletedRollout, followRollout, printCompleted, warnOfOtherParts } from '../rollout/flows/follow.js';
+import { type CompletedSeries, continueRollout, pauseNotice, runParts } from '../rollout/flows/parts.js';
+import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
+import { type RolloutState, readRolloutState } from '../rollout/plan-delivery.js';
+import { startRollout } from '../rollout/start.js';
+import { type Operator, requireAccess } from '../session/access.js';
+import type { Session } from '../session/session.js';
+import { type ConfirmFlags, confirm, type Question } from '../terminal/confirm.js';
+import type { CommandContext, ExitCode } from '../terminal/context.js';
+import { type Author, authorOf, type IntendedWrite, type Intent } from './intent.js';
+import { abortForOverride, abortNotice } from './override.js';
+import { planWrite, type WritePlan } from './plan.js';
+
+export interface RunSettings extends Operator, WaitSettings, Partial<Pick<ConfirmFlags, 'dryRun' | 'yes'>> {}
+
+/** Waits for the routers if the flags ask for that. @param position of the last write; null if there was none */
+export type AwaitRouters = (
+  position: Position | null,
+  awaited?: readonly string[],
+) => Promise<ReportSummary | undefined>;
+
+/** What a command contributes to a write: its change, its words, and its requests. */
+export interface Write {
+  /** Null if no check can object to the write. The leader is then asked nothing before it. */
+  readonly state: RolloutState | null;
+  readonly intent: Intent;
+  /** Prints the result of a dry run. */
+  preview?(plan: WritePlan): void;
+  /** Prints the plan before anything is asked or written. */
+  show?(plan: WritePlan): void;
+  question?(plan: WritePlan): Omit<Question, 'yes'> | undefined;
+  /** Makes the change without stages, and prints its result. */
+  writeAtOnce(plan: WritePlan, awaitRouters: AwaitRouters): Promise<void>;
+  /** Prints the result of a rollout, usually by calling `print` with further keys for the JSON. */
+  reportRollout?(print: (json: object) => void, plan: WritePlan, ended: CompletedRollout): void | Promise<void>;
+}
+
+/**
+ * @param prepare reads the model, and is called again after an abort or a continued part has changed it. It returns an exit code
+ * if there is nothing to plan.
+ */
+export async function runWrite(
+  context: CommandContext,
+  session: Session,
+  given: RunSettings,
+  prepare: (hasAborted: boolean) => Promise<Write | ExitCode>,
+): Promise<ExitCode> {
+  const { out, args } = context;
+  const { client, connection } = session;
+  const warned = new Set<string>();
+  for (let hasAborted = false; ; ) {
+    const write = await prepare(hasAborted);
+    if (typeof write === 'number') return write;
+    const { state, intent } = write;
+    const author: Author = { ...authorOf(connection, given), args, mayAbort: state?.isOverride && !hasAborted };
+    const plan = state === null ? { warnings: [] } : await planWrite(state, intent, author);
+    if (plan.note !== undefined) out.note(plan.note);
+    for (const warning of plan.warnings.filter((each) => !warned.has(each))) {
+      out.warn(clean(warning));
+      warned.add(warning);
+    }
+    if (plan.refusal !== undefined) {
+      // With --json, the error is the only result.
+      if (given.dryRun && !out.json) write.preview?.(plan);
+      throw plan.refusal;
+    }
+    // A rerun with stages has nothing to write, and must not succeed while routers reject what the files say.
+    const waiting = intent.files && intent.staging && intent.writes.length === 0 ? { ...given, wait: true } : given;
+    if (!(plan.staged ?? plan.continues)) await prepareWait(client, waiting);
+    if (given.dryRun) {
+      write.preview?.(plan);
+      return 0;
+    }
+    if (plan.continues === undefined) await showAndConfirm(context, session, given, write, plan);
+    if (state !== null && plan.aborts !== undefined) {
+      await abortForOverride(context, state, plan.aborts);
+      hasAborted = true;
+      continue;
+    }
+    const ended = state && (await rollOut(context, state, given, intent, plan));
+    if (ended === null) {
+      await write.writeAtOnce(plan, (position, awaited) =>
+        waitForRouters(context, client, { ...waiting, stopping: plan.stopping, awaited }, position),
+      );
+      return 0;
+    }
+    const { rollout, routers, series } = ended;
+    if (plan.continues && rollout.state === 'completed' && isOpenPart(rollout)) continue;
+    const print = (json: object): void =>
+      printCompleted(context, ended, { ...json, lostServices: plan.lostServices, parts: series?.parts }, series?.title);
+    await write.reportRollout?.(print, plan, { rollout, routers });
+    await warnOfOtherParts(context, client, rollout);
+    return 0;
+  }
+}
+
+/** Nobody is asked for a confirmation whose write NATS would refuse. */
+async function showAndConfirm(
+  context: CommandContext,
+  { connection }: Session,
+  given: RunSettings,
+  write: Write,
+  plan: WritePlan,
+): Promise<void> {
+  write.show?.(plan);
+  const question = write.question?.(plan);
+  if (question === undefined || given.yes) return;
+  await requireAccess('deploy', connection, given);
+  await confirm(context, { ...question, yes: false });
+}
+
+/** Null if the plan has no rollout. */
+async function rollOut(
+  context: CommandContext,
+  state: RolloutState,
+  { waitTimeoutMs, requestId }: RunSettings,
+  { staging }: Intent,
+  { continues, series, staged }: WritePlan,
+): Promise<CompletedSeries | null> {
+  const { client } = state;
+  const drive = { ...staging, timeoutMs: waitTimeoutMs };
+  if (continues !== undefined) return continueRollout(context, client, continues, drive);
+  if (series !== undefined) return runParts(context, state, series);
+  if (staged === undefined) return null;
+  const rollout = await startRollout(client, staged, { requestId });
+  return followRollout(context, client, { rollout, stages: staged.planned.plan.stages }, drive);
+}
+
+/** Says what the plan would do with an unfinished rollout. */
+export function rolloutNotices({ aborts, continues }: WritePlan): readonly string[] {
+  if (continues !== undefined) return [`The unfinished rollout would continue.${pauseNotice(continues.rollout)}`];
+  return aborts === undefined ? [] : [abortNotice(aborts)];
+}
+
+/** Most new entities concern no check. Commands that only create have no flag for a retry. */
+export async function creating(
+  client: ApiClient,
+  given: { readonly overridePolicy?: string | undefined },
+  writes: readonly IntendedWrite[],
+): Promise<Pick<Write, 'state' | 'intent'>> {
+  const isChecked = (write: IntendedWrite): boolean =>
+    mayHarm(write) ||
+    (write.kind === 'router' ? Object.keys(write.patch.tags ?? {}).length > 0 : Boolean(write.unquoted?.length));
+  return {
+    state: writes.some(isChecked) ? await readRolloutState(client, given) : null,
+    intent: { writes, retry: true },
+  };
+}

@@ -1,0 +1,78 @@
+/** Work that a pipeline must be able to do without an override, and what it learns of a change in parts. */
+import ava from 'ava';
+import { checkUndo, driveAll, prepareEdit, startPrepared } from '../../../console/write/dialogs.js';
+import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { eventually } from '../../../messaging/testing/wait.js';
+import { applyLine, liveSites, newSites, startPipelineWorld, withVersion } from './pipeline-world.js';
+
+const test = ava.serial;
+const { cluster, run, succeed, refused, setOnline, interrupt, stored, end } = await startPipelineWorld(1);
+ava.after.always(end);
+const all = (version: number): string => applyLine(withVersion(liveSites, version));
+const undoIn = (output: string): string => /[Uu]ndo it(?: with)?: quorate (model undo \S+)/.exec(output)?.[1] ?? '';
+
+test('twelve new sites and a live one go out in parts, and have one undo', async (t) => {
+  const before = await stored();
+  const files = { ...before, ...withVersion(['s0', ...newSites(12)], 1) };
+  const output = await succeed(applyLine(files));
+  t.deepEqual(await stored(), files);
+  await eventually(async () => (await run(`${undoIn(output)} --yes`)).code === 0, {
+    what: 'the leader to stop counting the new sites',
+    timeoutMs: 90_000,
+  });
+  t.deepEqual(await stored(), before);
+});
+
+test('a dry run shows its plan while a rollout is paused, and says that the same files continue it', async (t) => {
+  const line = applyLine({ ...(await stored()), s0: 2, s1: 2 });
+  await succeed(`${line} --until-stage 1`);
+  const { code, output } = await run(`${all(3)} --dry-run`);
+  t.is(code, 1);
+  t.regex(output, /~ config s9.*rollout-running/s);
+  t.regex(await succeed(`${line} --dry-run`), /A pause does not hold back/);
+  await succeed(line);
+});
+
+test('whatever reports a part says which it is, what stays and what is left', async (t) => {
+  await interrupt(`${all(4)} --bake 1s`, /stage 1 of/);
+  for (const line of ['rollout resume', 'rollout status'])
+    t.regex(await succeed(line), /part 1 of 2.*Part 1 stays, on (s\d, ){4}s\d\..*5 changes are left/s, line);
+  const { lastRollout } = await cluster.api.request('status.get', {}, { node: 'leader' });
+  t.regex(`${lastRollout?.title} ${lastRollout?.message}`, /part 1 of 2.*5 changes are left/);
+  t.regex(await succeed(all(4)), /Part 2 of 2/);
+  t.notRegex(await succeed('rollout status'), /left|stay/);
+});
+
+test('the console rolls a large undo out in parts', async (t) => {
+  const client = cluster.api;
+  const undo = { change: undoIn(await succeed(all(5))).split(' ')[2] ?? '' };
+  const author = { access: async () => 'admin' as const, hasStaticKey: false };
+  const planning = { client, author, signal: new AbortController().signal };
+  const plan = await checkUndo(planning, undo, await client.request('model.plan-undo', { ...undo, writes: true }));
+  t.true(plan.hasStages);
+  const prepared = await prepareEdit(planning, {
+    edit: { undo, plan },
+    sizes: parseStages('1,100%') ?? [],
+    bakeMs: 100,
+  });
+  await driveAll(planning, await startPrepared(client, prepared), prepared.series);
+  t.deepEqual(await stored(), withVersion(liveSites, 4));
+});
+
+test('a run without changes fails only for a router of its own files', async (t) => {
+  const theirs = applyLine({ other: 1 }, 'theirs');
+  await succeed(theirs);
+  refused.set('other', 1);
+  await setOnline([...liveSites, 'other']);
+  t.regex((await run(theirs)).output, /change-rejected/);
+  t.regex(await succeed(all(4)), /not waiting for .*other/);
+});
+
+test('a large correction begins at once on the canary that has failed', async (t) => {
+  await succeed('rollout policy set --stages 10,100% --bake 1ms --yes');
+  await succeed(applyLine({ ...withVersion(liveSites, 4), s9: 6 }));
+  await succeed('rollout policy set --stages 1,100% --bake 1h --yes');
+  refused.set('s9', 7);
+  t.regex((await run(applyLine({ ...withVersion(liveSites, 4), s9: 7 }))).output, /rollout-failed/);
+  t.like(JSON.parse(await succeed(`${all(8)} --dry-run --json`)).stages[0], { routers: ['s9'], part: 1 });
+});
