@@ -13,7 +13,15 @@ import { type FileSet, type FileVersion, sha256Of } from './file-version.js';
 import { checkFileRule, type Owner } from './machine-check.js';
 import type { SavedSet } from './record.js';
 import type { ApplyRule, FileRule } from './rule.js';
-import { type Ending, endingText, runShell, type Shell, type ShellOptions, type ShellResult } from './shell.js';
+import {
+  type Ending,
+  endingText,
+  endsWithin,
+  runShell,
+  type Shell,
+  type ShellOptions,
+  type ShellResult,
+} from './shell.js';
 
 export interface RuleContext {
   readonly name: string;
@@ -187,7 +195,7 @@ function commonFolder(one: string, other: string): string {
 }
 
 function endOf(text: string): string {
-  return text.length <= saidCharactersMax ? text : `…${text.slice(-saidCharactersMax).toWellFormed()}`;
+  return endsWithin(text.split('\n'), saidCharactersMax).join(' | ');
 }
 
 /** How a command has failed. Null if it has succeeded, and undefined if it could not be run. */

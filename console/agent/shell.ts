@@ -26,7 +26,7 @@ export type Ending =
 
 export type ShellResult =
   | { readonly isOk: true; readonly output: Buffer }
-  /** `said` is the end of the error output, or else of the output. */
+  /** `said` has a line for the end of the error output, and one for that of the output, unless that is empty. */
   | { readonly isOk: false; readonly ending: Ending; readonly said: string };
 
 export type Shell = (line: string, options: ShellOptions) => Promise<ShellResult>;
@@ -81,7 +81,19 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
     stoppedFor ??
     (child.signalCode === null ? { type: 'exit', code: child.exitCode } : { type: 'signal', signal: child.signalCode });
   // The output of a command with input is the file, which may hold secrets.
-  return { isOk: false, ending, said: errors.text() || (input === undefined ? output.text() : '') };
+  const said = [errors.text(), input === undefined ? output.text() : ''];
+  return { isOk: false, ending, said: endsWithin(said, tailBytesMax).join('\n') };
+}
+
+/** Cuts up to two texts to their ends, which together fit the length. Each gets half, and what the other leaves. */
+export function endsWithin(texts: readonly string[], lengthMax: number): readonly string[] {
+  const total = texts.join('').length;
+  return texts
+    .filter((text) => text !== '')
+    .map((text) => {
+      const share = Math.max(Math.floor(lengthMax / 2), lengthMax - (total - text.length));
+      return text.length <= share ? text : `…${text.slice(-share).toWellFormed()}`;
+    });
 }
 
 export function endingText(ending: Ending): string {
