@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { contentOf } from '../../messaging/clients/router/config/config-store.js';
 import { dataKeyOf, revisionOf } from '../../messaging/clients/router/config/variants.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
+import { maskedText } from '../../messaging/util/private-keys.js';
 import type { JsonMap } from '../../messaging/wire/kinds/document.js';
 import { RuleCommands, type RuleContext } from './commands.js';
 import { differingPaths, type FileVersion, readSet } from './file-version.js';
@@ -23,11 +24,18 @@ export interface RulePreview {
   }[];
 }
 
+interface PreviewContext extends RuleContext {
+  readonly recordFolder: string;
+  readonly signal: AbortSignal;
+  /** Whether the differences include private keys, as JSON does. */
+  readonly isExact?: boolean;
+}
+
 /** `context.folder` is a temporary one, and `recordFolder` is that of the agent. */
 export async function previewRule(
   rule: ApplyRule,
   data: JsonMap | null,
-  context: RuleContext & { readonly recordFolder: string; readonly signal: AbortSignal },
+  context: PreviewContext,
 ): Promise<RulePreview> {
   const commands = new RuleCommands(rule, context);
   const files: RulePreview['files'][number][] = [];
@@ -55,12 +63,18 @@ export async function previewRule(
   }
 }
 
-async function diffOf(before: FileVersion | null, after: FileVersion, { folder, env }: RuleContext): Promise<string> {
+async function diffOf(
+  before: FileVersion | null,
+  after: FileVersion,
+  { folder, env, isExact }: PreviewContext,
+): Promise<string> {
   if (before?.sha256 === after.sha256) return 'Only the mode or the owner differs.';
   if ([before, after].some((version) => version !== null && (version.mode & 0o044) === 0))
     return 'The contents are not shown, because only the owner may read the file.';
-  for (const [name, version] of Object.entries({ present: before, new: after }))
-    await promises.writeFile(join(folder, name), version?.bytes ?? '');
+  for (const [name, version] of Object.entries({ present: before, new: after })) {
+    const text = version?.bytes?.toString('latin1') ?? '';
+    await promises.writeFile(join(folder, name), isExact ? text : maskedText(text), 'latin1');
+  }
   const line = 'cd "$FOLDER" && diff -u -L present -L new present new; status=$?; rm present new; test $status -le 1';
   const result = await runShell(line, { env: { PATH: env['PATH'], FOLDER: folder }, timeoutMs: 60_000, input: '' });
   return result.isOk ? result.output.toString().trimEnd() : `The difference cannot be shown: ${result.said}`;

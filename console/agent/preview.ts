@@ -1,6 +1,5 @@
 /** `quorate router --dry-run`: shows what the agent would write. */
-import { mkdtempSync, promises, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { promises, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { effectiveData } from '../../messaging/clients/router/config/effective-config.js';
@@ -8,6 +7,7 @@ import { readModelFile } from '../../messaging/clients/router/disk/model-file.js
 import { connectRouter, type RouterClient, type RouterOptions } from '../../messaging/clients/router/index.js';
 import { routerLimits } from '../../messaging/clients/router/limits.js';
 import type { ModelView } from '../../messaging/clients/router/model-view.js';
+import { makeTemporaryFolder } from '../../messaging/files/work-folder.js';
 import { type PollClock, pollUntil } from '../../messaging/util/poll.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition } from '../../messaging/wire/position.js';
@@ -41,13 +41,22 @@ export async function dryRun(
   const { out, env, signal } = context;
   const warning = attributesWarning();
   if (warning !== undefined) out.warn(warning);
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-dry-run-'));
+  const folder = makeTemporaryFolder('quorate-dry-run-');
   const previews: RulePreview[] = [];
   try {
     const model = await readModel(context, router, folder, timeoutMs);
     for (const [name, rule] of Object.entries(rules)) {
       const recordFolder = join(router.dataDirectory, 'agent', name);
-      const about = { name, folder, recordFolder, routerId: router.id, env, signal, log: () => undefined };
+      const about = {
+        name,
+        folder,
+        recordFolder,
+        routerId: router.id,
+        env,
+        signal,
+        isExact: out.json,
+        log: () => undefined,
+      };
       previews.push(await previewRule(rule, effectiveData(model, router.id, rule.types), about));
     }
     out.result({ position: model.position, rules: previews }, () =>

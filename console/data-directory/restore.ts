@@ -4,6 +4,7 @@
  */
 
 import { resolve } from 'node:path';
+import { withRegularFile } from '../../messaging/files/given-file.js';
 import { toQuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
@@ -29,12 +30,16 @@ export interface RestoreOptions extends Omit<ClientSettings, 'cluster'> {
   ) => Pick<Told, 'start' | 'missing'>;
 }
 
-export async function restoreFrom(context: CommandContext, given: RestoreOptions): Promise<0> {
+export function restoreFrom(context: CommandContext, given: RestoreOptions): Promise<0> {
+  return withRegularFile(given.file, (path) => restoreFromPath(context, given, path));
+}
+
+async function restoreFromPath(context: CommandContext, given: RestoreOptions, path: string): Promise<0> {
   const { out } = context;
   const { file, dataDirectory, nodeId } = given;
   const found = await out.during(
     `Reading ${file}`,
-    Promise.resolve().then(() => offline.readForRestore(file)),
+    Promise.resolve().then(() => offline.readForRestore(path)),
   );
   const cluster = given.cluster ?? found.manifest.clusterName;
   const by = { requestedBy: given.as, origin: originOf() };
@@ -48,7 +53,14 @@ export async function restoreFrom(context: CommandContext, given: RestoreOptions
   });
   for (const line of findingLines(out, doubts)) out.note(line);
   const { start, missing } = given.startCommand(isOwnKey, request);
-  const about = { directory: request.directory, node: nodeId, cluster, start, missing, found };
+  const about = {
+    directory: request.directory,
+    node: nodeId,
+    cluster,
+    start,
+    missing,
+    found: { ...found, path: file },
+  };
   const restored = given.dryRun
     ? null
     : await out.during(`Writing ${request.directory}`, offline.restoreOffline(request));

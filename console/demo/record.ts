@@ -1,19 +1,11 @@
 /** The directory of a demo, with a record of its processes. The record is used to find and stop a kept demo later. */
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmdirSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { endpointFileName } from '../../messaging/clients/router/disk/endpoint-file.js';
 import { keepAside } from '../../messaging/files/keep-aside.js';
+import { makeTemporaryFolder } from '../../messaging/files/work-folder.js';
 import { isAlive } from '../../messaging/testing/children.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { ignoringErrors, tryOr } from '../../messaging/util/try-or.js';
@@ -49,7 +41,7 @@ export class DemoDirectory {
   static open(given: string | undefined, keep: boolean, env: NodeJS.ProcessEnv): DemoDirectory {
     sweep();
     const fixed = given === undefined ? (keep ? keptDirectory(env) : undefined) : resolve(given);
-    const path = fixed ?? mkdtempSync(join(tmpdir(), temporaryPrefix));
+    const path = fixed ?? makeTemporaryFolder(temporaryPrefix);
     for (const name of ['logs', 'pids']) mkdirSync(join(path, name), { recursive: true });
     const before = readRecord(path);
     if (before !== undefined && runningIn(path, before).length > 0) {

@@ -1,9 +1,9 @@
 /** Checks that the NATS server of this host would work with the files of a bundle, before anything is stopped. */
 import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { makeTemporaryFolder } from '../../messaging/files/work-folder.js';
 import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import type { Bundle } from './bundle.js';
@@ -38,7 +38,7 @@ export function natsConfigFindings({ natsFiles }: Bundle, natsProgram: string): 
   const local = join(at.natsFolder, at.natsLocalFile);
   // Before the first installation, the operator's settings may name files that do not exist yet.
   if (!existsSync(local) || !existsSync(join(at.natsFolder, configName))) return [];
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-nats-'));
+  const folder = makeTemporaryFolder('quorate-nats-');
   try {
     for (const { name, text } of natsFiles) {
       const moved = text.replaceAll(at.natsFolder, folder).replaceAll(at.natsStateFolder, folder);

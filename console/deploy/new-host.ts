@@ -1,7 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { rmSync } from 'node:fs';
 import * as z from 'zod';
+import { makeTemporaryFolder } from '../../messaging/files/work-folder.js';
 import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
 import { parseOrUndefined } from '../../messaging/util/try-or.js';
 import { versionRangeSchema } from '../../messaging/wire/protocol.js';
@@ -87,7 +86,7 @@ export async function newHostFinding(
 /** A bundle of a temporary deployment, because a host that is only checked must not receive real keys. */
 async function trialBundle(host: NewHost, now: number): Promise<string> {
   const { id, address } = host;
-  const store = new AuthStore(mkdtempSync(join(tmpdir(), 'quorate-trial-')));
+  const store = new AuthStore(makeTemporaryFolder('quorate-trial-'));
   try {
     await createOperatorDeployment(store, { ...host, hosts: [address], now });
     await ensureKey(store, id, now);

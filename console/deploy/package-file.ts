@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import * as z from 'zod';
+import { whyNoFile } from '../../messaging/files/source.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { parseOrUndefined } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
@@ -36,6 +37,13 @@ export function readPackageFile(path: string): PackageFile {
   } catch (error) {
     throw invalid(`cannot be read: ${reasonOf(error)}`);
   }
+  const noFile = whyNoFile(path);
+  if (noFile !== null)
+    throw new QuorateError(
+      'invalid-config',
+      `${path} is not a package: ${noFile}`,
+      'Give a regular file, which is read once for each host.',
+    );
   if (bytes === null) throw invalid('is not a package');
   const input = bytes;
   const damaged = (): QuorateError => invalid('is damaged, or is not a package of Quorate');

@@ -9,9 +9,11 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { type Destination, destinationOf, writeBinary } from '../../messaging/files/destination.js';
+import { withRegularFile } from '../../messaging/files/given-file.js';
+import { mayBeSecret } from '../../messaging/files/source.js';
 import { incidentsOf } from '../../messaging/rules/history/incidents.js';
 import { readHistory } from '../../messaging/rules/history/read.js';
-import { withoutIssuedSecrets } from '../../messaging/util/secret-shapes.js';
+import { withoutKeys } from '../../messaging/util/secret-shapes.js';
 import { wallTime } from '../../messaging/util/steady-time.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
@@ -116,19 +118,13 @@ class Bundle {
  * password. Quotes are kept, including escaped quotes within JSON, so that JSON stays valid.
  */
 export function withoutSecrets(text: string): string {
-  // Kubernetes keeps the files of a Secret in base64.
-  const hidesSecret = (run: string): boolean => {
-    const decoded = Buffer.from(run, 'base64').toString('latin1');
-    return decoded.includes('PRIVATE KEY-----') || withoutIssuedSecrets(decoded, '') !== decoded;
-  };
-  return withoutIssuedSecrets(text, '***')
+  const rest = text
     .replaceAll(/\/\/[^\s/@"']+@/gu, '//***@')
-    .replaceAll(/-----BEGIN ([A-Z ]*PRIVATE KEY)-----.*?(?:-----END \1-----|$)/gsu, '***')
-    .replaceAll(/(?<![A-Za-z\d+/\\])[A-Za-z\d+/]{76,}={0,2}/gu, (run) => (hidesSecret(run) ? '***' : run))
-    .replaceAll(
-      /((?:password|passwd|token|secret|authorization)(?:\\?["'])?\s*[:=]\s*)(?!null\b)(?:(\\?["']).*?(?<!\\)\2|["']?(?:(?:Bearer|Basic) )?[^\s,}"\\]+)/giu,
-      '$1$2***$2',
-    );
+    .replaceAll(/-----BEGIN ([A-Z ]*PRIVATE KEY)-----.*?(?:-----END \1-----|$)/gsu, '***');
+  return withoutKeys(rest, '***').replaceAll(
+    /((?:password|passwd|token|secret|authorization)(?:\\?["'])?\s*[:=]\s*)(?!null\b)(?:(\\?["']).*?(?<!\\)\2|["']?(?:(?:Bearer|Basic) )?[^\s,}"\\]+)/giu,
+    '$1$2***$2',
+  );
 }
 
 function about({ cluster }: ClientSettings) {
@@ -148,6 +144,8 @@ function about({ cluster }: ClientSettings) {
 /** Returns the settings of this command. For a secret, it records only whether a value was given. */
 function configurationOf({ env }: CommandContext, given: ClientSettings) {
   const isGiven = (value: unknown): string | null => (value === undefined ? null : 'given');
+  const pathOf = (file: string | undefined): string | null =>
+    file !== undefined && mayBeSecret(file) ? '***' : (file ?? null);
   return {
     nats: given.nats,
     cluster: given.cluster,
@@ -155,9 +153,9 @@ function configurationOf({ env }: CommandContext, given: ClientSettings) {
     user: isGiven(given.user),
     password: isGiven(given.password ?? given.passwordFile),
     token: isGiven(given.token ?? given.tokenFile),
-    nkeySeedFile: given.nkeySeedFile ?? null,
-    credsFile: given.credsFile ?? null,
-    tls: { ca: given.tlsCa ?? null, cert: given.tlsCert ?? null, key: given.tlsKey ?? null },
+    nkeySeedFile: pathOf(given.nkeySeedFile),
+    credsFile: pathOf(given.credsFile),
+    tls: { ca: pathOf(given.tlsCa), cert: pathOf(given.tlsCert), key: pathOf(given.tlsKey) },
     timeoutMs: given.timeoutMs,
     environment: Object.keys(env).filter((name) => name.startsWith('QUORATE_')),
   };
@@ -166,7 +164,7 @@ function configurationOf({ env }: CommandContext, given: ClientSettings) {
 async function gatherLogs(bundle: Bundle, files: readonly string[]): Promise<void> {
   for (const [index, file] of files.entries()) {
     try {
-      bundle.add(`logs/${index + 1}-${basename(file).slice(-60)}`, await endOf(file));
+      bundle.add(`logs/${index + 1}-${basename(file).slice(-60)}`, await withRegularFile(file, endOf));
     } catch (error) {
       bundle.miss(file, error);
     }

@@ -1,10 +1,10 @@
 /** Opens text in the operator's editor. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { readTextFile } from '../../messaging/files/text-file.js';
+import { makeTemporaryFolder } from '../../messaging/files/work-folder.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 
@@ -16,7 +16,7 @@ export class EditFile {
   #isUnread = false;
 
   constructor(fileName: string, original: string) {
-    this.path = resolve(mkdtempSync(resolve(tmpdir(), 'quorate-edit-')), fileName);
+    this.path = resolve(makeTemporaryFolder('quorate-edit-'), fileName);
     this.#original = original;
   }
 

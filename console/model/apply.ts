@@ -28,6 +28,7 @@ import { unfinishedRollout } from '../rollout/start.js';
 import { type ClientSettings, withSession } from '../session/session.js';
 import type { ConfirmFlags } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, followUp, inTarget, usageError } from '../terminal/context.js';
+import { privateKeyWarnings } from '../write/checks.js';
 import { writeOfStep } from '../write/intent.js';
 import { abortNotice } from '../write/override.js';
 import { ownRollout, type WritePlan } from '../write/plan.js';
@@ -168,6 +169,7 @@ export async function diffFiles(context: CommandContext, given: Input): Promise<
     showOnly(context, view, '', { lostServices: lost, warnings: [] }, onlyInModel.length > 0 ? { onlyInModel } : {});
     if (onlyInModel.length > 0)
       context.out.warn(clean(onlyInModelNote(onlyInModel, followUp(context, 'model delete KIND NAME'))));
+    for (const warning of privateKeyWarnings(view.plan.steps.map(writeOfStep))) context.out.warn(warning);
     if (lost !== undefined) context.out.warn(clean(lossText(lost)));
     if (refusal !== null) context.out.warn(clean(`${refusal.message}. ${refusal.remedy}`));
     // Scripts rely on the exit code for an export, which has never counted the entities that the file lacks.

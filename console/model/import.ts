@@ -2,13 +2,13 @@
 
 import { statSync } from 'node:fs';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { nameOfGiven } from '../../messaging/files/given-file.js';
 import { isSqliteFile } from '../../messaging/files/sqlite-header.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { nameOfGiven } from '../local/given-file.js';
 import { closedGate, entityRules } from '../model-files/cluster/entity-rules.js';
 import { onlyInModelNote } from '../model-files/cluster/only-in-model.js';
 import { later, pagesOf, readModel } from '../model-files/cluster/read-model.js';

@@ -2,12 +2,12 @@
 
 import { Lexer } from 'yaml';
 import * as z from 'zod';
+import { nameOfGiven } from '../../messaging/files/given-file.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { documentFields } from '../../messaging/wire/schemas/model.js';
-import { nameOfGiven } from '../local/given-file.js';
 import { type EntityFile, filesAt, fromSnapshot, readEntityFile } from '../model-files/apply/entity-files.js';
-import { valueReaders, withoutValueFiles } from '../model-files/apply/value-files.js';
+import { ValueFiles, withoutValueFiles } from '../model-files/apply/value-files.js';
 import { readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
 import { specValue, typeOfField } from '../model-files/formats/spec-values.js';
 import { lookalikesIn, type UnquotedText } from '../model-files/formats/unquoted.js';
@@ -43,13 +43,10 @@ export async function readFiles(
     if (!allowEmpty) throw new QuorateError('invalid-config', message, { remedy: emptyRemedy });
   };
   const brokenLinks: string[] = [];
-  const files = paths.flatMap((path) => {
-    const found = filesAt(path, (sentence) => brokenLinks.push(sentence));
-    if (found.length === 0) refuseEmpty(`the folder ${path} has no file that ends in .yaml, .yml, .json, .csv or .tsv`);
-    return found;
-  });
+  const found = new Map(paths.map((path) => [path, filesAt(path, (sentence) => brokenLinks.push(sentence))]));
+  const files = [...found.values()].flat();
   const [read, empty]: [EntityFile[], string[]] = [[], []];
-  const readerFor = valueReaders(paths);
+  const values = new ValueFiles(paths);
   for (const file of withoutValueFiles([...new Set(files)])) {
     const where = nameOfGiven(file);
     const content = await readTextOrSnapshot(file, {
@@ -57,20 +54,23 @@ export async function readFiles(
     });
     const each =
       typeof content === 'string'
-        ? readEntityFile(content, where, kind, readerFor(file))
+        ? readEntityFile(content, where, kind, values.readerFor(file))
         : fromSnapshot(content, where);
     const sentence = `${where} contains no entities`;
     if (typeof content === 'string' && content.trim() === '') refuseEmpty(sentence);
     if (each.documents.length === 0 && !allowEmpty) empty.push(sentence);
     read.push(each);
   }
+  for (const [path, { length }] of found)
+    if (length === 0 && !values.hasReadIn(path))
+      refuseEmpty(`the folder ${path} has no file that ends in .yaml, .yml, .json, .csv or .tsv`);
   const documents = read.flatMap((each) => each.documents);
   if (documents.length === 0) refuseEmpty(empty.join('; '));
   const wholeModel = read.find((each) => each.wholeModel !== undefined)?.wholeModel;
   return {
     documents,
     wholeModel,
-    notes: [...read.flatMap(({ notes }) => notes), ...empty, ...brokenLinks],
+    notes: [...read.flatMap(({ notes }) => notes), ...values.warnings, ...empty, ...brokenLinks],
     empty,
     brokenLinks,
   };

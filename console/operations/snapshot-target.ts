@@ -1,7 +1,6 @@
 /** Where `snapshot save` puts its file. A snapshot is written and verified in a private folder first. */
-import { createReadStream, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { createReadStream, mkdirSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { renameDurably } from '../../messaging/files/atomic-file.js';
 import {
   type Destination,
@@ -11,6 +10,7 @@ import {
   writeBinary,
 } from '../../messaging/files/destination.js';
 import { snapshotHeaderProblem } from '../../messaging/files/sqlite-header.js';
+import { deletingAfter, failureIn, makeTemporaryFolder } from '../../messaging/files/work-folder.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import type { Output } from '../terminal/output.js';
@@ -39,21 +39,14 @@ export async function withSnapshotTarget(
       `${path} exists already`,
       'Choose another name, or replace the file with --force.',
     );
-  const workFolder =
-    destination.type === 'file' ? folderBeside(destination.path) : mkdtempSync(join(tmpdir(), 'quorate-'));
-  // A signal may end the process while it waits for the controller, and `finally` then never runs.
-  const discard = (): void => rmSync(workFolder, { recursive: true, force: true });
-  process.once('exit', discard);
+  const workFolder = destination.type === 'file' ? folderBeside(destination.path) : makeTemporaryFolder();
   const deliver = async (verified: string, out: Output) =>
     destination.type === 'file'
       ? putInPlace(verified, destination, out)
       : writeBinary(destination, () => createReadStream(verified));
-  try {
-    await save({ destination, path, workFolder, deliver });
-  } finally {
-    process.off('exit', discard);
-    discard();
-  }
+  await deletingAfter(workFolder, () => save({ destination, path, workFolder, deliver })).catch((error: unknown) => {
+    throw failureIn(destination.type === 'file' ? 'target' : 'temporary', error);
+  });
 }
 
 /**
@@ -75,6 +68,6 @@ function folderBeside(path: string): string {
     mkdirSync(folder, 0o700);
     return folder;
   } catch (error) {
-    throw toQuorateError(Object.assign(error as Error, { path }));
+    throw toQuorateError(failureIn('target', Object.assign(error as Error, { path })));
   }
 }

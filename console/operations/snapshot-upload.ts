@@ -5,6 +5,7 @@ import { open, stat } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { whyNoFile } from '../../messaging/files/source.js';
 import { snapshotHeaderProblem } from '../../messaging/files/sqlite-header.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { uploadChunkBytes } from '../../messaging/wire/schemas/api.js';
@@ -31,9 +32,13 @@ export async function readLocal(
   const path = resolve(file);
   const found = await stat(path).catch(() => null);
   if (found?.isFile() !== true)
-    throw new QuorateError('snapshot-invalid', `there is no file ${path}`, {
-      remedy: `Name a snapshot on this machine, or ${otherwise} for a snapshot on a controller.`,
-    });
+    throw new QuorateError(
+      'snapshot-invalid',
+      found === null ? `there is no file ${path}` : `${path} cannot be read: ${whyNoFile(path)}`,
+      {
+        remedy: `Name a snapshot on this machine, or ${otherwise} for a snapshot on a controller.`,
+      },
+    );
   if (found.size === 0) throw new QuorateError('snapshot-invalid', `${path} is empty`);
   const hash = createHash('sha256');
   try {

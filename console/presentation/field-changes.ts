@@ -1,10 +1,12 @@
 /** The differences between two versions of an entity, field by field. Pure. */
 
-import { differs, type FieldChange, innerChanges, splitAtTexts } from '../../messaging/rules/model/line-diff.js';
+import { differs, type FieldChange, hasLines, innerChanges, rowsOf } from '../../messaging/rules/model/line-diff.js';
 import { ownValue } from '../../messaging/rules/model/patch.js';
-import { isJsonMap, shortened } from '../../messaging/wire/kinds/document.js';
+import { withMaskedKeys } from '../../messaging/util/private-keys.js';
+import { isJsonMap } from '../../messaging/wire/kinds/document.js';
+import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
-import { plural } from './format.js';
+import { lineLengthMax } from './changed-places.js';
 
 export type { FieldChange };
 
@@ -23,26 +25,6 @@ export function fieldChanges(
   return all.filter(differs);
 }
 
-const shownLengthMax = 160;
-const shownBeforeDifference = 20;
-
-/**
- * Truncates the old and the new text to one line each, so that their first difference stays visible. A config's value
- * may be up to 64 KiB long.
- */
-export function cutToDifference(before: string, after: string): readonly [string, string] {
-  let same = 0;
-  while (same < before.length && before[same] === after[same]) same += 1;
-  const from = same > shownLengthMax - shownBeforeDifference ? same - shownBeforeDifference : 0;
-  const cut = (text: string): string => {
-    const rest = text.slice(from).toWellFormed();
-    const shown = shortened(rest, shownLengthMax);
-    const more = shown === rest ? '' : ` (${plural(rest.length - shown.length + 1, 'more character')})`;
-    return `${from === 0 ? '' : '…'}${shown}${more}`;
-  };
-  return [cut(before), cut(after)];
-}
-
 /** Expands changes of nested data for display, into one change per path, such as `spec.data.targets.0.port`. */
 export function inDetail(changes: readonly FieldChange[]): readonly FieldChange[] {
   return changes.flatMap((change) => {
@@ -53,9 +35,58 @@ export function inDetail(changes: readonly FieldChange[]): readonly FieldChange[
   });
 }
 
-/** Like `inDetail`, whose result is also printed as JSON, but each text of several lines is a change of its own. */
+/**
+ * The changes for people to read: without private keys, and split until each is short, or is one text. `inDetail` is also
+ * printed as JSON, and therefore stays as it is.
+ */
 export function shownChanges(changes: readonly FieldChange[]): readonly FieldChange[] {
-  return inDetail(changes).flatMap(splitAtTexts);
+  return withMaskedKeys(changes).flatMap(split);
+}
+
+const isLong = (value: unknown): boolean => hasLines(value) || (JSON.stringify(value) ?? '').length > lineLengthMax;
+
+function split(change: FieldChange): readonly FieldChange[] {
+  const { field, before, after } = change;
+  if (!isLong(before) && !isLong(after)) return inDetail([change]);
+  const sides = [before, after].filter((side) => side !== undefined);
+  if (sides.every((side) => typeof side === 'string')) return [change];
+  if (Array.isArray(before) && Array.isArray(after)) return itemChanges(field, before, after).flatMap(split);
+  if (sides.length === 1 || sides.every(isJsonMap))
+    return innerChanges(field, before ?? {}, after ?? {}).flatMap(split);
+  return [
+    { ...change, after: undefined },
+    { ...change, before: undefined },
+  ].flatMap(split);
+}
+
+/** The items that were added, removed or changed. A removed item has its old index, and the others their new one. */
+function itemChanges(field: string, before: readonly unknown[], after: readonly unknown[]): readonly FieldChange[] {
+  const textsOf = (items: readonly unknown[]) => items.map((item) => canonicalJson(item));
+  let kept = 0;
+  const runs = Map.groupBy(rowsOf(textsOf(before), textsOf(after)), ({ mark }) => (mark === ' ' ? ++kept : kept));
+  return [...runs.values()].flatMap((rows) => {
+    const removed = rows.flatMap(({ mark, oldAt }) => (mark === '-' ? oldAt : []));
+    const added = rows.flatMap(({ mark, newAt }) => (mark === '+' ? newAt : []));
+    const isInPlace = removed.length === added.length;
+    const changed = added.map((at) => {
+      const like = isInPlace ? 0 : removed.slice(0, likeSearchMax).findIndex((old) => isAlike(before[old], after[at]));
+      const [old = -1] = like < 0 ? [] : removed.splice(like, 1);
+      return { field: `${field}.${at}`, before: before[old], after: after[at] };
+    });
+    return [
+      ...removed.map((at) => ({ field: `${field}.${at}`, before: before[at], after: undefined })),
+      ...changed,
+    ].filter(differs);
+  });
+}
+
+/** Keeps the comparison of two long lists from taking quadratic time. */
+const likeSearchMax = 20;
+
+/** Whether one item is probably an edit of the other. */
+function isAlike(one: unknown, other: unknown): boolean {
+  if (!isJsonMap(one) || !isJsonMap(other)) return hasLines(one) && hasLines(other);
+  return innerChanges('', one, other).length <= Object.keys(one).length / 2;
 }
 
 /** The colour of a line of a unified diff; undefined for an unchanged line. */

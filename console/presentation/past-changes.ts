@@ -1,10 +1,11 @@
 /** Past changes of the model in words, for the command line and the console. */
 
-import { hasLines, isTextChange, lineDiff, splitAtTexts } from '../../messaging/rules/model/line-diff.js';
+import { hasLines, isTextChange, lineDiff } from '../../messaging/rules/model/line-diff.js';
 import { visibleLine } from '../../messaging/util/escapes.js';
 import { nextOfConfig } from '../../messaging/wire/kinds/config.js';
 import type { ChangeCount, Content, PastChange, UndoPlan, UndoStep } from '../../messaging/wire/schemas/changes.js';
-import { cutToDifference, type FieldChange, fieldChanges, inDetail, shownChanges } from './field-changes.js';
+import { changedPlaces } from './changed-places.js';
+import { type FieldChange, fieldChanges, inDetail, shownChanges } from './field-changes.js';
 import { plural } from './format.js';
 import { clean } from './text.js';
 
@@ -57,7 +58,7 @@ function effectText(change: PastChange): string {
   const staged = hasData ? null : stagedText(change);
   if (staged !== null) return `${what}: ${staged}`;
   const shown = fields.filter(({ field }) => !hasData || !/^(spec\.)?next\b/.test(field));
-  return shown.length === 0 ? what : `${what}: ${shown.map(fieldText).join(', ')}`;
+  return shown.length === 0 ? what : `${what}: ${fieldsText(shown)}`;
 }
 
 /** Describes a write of `spec.next` by its effect on the routers of the stages. */
@@ -69,13 +70,13 @@ function stagedText({ entity, before }: PastChange): string | null {
   const next = is ?? was;
   if (next === undefined) return null;
   const [from, to] = is === undefined ? [next.data, stable] : [stable, next.data];
-  const fields = shownChanges([{ field: 'data', before: from, after: to }]).map(fieldText);
-  return `${fields.join(', ')} (${is === undefined ? 'withdrawn from' : 'staged for'} ${plural(next.routers.length, 'router')})`;
+  const fields = shownChanges([{ field: 'data', before: from, after: to }]);
+  return `${fieldsText(fields)} (${is === undefined ? 'withdrawn from' : 'staged for'} ${plural(next.routers.length, 'router')})`;
 }
 
 /** The fields that a change affected; null if that is no longer known. */
 export function fieldsOf({ type, entity, before }: PastChange): readonly FieldChange[] | null {
-  return before === undefined ? null : between(before, type === 'deleted' ? null : entity);
+  return before === undefined ? null : inDetail(between(before, type === 'deleted' ? null : entity));
 }
 
 /** Like `fieldsOf`, for display. */
@@ -87,11 +88,11 @@ export function fieldsOfStep({ before, after }: Pick<UndoStep, 'before' | 'after
   // A staged text is compared with the stable one, which the routers of the stage have without it.
   const isStaged = before !== null && after !== null && hasLines([before.spec['next'], after.spec['next']]);
   const withNext = (each: Content): Content => ({ ...each, spec: { next: { data: each.spec['data'] }, ...each.spec } });
-  return (isStaged ? between(withNext(before), withNext(after)) : between(before, after)).flatMap(splitAtTexts);
+  return shownChanges(isStaged ? between(withNext(before), withNext(after)) : between(before, after));
 }
 
 function between(before: Content | null, after: Content | null): readonly FieldChange[] {
-  if (after !== null) return inDetail(fieldChanges(before, after));
+  if (after !== null) return fieldChanges(before, after);
   if (before === null) return [];
   return fieldChanges(null, before).map((each) => ({ ...each, before: each.after, after: undefined }));
 }
@@ -100,10 +101,29 @@ function between(before: Content | null, after: Content | null): readonly FieldC
 export function fieldText(change: FieldChange): string {
   const { field, before, after } = change;
   const name = field.replace(/^spec\./, '');
-  if (after === undefined) return `${name} removed`;
+  // The index of a removed item does not say which it was.
+  if (after === undefined)
+    return /\.\d+$/.test(name) && !isTextChange(change)
+      ? `${name} ${shownSides(change)[0]} removed`
+      : `${name} removed`;
   if (isTextChange(change)) return `${name} ${lineDiff(change, 0).summary}`;
-  const [was, is] = cutToDifference(shownValue(before), shownValue(after));
+  const [was, is] = shownSides(change);
   return before === undefined ? `${name} ${is}` : `${name} ${was} → ${is}`;
+}
+
+const fieldsInLineMax = 8;
+
+function fieldsText(fields: readonly FieldChange[]): string {
+  const more = fields.length > fieldsInLineMax ? [`and ${plural(fields.length - fieldsInLineMax, 'more change')}`] : [];
+  return [...fields.slice(0, fieldsInLineMax).map(fieldText), ...more].join(', ');
+}
+
+/** The old and the new value. They are shown as JSON if they would otherwise look the same, like 80 and "80". */
+export function shownSides({ before, after }: FieldChange): readonly [string, string] {
+  const isAmbiguous = valueText(before) === valueText(after);
+  const shown = (value: unknown): string =>
+    isAmbiguous || value === '' ? (JSON.stringify(value) ?? '') : shownValue(value);
+  return changedPlaces(shown(before), shown(after));
 }
 
 /** Formats the value of a field; empty if the field is absent. */

@@ -163,5 +163,7 @@ function refuseSeveralCredentials(given: ConnectionSettings, token: string | und
 }
 
 function secretFrom(path: string | undefined, flag: string): string | undefined {
-  return path === undefined ? undefined : readTextFile(path, { remedy: `Correct the path given with ${flag}.` }).trim();
+  return path === undefined
+    ? undefined
+    : readTextFile(path, { remedy: `Correct the path given with ${flag}.`, isPassword: true }).trim();
 }

@@ -5,7 +5,9 @@
 import { stripVTControlCharacters, styleText } from 'node:util';
 import type { Destination } from '../../messaging/files/destination.js';
 import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
-import { type QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { mapTexts } from '../../messaging/util/private-keys.js';
+import { withoutKeys } from '../../messaging/util/secret-shapes.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { toJson, toYaml } from '../model-files/formats/serialize.js';
 import { type Aim, aimedText, shellLines } from '../presentation/aimed-commands.js';
 import type { Emphasis } from '../presentation/operation.js';
@@ -189,12 +191,14 @@ export class Output {
   warn(text: string): void {
     if (this.json) return;
     const { stderr } = this.io;
-    stderr.write(`${this.style('warn', 'warning:', stderr)} ${this.asText(this.aimed(text), stderr)}\n`);
+    stderr.write(
+      `${this.style('warn', 'warning:', stderr)} ${this.asText(withoutKeys(this.aimed(text), hidden), stderr)}\n`,
+    );
   }
 
   /** Prints an error on stderr: as text, or with --json as an object. */
   error(thrown: unknown): void {
-    const error = toQuorateError(thrown);
+    const error = withoutSecrets(toQuorateError(thrown));
     const { stderr } = this.io;
     if (this.json) {
       stderr.write(`${toJson({ error: error.toWire() })}\n`);
@@ -205,19 +209,20 @@ export class Output {
     stderr.write(`${this.style('bad', 'error:', stderr)} ${clean(abridged(error.message))} ${code}\n`);
     if (error.remedy !== '')
       stderr.write(
-        `${this.aimed(error.remedy)
+        `${withoutKeys(this.aimed(error.remedy), hidden)
           .split('\n')
           .flatMap((part) => shellLines(part, width - 2))
           .map((line) => `  ${line}\n`)
           .join('')}`,
       );
-    if (error.code === 'internal' && this.io.env['QUORATE_DEBUG'] !== undefined) stderr.write(`${debugText(error)}\n`);
+    if (error.code === 'internal' && this.io.env['QUORATE_DEBUG'] !== undefined)
+      stderr.write(`${withoutKeys(debugText(toQuorateError(thrown)), hidden)}\n`);
   }
 
   /** Waits for `work`. After a second, a progress line names what is awaited. */
   async during<T>(awaited: string, work: Promise<T>): Promise<T> {
     if (this.quiet || this.json) return work;
-    const what = harmless(awaited);
+    const what = harmless(withoutKeys(awaited, hidden));
     const { stderr } = this.io;
     const began = performance.now();
     const draw = (): void => {
@@ -266,4 +271,16 @@ export function done(out: Output, sentence: string): string {
 
 export function pending(out: Output, sentence: string): string {
   return `${out.style('warn', '▲')} ${out.aimed(sentence)}`;
+}
+
+const hidden = '[hidden]';
+
+/** Any setting may hold a key by mistake, and many errors repeat a setting. */
+function withoutSecrets(error: QuorateError): QuorateError {
+  const safe = mapTexts(error.toWire(), (text) => withoutKeys(text, hidden));
+  const hint =
+    safe.message === error.message
+      ? ''
+      : '\nA secret is hidden here. If a setting names a file, a path is expected, not the contents.';
+  return QuorateError.fromWire({ ...safe, remedy: `${safe.remedy}${hint}`.trimStart() });
 }

@@ -4,7 +4,8 @@ import { adminTags, deployRefusal, mayEnable } from '../../messaging/rules/regis
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { parseStages } from '../../messaging/rules/rollout/stage-sizes.js';
 import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
-import { afterWrites } from '../../messaging/rules/rollout-policy/pending-writes.js';
+import { afterWrites, type PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
+import { hasPrivateKey } from '../../messaging/util/private-keys.js';
 import { formatCount, plural } from '../../messaging/util/words.js';
 import { softwareVersion } from '../../messaging/version.js';
 import type { QuorateError } from '../../messaging/wire/errors.js';
@@ -37,6 +38,7 @@ export const writeChecks = {
   'admin-access': adminAccess,
   'valid-keys': validKeys,
   'unquoted-text': unquotedText,
+  'private-key': ({ intent }) => privateKeyWarnings(intent.writes),
   'first-stage': firstStage,
 } satisfies Readonly<Record<string, (facts: Facts) => Findings | Promise<Findings>>>;
 
@@ -124,5 +126,13 @@ function firstStage({ state: { policy }, change: { before, after } }: Facts): Fi
   if (!will.isWide || (was.isWide && will.selected <= was.selected)) return [];
   return [
     `after this change, the policy's first stage (${size.text}) holds ${formatCount(will.selected)} of ${plural(will.all, 'router')}, which then all get a change at once`,
+  ];
+}
+
+export function privateKeyWarnings(writes: readonly PendingWrite[]): readonly string[] {
+  const count = writes.filter(({ patch }) => hasPrivateKey(patch.spec)).length;
+  if (count === 0) return [];
+  return [
+    `${plural(count, 'config')} of this change ${count === 1 ? 'holds' : 'hold'} a private key. Configs are no secret store: every operator can read them, and so can whoever has a backup. See "Encrypted values" in docs/guides/agent.md`,
   ];
 }

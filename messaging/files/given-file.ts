@@ -1,8 +1,15 @@
 /** Reads a file that is named on the command line; `-` means standard input. */
 import { constants, createReadStream, openSync, statSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { Socket } from 'node:net';
+import { basename, dirname, join, resolve } from 'node:path';
 import { isatty, ReadStream } from 'node:tty';
-import { collectStream, decodeText, readTextFile, type TextFileOptions } from '../../messaging/files/text-file.js';
+import { tryOr } from '../util/try-or.js';
+import { QuorateError } from '../wire/errors.js';
+import { freeBytesAt } from './free-space.js';
+import { descriptorOf, isPipe, whyNoFile } from './source.js';
+import { collectStream, decodeText, readTextFile, type TextFileOptions } from './text-file.js';
+import { deletingAfter, failureIn, makeTemporaryFolder, placeRemedies } from './work-folder.js';
 
 export function nameOfGiven(file: string): string {
   return file === '-' ? 'standard input' : file;
@@ -16,7 +23,7 @@ export async function readGiven(file: string, options: TextFileOptions = {}): Pr
 
 /** The bytes of standard input, a pipe or a device. Undefined for any other file. */
 export async function readIfStream(file: string, options: TextFileOptions): Promise<Buffer | undefined> {
-  const stream = file === '-' ? process.stdin : streamOf(file);
+  const stream = streamOf(file);
   return stream && collectStream(stream, nameOfGiven(file), options);
 }
 
@@ -25,8 +32,12 @@ export async function readIfStream(file: string, options: TextFileOptions): Prom
  * signals from ending the process. Undefined for other files, and if the file cannot be opened.
  */
 function streamOf(file: string): AsyncIterable<Buffer> | undefined {
+  if (file === '-') return process.stdin;
   try {
     const stat = statSync(file);
+    const own = descriptorOf(file);
+    if (stat.isSocket() && own !== undefined)
+      return own === 0 ? process.stdin : new Socket({ fd: own, readable: true, writable: false });
     if (!stat.isFIFO() && !stat.isCharacterDevice()) return undefined;
     const fd = openSync(file, constants.O_RDONLY | constants.O_NONBLOCK);
     if (stat.isFIFO()) return new Socket({ fd, readable: true, writable: false });
@@ -34,4 +45,69 @@ function streamOf(file: string): AsyncIterable<Buffer> | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** A copy leaves this much of the temporary folder to other programs. */
+const roomLeftBytes = 4 * 1024 * 1024;
+
+export const absoluteOrDash = (file: string): string => (file === '-' ? file : resolve(file));
+
+/**
+ * Calls `use` with a path that can be read more than once. Standard input, a pipe or a descriptor is first copied to a
+ * private file. Any other path is passed on unchecked.
+ */
+export async function withRegularFile<Result>(
+  file: string,
+  use: (path: string) => Result | Promise<Result>,
+): Promise<Result> {
+  const name = nameOfGiven(file);
+  const descriptor = file === '-' ? 0 : descriptorOf(file);
+  if (descriptor !== undefined && isatty(descriptor))
+    throw new QuorateError('usage', `${name} is a terminal`, 'Give a file, or a pipe.');
+  if (file === '-' || tryOr(() => isPipe(statSync(file)), false)) {
+    const stream = streamOf(file);
+    if (stream !== undefined) return withPrivateCopy(stream, name, use);
+  }
+  // The file behind a descriptor may have no name, which SQLite needs.
+  return descriptor !== undefined && whyNoFile(file) === null
+    ? withPrivateCopy(createReadStream(file), name, use)
+    : use(file);
+}
+
+/** Errors of `use` name the input instead of its copy. */
+export function withPrivateCopy<Result>(
+  chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
+  name: string,
+  use: (path: string) => Result | Promise<Result>,
+): Promise<Result> {
+  const folder = makeTemporaryFolder();
+  const path = join(folder, descriptorOf(name) === undefined ? basename(name) : 'piped input');
+  async function* whileRoomIsLeft(): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      if (freeBytesAt(folder) < chunk.length + roomLeftBytes)
+        throw new QuorateError(
+          'storage-full',
+          `${dirname(folder)} has no room for a copy of ${name}`,
+          placeRemedies.temporary,
+        );
+      yield chunk;
+    }
+  }
+  return deletingAfter(folder, async () => {
+    await writeFile(path, whileRoomIsLeft(), { flag: 'wx', mode: 0o600 }).catch((error: unknown) =>
+      Promise.reject(failureIn('temporary', error)),
+    );
+    if (statSync(path).size === 0)
+      throw new QuorateError(
+        'invalid-path',
+        `${name} has delivered no data`,
+        'Check the program that writes to the pipe.',
+      );
+    try {
+      return await use(path);
+    } catch (error) {
+      if (error instanceof QuorateError) error.message = error.message.replaceAll(path, () => name);
+      throw error;
+    }
+  });
 }

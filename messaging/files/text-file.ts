@@ -4,8 +4,9 @@
  * would silently change names.
  */
 import { isUtf8 } from 'node:buffer';
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { type ErrorCode, QuorateError } from '../wire/errors.js';
+import { mayBeSecret, readBytes } from './source.js';
 
 export interface TextFileOptions {
   /** A description of the file, which error messages put before its path. */
@@ -14,6 +15,8 @@ export interface TextFileOptions {
   readonly remedy?: string;
   readonly code?: ErrorCode;
   readonly bytesMax?: number;
+  /** Set for the file of a password or a token. */
+  readonly isPassword?: boolean;
 }
 
 /** The largest file that a process can hold as one string. This is a model of about 1,500,000 entities as JSON. */
@@ -26,9 +29,15 @@ export function readTextFile(path: string, options: TextFileOptions = {}): strin
   let bytes: Buffer;
   try {
     refuseLarge(statSync(path).size, where, { code, bytesMax });
-    bytes = readFileSync(path);
+    bytes = readBytes(path);
   } catch (error) {
     if (error instanceof QuorateError) throw error;
+    if (mayBeSecret(path, options.isPassword))
+      throw new QuorateError(
+        code,
+        `${options.what ?? 'a file'} cannot be read: a path is expected, but no file has the given name, which is not shown because it may be a secret`,
+        `${options.remedy ?? ''} If the setting holds a key, a token or a password, write that to a file, and give its path.`.trim(),
+      );
     throw new QuorateError(code, `${where} cannot be read: ${reasonOf(error)}`, {
       remedy: options.remedy,
       cause: error,

@@ -1,6 +1,6 @@
 /** Formats one log line of a controller or a router, as JSON or as coloured text for a terminal, and removes secrets from it. */
 import { escapedDocument, escapedLine } from './escapes.js';
-import { withoutIssuedSecrets } from './secret-shapes.js';
+import { withoutKeys } from './secret-shapes.js';
 
 export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
 export type LogLevel = (typeof logLevels)[number];
@@ -67,7 +67,6 @@ const quotedText = '"(?:[^"\\\\]|\\\\.)*"';
 
 /** Patterns that match secrets, each with its replacement. */
 const secrets: readonly (readonly [RegExp, string])[] = [
-  [/(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\w\s+/=\\]*/g, `$1${hidden}`],
   [/(:\/\/)[^\s/]+@/g, `$1${hidden}@`],
   // A user and a password before a host and its port: the password may contain a slash, and the scheme may be missing.
   [/(?<![\w.-])[\w.-]{1,64}:(?!\/\/)\S{1,256}@(?=[\w.-]+:\d)/g, `${hidden}@`],
@@ -93,8 +92,5 @@ function hideSecrets(key: string, value: unknown): unknown {
 }
 
 function withoutSecrets(text: string): string {
-  return secrets.reduce(
-    (rest, [pattern, instead]) => rest.replace(pattern, instead),
-    withoutIssuedSecrets(text, hidden),
-  );
+  return secrets.reduce((rest, [pattern, instead]) => rest.replace(pattern, instead), withoutKeys(text, hidden));
 }

@@ -4,6 +4,7 @@
  */
 
 import { plainWords } from '../../../messaging/util/schema-problem.js';
+import { looksSecret } from '../../../messaging/util/secret-shapes.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { ConfigFile } from './file.js';
 import type { Setting, SettingTable, SettingValues } from './setting.js';
@@ -112,7 +113,8 @@ function insideProblem(
 function describeProblem(setting: Setting<unknown>, given: Given | undefined, issue: Issue | undefined): string {
   const raw = given?.raw;
   const item = Array.isArray(raw) && typeof issue?.path[0] === 'number' ? raw[issue.path[0]] : raw;
-  const shown = setting.secret === true ? undefined : withoutCredentials(JSON.stringify(item));
+  const isSecret = setting.secret === true || (typeof item === 'string' && !item.includes('://') && looksSecret(item));
+  const shown = isSecret ? undefined : withoutCredentials(JSON.stringify(item));
   return `${given?.source ?? 'a default'}: ${shown ?? 'the value'} ${issue?.message ?? 'is not valid'}`;
 }
 

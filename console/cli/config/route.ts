@@ -1,7 +1,7 @@
 /** The route by which a console has reached its cluster, and the comparison of its servers and authorities. */
 
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readTextFile } from '../../../messaging/files/text-file.js';
 import { certificatePattern } from '../../../messaging/nats/credentials/certificates.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import type { ConnectionSettings } from '../../session/session.js';
@@ -21,5 +21,5 @@ export const isSameSet = (a: readonly string[], b: readonly string[]): boolean =
 export function authoritiesIn(file: string | undefined): readonly string[] {
   if (file === undefined) return [];
   const keyOf = (pem: string) => String(new X509Certificate(pem).publicKey.export({ type: 'spki', format: 'pem' }));
-  return tryOr(() => readFileSync(file, 'utf8').match(certificatePattern)?.map(keyOf) ?? [], []);
+  return tryOr(() => readTextFile(file).match(certificatePattern)?.map(keyOf) ?? [], []);
 }

@@ -1,6 +1,6 @@
 /** The flags of `quorate restore --from`, and the flags with which the restored controller must be started. */
 
-import { resolve } from 'node:path';
+import { absoluteOrDash } from '../../../messaging/files/given-file.js';
 import { isWebSocket } from '../../../messaging/nats/address.js';
 import { holderOfCreds } from '../../../messaging/nats/credentials/creds.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -60,7 +60,7 @@ export type RestoreFromSettings = Omit<ClientSettings, 'cluster'> &
   SettingValues<typeof restoreFromSettings> & { readonly dryRun: boolean };
 
 export function restoreOptionsOf(context: CommandContext, given: RestoreFromSettings, from: string) {
-  const file = resolve(from);
+  const file = absoluteOrDash(from);
   const { dataDirectory, id: nodeId } = given;
   if (dataDirectory === undefined || nodeId === undefined)
     throw usageError(
@@ -76,7 +76,7 @@ function refuseOtherSources({ bootstrap, standalone, restoreFrom: other }: Resto
   const others = [
     ...(bootstrap ? ['bootstrap'] : []),
     ...(standalone ? ['standalone'] : []),
-    ...(other !== undefined && resolve(other) !== file ? [`restoreFrom ${other}`] : []),
+    ...(other !== undefined && absoluteOrDash(other) !== file ? [`restoreFrom ${other}`] : []),
   ];
   if (others.length === 0) return;
   throw new QuorateError(

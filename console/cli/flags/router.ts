@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
 import * as z from 'zod';
+import { readGiven } from '../../../messaging/files/given-file.js';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { entityIdSchema } from '../../../messaging/wire/schemas/model.js';
@@ -10,7 +11,6 @@ import type { ApplyRules, FileRule } from '../../agent/rule.js';
 import type { EnrolmentToken } from '../../auth/token.js';
 import type { AgentInstallation } from '../../deploy/agent-unit.js';
 import { hostConfigPaths } from '../../deploy/layout.js';
-import { readGiven } from '../../local/given-file.js';
 import { didYouMean } from '../../presentation/suggest.js';
 import { usageError } from '../../terminal/context.js';
 import { fileSetting, setting } from '../config/common.js';

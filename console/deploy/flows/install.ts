@@ -1,12 +1,12 @@
 /** Installs the controller and the NATS server on this host, or removes them. */
 
 import { existsSync, readFileSync } from 'node:fs';
+import { nameOfGiven, readGiven } from '../../../messaging/files/given-file.js';
 import { worseFindings } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
-import { nameOfGiven, readGiven } from '../../local/given-file.js';
 import { type CheckFlags, confirm, namedInScript, refuseUnnamed, replanning } from '../../terminal/confirm.js';
 import { usageError } from '../../terminal/context.js';
 import { type Bundle, bundleBytesMax, decodeBundle } from '../bundle.js';

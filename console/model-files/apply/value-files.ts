@@ -41,15 +41,46 @@ export function withoutValueFiles(files: readonly string[]): readonly string[] {
   }
 }
 
-/** Takes the operands of `-f`, and returns a function that gives the reader for the tags of each file. */
-export function valueReaders(named: readonly string[]): (file: string) => FileReader | undefined {
-  const folders = named
-    .filter((path) => path !== '-')
-    .map((path) => join(realPath(isInFolder(path) ? dirname(path) : path), sep));
-  return (file) => (isInFolder(file) ? (path) => readValue(file, path, folders) : undefined);
+/** Reads the values of one command, and remembers what it has read. */
+export class ValueFiles {
+  readonly #folders: readonly string[];
+  readonly #read = new Set<string>();
+  readonly #warnings = new Set<string>();
+
+  /** @param named the operands of `-f` */
+  constructor(named: readonly string[]) {
+    this.#folders = named
+      .filter((path) => path !== '-')
+      .map((path) => join(realPath(isInFolder(path) ? dirname(path) : path), sep));
+  }
+
+  /** The reader for the tags of a file. */
+  readerFor(file: string): FileReader | undefined {
+    if (!isInFolder(file)) return undefined;
+    return (path) => {
+      const { real, text } = readValue(file, path, this.#folders);
+      this.#read.add(real);
+      if (lfsPointer.test(text))
+        this.#warnings.add(
+          `${join(dirname(file), path)} is a pointer of Git LFS, not the file itself; run \`git lfs pull\``,
+        );
+      return text;
+    };
+  }
+
+  hasReadIn(folder: string): boolean {
+    const prefix = join(realPath(folder), sep);
+    return this.#read.values().some((real) => real.startsWith(prefix));
+  }
+
+  get warnings(): readonly string[] {
+    return [...this.#warnings];
+  }
 }
 
-function readValue(file: string, path: string, folders: readonly string[]): string {
+const lfsPointer = /^version https:\/\/\S+\/spec\/v1\r?\n(?:ext-.*\r?\n)*oid sha256:/;
+
+function readValue(file: string, path: string, folders: readonly string[]): Record<'real' | 'text', string> {
   const name = isAbsolute(path) ? path : join(dirname(file), path);
   const refusal = (problem: string, remedy: string) => new QuorateError('invalid-config', `${name} ${problem}`, remedy);
   const relative = 'Give the path of a readable text file, relative to the YAML file.';
@@ -81,5 +112,5 @@ function readValue(file: string, path: string, folders: readonly string[]): stri
       `is too large: the data of a config holds ${documentBytesMax / 1024} KiB as JSON, where a line break, tab or quote takes two bytes`,
       'Split it into several files, each in a config of another type.',
     );
-  return text;
+  return { real, text };
 }

@@ -1,26 +1,20 @@
 /** Reads the input of `import`, `diff` and `apply`, which is either text or a snapshot. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { nameOfGiven, readIfStream, withPrivateCopy, withRegularFile } from '../../../messaging/files/given-file.js';
 import { hasSqliteHeader, isSqliteFile } from '../../../messaging/files/sqlite-header.js';
 import { decodeText, readTextFile, type TextFileOptions } from '../../../messaging/files/text-file.js';
-import { nameOfGiven, readIfStream } from '../../local/given-file.js';
 import { type ExportFile, makeExport, readEntity } from './export-file.js';
 
 /** Returns the text of the file or, for a snapshot, its entities in the form of an export. */
 export async function readTextOrSnapshot(file: string, options: TextFileOptions): Promise<string | ExportFile> {
   const where = nameOfGiven(file);
   const piped = await readIfStream(file, options);
-  if (piped === undefined) return isSqliteFile(file) ? readSnapshot(file, where) : readTextFile(file, options);
+  if (piped === undefined)
+    return isSqliteFile(file)
+      ? withRegularFile(file, (path) => readSnapshot(path, where))
+      : readTextFile(file, options);
   if (!hasSqliteHeader(piped)) return decodeText(piped, where, options);
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-'));
-  try {
-    writeFileSync(join(folder, 'snapshot'), piped);
-    return await readSnapshot(join(folder, 'snapshot'), where);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  return withPrivateCopy([piped], where, (path) => readSnapshot(path, where));
 }
 
 /** @throws QuorateError `snapshot-invalid`, `newer-schema` */

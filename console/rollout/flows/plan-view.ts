@@ -1,12 +1,14 @@
 /** Shows the plan of `quorate apply` and `quorate diff`, as lines and as JSON. */
 
-import { isTextChange } from '../../../messaging/rules/model/line-diff.js';
+import { isTextChange, lineDiff } from '../../../messaging/rules/model/line-diff.js';
+import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { ModelGraph } from '../../../messaging/wire/model/graph.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { ApplyPlan, Step } from '../../model-files/apply/apply-plan.js';
-import { cutToDifference, type FieldChange, inDetail, shownChanges } from '../../presentation/field-changes.js';
+import { cutWithCount, lineLengthMax } from '../../presentation/changed-places.js';
+import { type FieldChange, inDetail, shownChanges } from '../../presentation/field-changes.js';
 import { formatCount, plural } from '../../presentation/format.js';
-import { shownValue, valueText } from '../../presentation/past-changes.js';
+import { shownSides, shownValue } from '../../presentation/past-changes.js';
 import { clean } from '../../presentation/text.js';
 import { diffLines } from '../../terminal/diff-lines.js';
 import type { Output } from '../../terminal/output.js';
@@ -15,6 +17,9 @@ const marks = { created: ['+', 'good'], updated: ['~', 'warn'], deleted: ['-', '
 
 /** Number of lines that are shown of each text of a new entity. */
 const newLinesMax = 10;
+const newFieldsMax = 30;
+/** From this number on, entities with the same change are listed together. */
+const groupSizeMin = 10;
 
 export class PlanView {
   readonly plan: ApplyPlan;
@@ -27,12 +32,14 @@ export class PlanView {
     this.#after = new ModelGraph(plan.after);
   }
 
-  /** Formats the steps of the plan. Steps beyond the first `stepsMax` are only counted. */
+  /** Formats the steps of the plan. Entries beyond `stepsMax` are only counted, and the unusual ones are preferred. */
   lines(out: Output, stepsMax = Number.POSITIVE_INFINITY): readonly string[] {
     const { steps } = this.plan;
-    const hidden = steps.length - stepsMax;
+    const entries = entriesOf(steps);
+    const shown = entries.length > stepsMax ? rarest(entries, stepsMax) : entries;
+    const hidden = steps.length - shown.flatMap((entry) => entry.steps).length;
     const more = hidden > 0 ? [`  … and ${formatCount(hidden)} more; --dry-run lists all before they are written`] : [];
-    return [...steps.slice(0, stepsMax).flatMap((step) => this.#stepLines(out, step)), ...more];
+    return [...shown.flatMap((entry) => this.#entryLines(out, entry)), ...more];
   }
 
   /**
@@ -50,24 +57,42 @@ export class PlanView {
     const { steps, unchanged, notes } = this.plan;
     const changes = steps.map((step) => {
       const { kind, id, name } = step.entity;
-      return { type: step.type, kind, id, name, fields: inDetail(step.fields), concerns: this.#concerns(step) };
+      return {
+        type: step.type,
+        kind,
+        id,
+        name,
+        fields: inDetail(step.fields),
+        concerns: new Set(this.#concerned(step)).size,
+      };
     });
     return { changes, unchanged, notes };
   }
 
-  /** Number of routers that hold the entity before the step or after it. */
-  #concerns({ type, entity, before }: Step): number {
-    const had = before === null ? new Set<string>() : this.#before.audienceOf(before);
-    return type === 'deleted' ? had.size : new Set([...had, ...this.#after.audienceOf(entity)]).size;
+  /** The routers that hold the entity before the step or after it. */
+  #concerned({ type, entity, before }: Step): readonly string[] {
+    return [
+      ...(before === null ? [] : this.#before.audienceOf(before)),
+      ...(type === 'deleted' ? [] : this.#after.audienceOf(entity)),
+    ];
   }
 
-  #stepLines(out: Output, step: Step): readonly string[] {
+  #entryLines(out: Output, { step, steps, changes = shownChanges(step.fields) }: Entry): readonly string[] {
     const [mark, style] = marks[step.type];
-    const changes = shownChanges(step.fields);
-    const fields = changes.filter((each) => !isTextChange(each)).map((each) => clean(fieldText(each, step.type)));
+    const values = changes.filter((each) => !isTextChange(each));
+    const fields = values
+      .slice(0, step.type === 'updated' ? undefined : newFieldsMax)
+      .map((each) => clean(fieldText(each, step.type)));
+    if (values.length > fields.length)
+      fields.push(`… and ${plural(values.length - fields.length, 'more change')}; --json has all`);
     const isInLine = step.type === 'updated' && changes.length === 1 && fields.length === 1;
-    const head = `${step.kind} ${clean((step.before ?? step.entity).name)}${isInLine ? `: ${fields[0]}` : ''}`;
-    const routers = step.kind === 'router' ? 0 : this.#concerns(step);
+    const names = namesText(
+      steps.map(({ before, entity }) => clean((before ?? entity).name)),
+      steps.length,
+    );
+    const subject = steps.length === 1 ? `${step.kind} ${names}` : `${plural(steps.length, step.kind)} (${names})`;
+    const head = `${subject}${isInLine ? `: ${fields[0]}` : ''}`;
+    const routers = step.kind === 'router' ? 0 : new Set(steps.flatMap((each) => this.#concerned(each))).size;
     const concerns = routers === 0 ? '' : `      ${out.style('dim', `(concerns ${plural(routers, 'router')})`)}`;
     return [
       `  ${out.style(style, mark)} ${head}${concerns}`,
@@ -77,14 +102,45 @@ export class PlanView {
   }
 }
 
-function fieldText({ field, before, after }: FieldChange, type: Step['type']): string {
-  // Show values as JSON if they would otherwise look the same, like the number 80 and the string "80".
-  const isAmbiguous = valueText(before) === valueText(after);
-  const shown = (value: unknown): string => {
-    if (value === undefined) return '(none)';
-    return isAmbiguous || value === '' ? JSON.stringify(value) : shownValue(value);
-  };
-  const name = field.replace(/^spec\./, '');
-  const [was, is] = cutToDifference(shown(before), shown(after));
-  return type === 'created' ? `${name} ${is}` : `${name} ${was} -> ${is}`;
+/** One step, or many updates with the same change. */
+interface Entry {
+  readonly step: Step;
+  readonly steps: readonly Step[];
+  /** Known in advance only for updates. */
+  readonly changes?: readonly FieldChange[] | undefined;
+}
+
+function entriesOf(steps: readonly Step[]): readonly Entry[] {
+  const keyed = steps.map((step) => {
+    const changes = step.type === 'updated' ? shownChanges(step.fields) : undefined;
+    const compared = changes?.map((each) => (isTextChange(each) ? [each.field, lineDiff(each).lines] : each));
+    return { step, changes, key: compared === undefined ? step : JSON.stringify([step.kind, compared]) };
+  });
+  const groups = Map.groupBy(keyed, ({ key }) => key);
+  return keyed.flatMap((each) => {
+    const group = groups.get(each.key) ?? [];
+    if (group.length < groupSizeMin) return { ...each, steps: [each.step] };
+    return group[0] === each ? { ...each, steps: group.map(({ step }) => step) } : [];
+  });
+}
+
+/** The entries whose set of changed fields the fewest others have, in their order. */
+function rarest(entries: readonly Entry[], count: number): readonly Entry[] {
+  const alike = Map.groupBy(entries, ({ step, changes = [] }) =>
+    JSON.stringify([step.type, step.kind, changes.map(({ field }) => field)]),
+  );
+  const chosen = new Set(
+    [...alike.values()]
+      .sort((one, other) => one.length - other.length)
+      .flat()
+      .slice(0, count),
+  );
+  return entries.filter((entry) => chosen.has(entry));
+}
+
+function fieldText(change: FieldChange, type: Step['type']): string {
+  const name = change.field.replace(/^spec\./, '');
+  if (type === 'created') return `${name} ${cutWithCount(shownValue(change.after) || '""', lineLengthMax)}`;
+  const [was, is] = shownSides(change).map((side) => side || '(none)');
+  return `${name} ${was} -> ${is}`;
 }

@@ -1,5 +1,6 @@
 import { hasLines, isTextChange, lineDiff } from '../../../messaging/rules/model/line-diff.js';
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
+import { withMaskedKeys } from '../../../messaging/util/private-keys.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import { entityYaml } from '../../model-files/formats/entity-document.js';
 import { type FieldChange, fieldChanges, shownChanges } from '../../presentation/field-changes.js';
@@ -115,7 +116,7 @@ function conflictLines({ field, base, theirs, yours }: Conflict, width: number):
     return Object.entries({ theirs, yours })
       .flatMap(([side, after]) => shownChanges([{ field: `${side}: ${field}`, before: base, after }]))
       .flatMap((change) => changeOfField(change, width));
-  const shown = (value: unknown): string => (value === undefined ? '(not set)' : JSON.stringify(value));
+  const shown = (value: unknown): string => (value === undefined ? '(not set)' : JSON.stringify(withMaskedKeys(value)));
   return [
     [],
     [{ text: `   ${field}`, tone: 'accent' }],
@@ -143,7 +144,7 @@ export function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: numb
     return [
       ...sentenceLines(glyphs.warn, 'All of this will be deleted.', width, 'warn'),
       [],
-      ...(base === null ? [] : textLines(entityYaml(base), width)),
+      ...(base === null ? [] : textLines(entityYaml(withMaskedKeys(base)), width)),
     ];
   }
   if (document === null) return [];

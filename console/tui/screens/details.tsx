@@ -2,6 +2,7 @@
 
 import { leaderOf, membersOf } from '../../../messaging/rules/health/members.js';
 import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
+import { withMaskedKeys } from '../../../messaging/util/private-keys.js';
 import type { WireError } from '../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../messaging/wire/position.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
@@ -199,7 +200,10 @@ function routerFields(facts: Facts, routers: RouterData, view: RouterView): read
 
 export function entityLines(viewport: Viewport, entity: Entity): readonly Spans[] {
   const { width } = viewport;
-  return [headingSpans({ title: `${entity.kind} ${entity.name}`, width }), ...textLines(entityYaml(entity), width)];
+  return [
+    headingSpans({ title: `${entity.kind} ${entity.name}`, width }),
+    ...textLines(entityYaml(withMaskedKeys(entity)), width),
+  ];
 }
 
 export function EntityScreen({
@@ -226,7 +230,7 @@ export function EntityScreen({
     ...ageSpans(viewport, readAt ?? viewport.now, entityError?.message ?? null),
   ];
   const title = headingSpans({ title: `${kind} ${entity.entity.name}`, info, width });
-  return <TextScreen lines={[title, ...problem, ...textLines(entityYaml(entity.entity), width)]} />;
+  return <TextScreen lines={[title, ...problem, ...textLines(entityYaml(withMaskedKeys(entity.entity)), width)]} />;
 }
 
 export function EventScreen({ row }: { readonly row: EventRow }) {

@@ -5,7 +5,8 @@
  */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
+import { readBytes } from '../../files/source.js';
 import { readTextFile } from '../../files/text-file.js';
 import { shellWord } from '../../util/shell-word.js';
 import { tryOr } from '../../util/try-or.js';
@@ -52,7 +53,7 @@ export function renewable<T>(read: (last?: T) => T): () => T {
 
 /** Reads a password or a token. @throws QuorateError `invalid-config` if the file cannot be read or is empty. */
 export function readSecret(path: string, remedy = 'Give the file that contains the password or token.'): string {
-  const secret = readTextFile(path, { remedy }).trim();
+  const secret = readTextFile(path, { remedy, isPassword: true }).trim();
   if (secret !== '') return secret;
   throw new QuorateError('invalid-config', `${path} is empty`, { remedy });
 }
@@ -127,7 +128,7 @@ function readPem(path: string): string {
 }
 
 function isBinaryCertificate(path: string): boolean {
-  return tryOr(() => new X509Certificate(readFileSync(path)).subject !== '', false);
+  return tryOr(() => new X509Certificate(readBytes(path)).subject !== '', false);
 }
 
 function certificatesIn(text: string, path: string): readonly X509Certificate[] {

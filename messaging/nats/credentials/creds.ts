@@ -1,10 +1,11 @@
 /** Creds files, as `nsc` writes them: the JWT of a user, and the seed of its key. Nothing here verifies a JWT; NATS does. */
 
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import * as z from 'zod';
 import { replaceFileSync } from '../../files/atomic-file.js';
 import { fileBehind } from '../../files/destination.js';
 import { keepAside } from '../../files/keep-aside.js';
+import { readTextFile } from '../../files/text-file.js';
 import { tryOr } from '../../util/try-or.js';
 import type { ConnectionOptions } from '../options.js';
 import { publicKeyOf } from './nkeys.js';
@@ -55,8 +56,7 @@ export function holderOfCreds(
   file: string | undefined,
 ): { readonly speaker: (typeof holders)[number]; readonly name: string; readonly scope?: 'own' } | null {
   try {
-    // Read only regular files. A pipe can be read only once, and the connection still needs its contents.
-    const claims = file !== undefined && statSync(file).isFile() ? userClaimsOf(readFileSync(file, 'utf8')) : null;
+    const claims = file === undefined || statSync(file).isCharacterDevice() ? null : userClaimsOf(readTextFile(file));
     if (claims !== null && hasOwnScope(claims)) return { speaker: 'router', name: claims.name, scope: 'own' };
     const speaker = holders.find((each) => claims?.nats.tags?.includes(speakerTag(each)));
     return claims === null || speaker === undefined ? null : { speaker, name: claims.name };

@@ -91,7 +91,8 @@ export function lineDiff(
 
 const linesOf = (text: string): readonly string[] => text.match(/[^\n]*\n|[^\n]+/g) ?? [];
 
-function rowsOf(was: readonly string[], is: readonly string[]): readonly Row[] {
+/** Aligns two sequences by their contents. */
+export function rowsOf(was: readonly string[], is: readonly string[]): readonly Row[] {
   const rows: Row[] = [];
   let oldAt = 0;
   let newAt = 0;

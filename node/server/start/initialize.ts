@@ -5,6 +5,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
+import { withRegularFile } from '../../../messaging/files/given-file.js';
 import { isOfEarlierDirectory } from '../../../messaging/rules/health/members.js';
 import {
   type ClusterContents,
@@ -77,10 +78,14 @@ export async function beginCluster({ config, storage }: Context, plan: ClusterPl
  * Starts a new cluster from the file given by `--restore-from`.
  * @throws QuorateError `cluster-exists`, or the error found in the file
  */
-export async function beginOnSnapshot(context: Context, bootstrapper: Founders): Promise<void> {
+export function beginOnSnapshot(context: Context, bootstrapper: Founders): Promise<void> {
+  return withRegularFile(context.config.restoreFrom ?? '', (path) => beginOnFile(context, bootstrapper, path));
+}
+
+async function beginOnFile(context: Context, bootstrapper: Founders, path: string): Promise<void> {
   const { config, storage, log, clock } = context;
   // Check the file first, so that its faults are reported even if another cluster exists.
-  const file = await inspectForRestore(storage, config.restoreFrom ?? '');
+  const file = await inspectForRestore(storage, path);
   await agreeToBegin(context, bootstrapper, '--restore-from');
   const state = stateFromFile(file, config.cluster, describeSelf(context), {
     requestedBy: config.nodeId,
@@ -89,7 +94,7 @@ export async function beginOnSnapshot(context: Context, bootstrapper: Founders):
   });
   await storage.initialise(state);
   const { clusterId } = state.identity;
-  log.info('began a new cluster from a snapshot', { clusterId, file: file.path, timeline: state.timeline });
+  log.info('began a new cluster from a snapshot', { clusterId, file: config.restoreFrom, timeline: state.timeline });
 }
 
 /**

@@ -1,6 +1,6 @@
-import { chmodSync, copyFileSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, copyFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeTemporaryFolder } from '../../../messaging/files/work-folder.js';
 import { SqliteModelStore } from '../model/model-store.js';
 import { inspectSnapshot } from './inspect.js';
 
@@ -10,7 +10,7 @@ export async function withModelOfSnapshot(
   use: (model: SqliteModelStore) => Promise<void>,
 ): Promise<void> {
   inspectSnapshot(path);
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-'));
+  const folder = makeTemporaryFolder();
   try {
     const copy = join(folder, 'model.db');
     copyFileSync(path, copy);

@@ -7,6 +7,7 @@ import { hash } from 'node:crypto';
 import { isTextChange, lineDiff, splitAtTexts } from '../../../messaging/rules/model/line-diff.js';
 import { affectedRouters } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { visibleLine } from '../../../messaging/util/escapes.js';
+import { withMaskedKeys } from '../../../messaging/util/private-keys.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { plural } from '../../../messaging/util/words.js';
 import { nextOfConfig, withoutStagedData } from '../../../messaging/wire/kinds/config.js';
@@ -119,7 +120,7 @@ function textDiffs(database: ReturnType<typeof openReadOnly>, configs: readonly 
     const [before, after] = (bodies.get(config) ?? []).map((body) =>
       tryOr((): unknown => JSON.parse(body).spec.data, undefined),
     );
-    const texts = splitAtTexts({ field: 'data', before, after }).filter(isTextChange);
+    const texts = splitAtTexts(withMaskedKeys({ field: 'data', before, after })).filter(isTextChange);
     if (texts.length === 0) return [];
     for (const changedMax of [Infinity, 100, 20, 4, 0]) {
       const lines = texts.flatMap((text) => [visibleLine(text.field), ...lineDiff(text, changedMax).lines]);

@@ -8,11 +8,12 @@
  * compacted. Together with SQLite's integrity check and the manifest's own checksum, it protects all data in the file.
  */
 import { createHash } from 'node:crypto';
-import { copyFileSync, mkdtempSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { whyNoFile } from '../../../messaging/files/source.js';
 import { isSqliteFile, snapshotHeaderProblem } from '../../../messaging/files/sqlite-header.js';
+import { makeTemporaryFolder } from '../../../messaging/files/work-folder.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { indexTypeSchema, positionSchema, timelineSchema } from '../../../messaging/wire/position.js';
 import type { ModelMeta } from '../../model/store.js';
@@ -119,11 +120,10 @@ export function countByKindOf(database: Connection): Readonly<Record<string, num
  * refer to the file as `name`. This takes seconds for a million entities, so a controller runs it in the worker thread.
  */
 export function inspectSnapshot(path: string, name = path): SnapshotFile {
-  const found = statSync(path, { throwIfNoEntry: false });
-  if (found === undefined) throw invalid(name, 'there is no such file');
-  if (!found.isFile()) throw invalid(name, 'it is not a file');
+  const noFile = whyNoFile(path);
+  if (noFile !== null) throw unreadable(name, noFile);
   try {
-    const problem = found.size === 0 ? 'it is empty' : snapshotHeaderProblem(path);
+    const problem = sizeOf(path) === 0 ? 'it is empty' : snapshotHeaderProblem(path);
     if (problem !== null) throw invalid(name, problem);
     // Hash the file before SQLite opens it.
     const sha256 = sha256OfFile(path);
@@ -143,7 +143,8 @@ export function inspectSnapshot(path: string, name = path): SnapshotFile {
     if (isVerdictOnFile(error)) throw error;
     // These errors are caused by the host, so they must not be reported as damage to the file.
     const failure = toQuorateError(toStorageError(error, path));
-    if (['too-many-files', 'out-of-memory'].includes(failure.code)) throw failure;
+    if (['too-many-files', 'out-of-memory', 'read-only-disk', 'storage-full'].includes(failure.code)) throw failure;
+    if (failure.code === 'permission-denied') throw unreadable(name, 'permission is denied');
     throw invalid(name, error instanceof Error ? error.message : String(error), error);
   }
 }
@@ -154,7 +155,7 @@ export function inspectSnapshot(path: string, name = path): SnapshotFile {
  */
 export function withSnapshot<Result>(path: string, read: (database: Connection) => Result): Result {
   if (!sideFiles.some((suffix) => isSqliteFile(path + suffix))) return withDatabase(openReadOnly(path), read);
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-'));
+  const folder = makeTemporaryFolder();
   try {
     copyFileSync(path, join(folder, 'snapshot'));
     return withDatabase(openReadOnly(join(folder, 'snapshot')), read);
@@ -223,6 +224,15 @@ export function readManifest(database: Connection, name: string): SnapshotManife
   const manifest = manifestSchema.safeParse(JSON.parse(row.body));
   if (!manifest.success) throw invalid(name, 'its manifest is not valid');
   return manifest.data;
+}
+
+/** The code is that of damage, as released, but nothing is known of the contents. */
+function unreadable(name: string, why: string): QuorateError {
+  return new QuorateError(
+    'snapshot-invalid',
+    `${name} cannot be read: ${why}.`,
+    'Correct the path, or its permissions.',
+  );
 }
 
 function invalid(name: string, why: string, cause?: unknown): QuorateError {

@@ -3,6 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ava from 'ava';
+import { makeAuthority } from '../../../console/auth/certificate.js';
 import { parseEdited, patchOf } from '../../../console/model-files/formats/entity-document.js';
 import type { writeChecks } from '../../../console/write/checks.js';
 import { checkUndo, checkWrite } from '../../../console/write/dialogs.js';
@@ -178,6 +179,13 @@ const table: Readonly<Record<Exclude<keyof typeof writeChecks, 'replacement'>, r
     after: config('no'),
     at: /^(?!.*(undo|import))/,
     says: /quote/,
+  })),
+  'private-key': [null, config('1')].map((before) => ({
+    kind: 'config',
+    before,
+    after: config(JSON.stringify(makeAuthority('test', 0).privateKey)),
+    at: /^(?!import)/,
+    says: /no secret store/,
   })),
   'first-stage': [null, plain].map((before) => ({ kind: 'router', before, after: lab, says: /holds 2 of 2 routers/ })),
 };

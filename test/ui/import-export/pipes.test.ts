@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
-import { readGiven } from '../../../console/local/given-file.js';
+import { readGiven } from '../../../messaging/files/given-file.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 

@@ -5,7 +5,7 @@ import test from 'ava';
 import { textOfField } from '../../../console/agent/field.js';
 import { applySetting } from '../../../console/cli/flags/router.js';
 import { readFiles } from '../../../console/model/input.js';
-import { valueReaders } from '../../../console/model-files/apply/value-files.js';
+import { ValueFiles } from '../../../console/model-files/apply/value-files.js';
 import { parseEdited } from '../../../console/model-files/formats/entity-document.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -63,7 +63,7 @@ test('the tag is refused outside the data, in the editor and on standard input',
     message: /within the data/,
   });
   t.throws(() => parseEdited(config('!file a'), 'edit'), { message: /!file is not supported here/ });
-  for (const file of ['-', '/dev/stdin']) t.is(valueReaders([file])(file), undefined);
+  for (const file of ['-', '/dev/stdin']) t.is(new ValueFiles([file]).readerFor(file), undefined);
 });
 
 test('a field is found below types and keys with dots, and a rejection names it', (t) => {

@@ -1,5 +1,4 @@
-/** `quorate snapshot`: writes, lists and verifies snapshots of the model. */
-import { resolve } from 'node:path';
+import { absoluteOrDash, nameOfGiven, withRegularFile } from '../../../../messaging/files/given-file.js';
 import { leaderOrStandalone, prunerIds } from '../../../../messaging/rules/health/members.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
@@ -170,7 +169,8 @@ const snapshotVerifyCommand = defineCommand({
       });
     }
     const { inspectSnapshot } = await import('../../../../node/storage/snapshots/inspect.js');
-    const { path, sizeBytes, sha256, manifest } = inspectSnapshot(resolve(given.file));
+    const path = absoluteOrDash(given.file);
+    const { sizeBytes, sha256, manifest } = await withRegularFile(path, inspectSnapshot);
     const { createdAt, createdBy, origin, meta } = manifest;
     printVerified({ node: null, path, sizeBytes, sha256, position: meta.position, createdAt, createdBy, origin });
   },
@@ -193,13 +193,13 @@ const snapshotInspectCommand = defineCommand({
   settings: {},
   examples: { 'Is this backup good?': 'quorate snapshot inspect /backup/quorate.db' },
   async run({ out }, given) {
-    const path = resolve(given.file);
+    const path = absoluteOrDash(given.file);
     const { inspectSnapshot } = await import('../../../../node/storage/snapshots/inspect.js');
-    const found = inspectSnapshot(path);
+    const found = { ...(await withRegularFile(path, inspectSnapshot)), path };
     const { manifest } = found;
     const { position, term, configuration, logTimeline } = manifest.meta;
     const pairs = [
-      ['file', `${path} (${formatBytes(found.sizeBytes)}): complete and undamaged`],
+      ['file', `${nameOfGiven(path)} (${formatBytes(found.sizeBytes)}): complete and undamaged`],
       ['cluster', manifest.clusterName],
       [
         'written',

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
+import { absoluteOrDash } from '../../../../messaging/files/given-file.js';
 import { withoutUserInfo } from '../../../../messaging/nats/credentials/security.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
@@ -235,7 +236,7 @@ export const nodeCommand = defineCommand({
         bootstrap: given.bootstrap,
         bootstrapExpect: given.bootstrapExpect,
         fullHeartbeats: given.fullHeartbeats,
-        restoreFrom: given.restoreFrom === undefined ? null : resolve(given.restoreFrom),
+        restoreFrom: given.restoreFrom === undefined ? null : absoluteOrDash(given.restoreFrom),
         standalone: given.standalone,
         http: given.http,
         logLevel: given.logLevel,

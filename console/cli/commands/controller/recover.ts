@@ -1,6 +1,7 @@
 /** `quorate recover` and `quorate bootstrap`: continue a cluster that has lost its quorum, or begin its successor. */
 
 import { resolve } from 'node:path';
+import { withRegularFile } from '../../../../messaging/files/given-file.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { beginEmpty, recoverFrom } from '../../../operations/bootstrap.js';
 import { recoverOnline } from '../../../operations/recover.js';
@@ -126,7 +127,9 @@ export const bootstrapCommand = defineCommand({
   },
   async run(context, given) {
     const { recoverFrom: file } = given;
-    if (file !== undefined) return withSession(context, given, (session) => recoverFrom(context, given, session, file));
+    const recover = (name: string) =>
+      withSession(context, given, (session) => recoverFrom(context, given, session, name));
+    if (file !== undefined) return given.node === undefined ? withRegularFile(file, recover) : recover(file);
     if (given.node !== undefined) throw usageError('--node is for --recover-from', 'Give --recover-from NAME too.');
     return withSession(context, given, (session) => replanning(() => beginEmpty(context, given, session)));
   },

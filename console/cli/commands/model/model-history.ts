@@ -1,5 +1,6 @@
 /** `quorate model history|diff|undo`: who changed what and when, and how to revert it. */
 
+import { withRegularFile } from '../../../../messaging/files/given-file.js';
 import { isTextChange } from '../../../../messaging/rules/model/line-diff.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
@@ -11,7 +12,8 @@ import { changeColumns } from '../../../presentation/columns/changes.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { formatTime } from '../../../presentation/format.js';
 import { cutNotes } from '../../../presentation/journal-cut.js';
-import { fieldsOf, shownFieldsOf, shownValue, whyNoBefore } from '../../../presentation/past-changes.js';
+import { fieldsOf, fieldText, shownFieldsOf, shownValue, whyNoBefore } from '../../../presentation/past-changes.js';
+import { clean } from '../../../presentation/text.js';
 import { withSession } from '../../../session/session.js';
 import { type CommandContext, usageError } from '../../../terminal/context.js';
 import { diffLines } from '../../../terminal/diff-lines.js';
@@ -100,7 +102,7 @@ export const modelHistoryCommand = defineCommand({
       );
     return from === undefined
       ? withSession(context, given, ({ client }) => print((params) => client.request('model.history', params)))
-      : withSnapshotHistory(from, print);
+      : withRegularFile(from, (file) => withSnapshotHistory(file, print));
   },
 });
 
@@ -151,8 +153,13 @@ export const modelDiffCommand = defineSessionCommand({
     if (out.json) return out.printJson({ change: found, fields });
     out.note(`${changeHead(found)}`);
     const changes = shownFieldsOf(found) ?? [];
-    const values = changes.filter((each) => !isTextChange(each));
-    const texts = diffLines(out, changes, '');
+    // A table would cut a value that is wider than its column.
+    const room = (out.io.stdout.isTTY ? (out.io.stdout.columns ?? 80) : Infinity) / 4;
+    const { values = [], wide = [] } = Object.groupBy(
+      changes.filter((each) => !isTextChange(each)),
+      (each) => ([each.before, each.after].some((side) => shownValue(side).length > room) ? 'wide' : 'values'),
+    );
+    const texts = [...wide.map((each) => clean(fieldText(each))), ...diffLines(out, changes, '')];
     const table = tableLines(out, values, [
       { title: 'FIELD', value: ({ field }) => field },
       {

@@ -1,6 +1,6 @@
 /** `quorate restore`: replaces the model with that of a snapshot file, which is sent to the leader first. */
 
-import { resolve } from 'node:path';
+import { withRegularFile } from '../../../../messaging/files/given-file.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { runOperation } from '../../../operations/run.js';
@@ -64,11 +64,13 @@ export const restoreCommand = defineCommand({
       );
     const running = { ...given, cluster: given.cluster ?? defaultCluster };
     refuseUnconfirmed(running);
-    const local = node === undefined ? await hashFile(context, file) : null;
     const staging = { ...context, timeoutMs: given.timeoutMs, dryRun: given.dryRun };
-    return runOperation(context, { ...running, dryRunWrites: true }, (client) =>
-      local === null ? takeFrom(staging, client, node ?? '', file) : bringFile(staging, client, local, resolve(file)),
-    );
+    const settings = { ...running, dryRunWrites: true };
+    if (node !== undefined) return runOperation(context, settings, (client) => takeFrom(staging, client, node, file));
+    return withRegularFile(file, async (path) => {
+      const local = await hashFile(context, path);
+      return runOperation(context, settings, (client) => bringFile(staging, client, local, path));
+    });
   },
 });
 
