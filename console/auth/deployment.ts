@@ -171,7 +171,7 @@ export function withIdentity(deployment: Deployment, identity: Omit<Identity, 'p
   if (other !== undefined)
     throw new FolderError('already-exists', `${other.role} ${other.name} already exists`, ({ dirAndNats }) =>
       other.role === identity.role
-        ? `To give it a new key: \`quorate auth rotate ${other.role} ${shellOperands(other.name, dirAndNats)}\`.`
+        ? `To give it a new key: \`quorate auth rotate ${other.role} ${shellOperands(other.name, dirAndNats)}\`.${accessIn(other) === accessIn(identity) ? '' : ' To change its access, revoke it, and add it again.'}`
         : 'Choose another name: a controller and an operator cannot have the same name.',
     );
   return { ...deployment, identities: [...deployment.identities, { ...identity, previousKey: null }] };

@@ -14,6 +14,7 @@ import { lookalikesIn, type UnquotedText } from '../model-files/formats/unquoted
 import { parseYaml, singleYaml } from '../model-files/yaml/typed-yaml.js';
 import { YamlProblem } from '../model-files/yaml/yaml-checks.js';
 import { usageError } from '../terminal/context.js';
+import { clearsAt, type DataShape } from './empty-document.js';
 
 export interface GivenFiles extends EntityFile {
   /** A sentence for each file that has only comments or an empty list, unless that was allowed. */
@@ -104,28 +105,10 @@ export function parseSets(given: readonly string[], config: DataShape = {}): Rec
     const isField = path.length === 1 && within === undefined;
     const parsed = isField ? parseField(field, value.replace(/[\r\n]+$/, ''), each) : parseValue(value, each, within);
     const isEmptyDocument = parsed === null && value.includes('\n') && !nullWord.test(value.trim());
-    const mayBeText = path.length > 1 && !(field === 'data' && isCollectionAt(path.slice(1), config));
+    const mayBeText = path.length > 1 && !(field === 'data' && clearsAt(path.slice(1), config, value));
     putIn(spec, path, isEmptyDocument && mayBeText ? value : parsed);
   }
   return spec;
-}
-
-/** The stored data of a config, and the schema of its type. */
-interface DataShape {
-  readonly data?: unknown;
-  readonly schema?: unknown;
-}
-
-/** Whether the path holds a list or a map. If it holds nothing, the schema decides. */
-function isCollectionAt([key, ...rest]: readonly string[], { data, schema }: DataShape): boolean {
-  const { type, properties, items, additionalProperties } = Object(schema);
-  if (key !== undefined)
-    return isCollectionAt(rest, {
-      data: Object(data)[key],
-      schema: properties?.[key] ?? items ?? additionalProperties,
-    });
-  if (data !== undefined && data !== null) return typeof data === 'object';
-  return [type].flat().every((each) => ['array', 'object', 'null'].includes(each));
 }
 
 /** The unquoted texts in valid `--set` flags for a config's data that resemble a boolean or a number. */

@@ -34,7 +34,7 @@ import { hasLeafPort } from './leaf-port.js';
 import { tryLimits } from './limits.js';
 import { brokenRoutesByStatus } from './routes-by-status.js';
 import { recordingStreams } from './streams.js';
-import { nobody, principalOf, subjectsTriedOf, type Tried } from './subjects-tried.js';
+import { principalOf, subjectsTriedOf, type Tried } from './subjects-tried.js';
 
 export interface GatherOptions {
   readonly connection: Omit<ConnectionOptions, 'name'>;
@@ -203,7 +203,8 @@ async function tryTwins(connection: NatsConnection, options: GatherOptions): Pro
   const { cluster, name } = options;
   // The keys that Quorate signs have lists of what is allowed, and each refusal is a line in the server's log.
   if (holderOfCreds(options.connection.credsFile) !== null) return undefined;
-  const subjectOf = (verb: string): string => subjectsOf(cluster).api(nobody, name, verb);
+  // A rule may name the leader. It refuses these messages, because they are empty.
+  const subjectOf = (verb: string): string => subjectsOf(cluster).api('leader', name, verb);
   const deniedAmong = async (verbs: readonly string[], prefix = ''): Promise<readonly string[]> => {
     const publish = verbs.map((verb) => subjectOf(prefix + verb));
     const denied = await tryPermissions(connection, { publish, subscribe: [], notTried: [] });

@@ -47,6 +47,12 @@ export function judgeNats(facts: NatsFacts): readonly Finding[] {
 const heard = (servers: readonly ServerFacts[]): readonly { readonly url: string; readonly probe: ServerProbe }[] =>
   servers.flatMap(({ url, probe }) => (probe.ok ? [{ url, probe: probe.value }] : []));
 
+/** Several addresses may lead to one server, and one address to several. A silent address counts as a server. */
+export function serverCount({ servers, serversReached = 0 }: NatsFacts): number {
+  const ids = new Set(heard(servers).map(({ probe }) => probe.info.server_id));
+  return Math.max(ids.size, serversReached) + servers.filter(({ probe }) => !probe.ok).length;
+}
+
 const unanswered = warn(
   'nats-answers',
   'a request to the leader got no answer, so a write may be carried out without one',

@@ -45,9 +45,9 @@ export async function runParts(
       if (!staged.isUnwatched) return followRollout(context, client, { rollout, stages }, staged);
       if (rollout.state !== 'completed')
         throw new QuorateError('rollout-failed', `the rollout was ${causeText(rollout)}`);
-      out.warn(
-        `no online router could try this part, which concerns ${namesText(stages.flat(), stages.flat().length) || 'none'}`,
-      );
+      const untried = stages.flat();
+      if (untried.length > 0)
+        out.warn(`no online router could try this part, which concerns ${namesText(untried, untried.length)}`);
       return { rollout, routers: parts.at(-1)?.routers };
     };
     const ended = await withStayingParts(context, client, series.id, run, {

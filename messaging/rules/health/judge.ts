@@ -252,6 +252,9 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
   const mayYetAnswer = (voter: string): boolean => isAble(voter) || inabilities.get(voter) === 'unheard';
   if (spare < 0 && spareVoters(configuration, mayYetAnswer) >= 0)
     return result('warn', `NEW LEADER ${id}: heard from ${count} so far`, reasons, null);
+  const unsure = mayStoreUnheard(facts, leader, inabilities);
+  if (spare < 0 && spareVoters(configuration, (voter) => isAble(voter) || unsure.includes(voter)) >= 0)
+    return result('warn', `UNCERTAIN: leader ${id} reaches voters only in part; writes may succeed`, reasons, null);
   const stopped = stoppedWrites(leader, spare, inabilities, { facts, commands });
   if (stopped !== null) {
     const { sentence, reason } = stopped;
@@ -331,6 +334,22 @@ function inabilityIn(facts: ClusterFacts, { record, raft }: Leader, voter: strin
     status: heard !== undefined && ageOf(facts, heard) <= silentAfterMs ? heard.status : null,
     leads: voter === record.status.node,
   });
+}
+
+/**
+ * With scattered connections, a lost route can stop the entries of one voter, and only the heartbeats of another. The
+ * latter is silent until the next write. Returns the silent voters that have missed no write so far.
+ */
+function mayStoreUnheard(
+  facts: ClusterFacts,
+  { raft }: Leader,
+  inabilities: ReadonlyMap<string, Inability | null>,
+): readonly string[] {
+  if (scatteredReasons(facts).length === 0 || ![...inabilities.values()].includes('unanswered')) return [];
+  if ((raft.stalledMs ?? 0) >= (raft.stalledMsMax ?? commitMsMax)) return [];
+  return raft.progress
+    .filter(({ active, full, match }) => !active && !full && match >= raft.commit)
+    .map(({ id }) => id);
 }
 
 /**

@@ -64,18 +64,27 @@ const unaimed = {
     'The status printed commands without its own flags, so they acted on another cluster.',
 };
 
+const tooLarge = {
+  'a rollout that is too large has a remedy': 'A change was refused because one of its parts concerned no router.',
+};
+const ownConnection = {
+  '600 clients share two subscriptions':
+    "It counts calls on a connection from the release's internal module, which is foreign to this build.",
+};
+
 /** The newest release comes first. */
 export const ownTests: readonly OwnTests[] = [
-  { release: '0.10.0', files: since7, excluded: {} },
-  { release: '0.9.0', files: since7, excluded: {} },
-  { release: '0.8.0', files: since7, excluded: {} },
-  { release: '0.7.0', files: since7, excluded: brokenCommands },
+  { release: '0.10.0', files: since7, excluded: { ...tooLarge, ...ownConnection } },
+  { release: '0.9.0', files: since7, excluded: tooLarge },
+  { release: '0.8.0', files: since7, excluded: tooLarge },
+  { release: '0.7.0', files: since7, excluded: { ...brokenCommands, ...tooLarge } },
   {
     release: '0.6.0',
     files: since5,
     excluded: {
       ...unaimed,
       '--version prints the version': olderProtocol,
+      ...tooLarge,
       'a retry says where an edit is kept': 'A retry stopped a script at a prompt.',
     },
   },
@@ -84,6 +93,7 @@ export const ownTests: readonly OwnTests[] = [
     files: since5,
     excluded: {
       ...unaimed,
+      ...tooLarge,
       'every kind of file refuses the unquoted value *#': commentRefused,
       'an item that YAML reads as a comment is refused': commentRefused,
       '--version prints the version': olderProtocol,

@@ -367,3 +367,16 @@ test('a status counts servers, however many addresses each has', async (t) => {
   });
   await t.notThrowsAsync(fc.assert(counts, { seed: testSeed() }));
 });
+
+test('with scattered connections, a voter without heartbeats may store entries until it has missed a write', (t) => {
+  const verdict = (more: More, stalledMs: number, match: number): string => {
+    const progress = [
+      progressOf('n2', { active: false, lastContactMs: 4_000, match }),
+      progressOf('n3', { stalledMs: 60_000 }),
+    ];
+    return healthOf(member('n1', { ...more, raft: { commit: 7, stalledMs, progress } }), member('n2')).sentence;
+  };
+  t.regex(verdict(scattered, 0, 7), /^UNCERTAIN/);
+  for (const sentence of [verdict({}, 0, 7), verdict(scattered, 60_000, 7), verdict(scattered, 0, 6)])
+    t.regex(sentence, /^NO WRITES/);
+});

@@ -120,16 +120,17 @@ test.serial('files that a rollout is about to depart from do not count as unchan
   await succeed(`diff -f ${fleet(82)}`);
 });
 
-test.serial('a rollout that is too large has a remedy that the policy allows', async (t) => {
+test.serial('a large change goes out in parts under the policy, although some parts concern no router', async (t) => {
   const large = Array.from(
     { length: 9 },
     (_, at) => `{kind: config, name: c${at}, spec: {type: web.v1, data: {text: ${'x'.repeat(60_000)}}}}`,
   );
   const all = ['{kind: config, name: web, spec: {type: web.v1, data: {port: 84}}}', ...large];
   const apply = `apply -f ${fileOf(...all)}`;
-  t.regex((await quorate(apply)).stderr, new RegExp(`too-large.*into 2 parts.*--stages none ${override}`, 's'));
-  await succeed(`${apply} --stages none ${override} --dry-run`);
-  for (const part of [all.slice(0, 5), all.slice(5)]) await succeed(`apply -f ${fileOf(...part)}`);
+  const { code, stderr } = await quorate(apply);
+  t.is(code, 0, stderr);
+  t.notRegex(stderr, /warning/);
+  await succeed(`diff -f ${fileOf(...all)}`);
 });
 
 test.serial('a canary that is retired as advised leaves a paused rollout intact', async (t) => {

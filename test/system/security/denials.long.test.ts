@@ -34,6 +34,7 @@ const ofDeployKey = { allow: permissionsOf('demo', { role: 'operator', name: 'me
 const admin = addUser('password', { allow: ['>'] });
 const passwordAsKey = addUser('password', ofDeployKey);
 const deployKey = addUser('seed', ofDeployKey);
+const atLeader = addUser('password', { deny: ['quorate.demo.api.leader.*.model.delete'] });
 const mended = addUser('password', denying(['model.delete', 'deploy.>']));
 const drawn = await fc.sample(fc.subarray([...deployVerbs, 'log.level', 'operation.start']), {
   seed: testSeed(),
@@ -49,7 +50,7 @@ const as = (user: string, line: string) => callQuorate(words(`${line} --as me`, 
 await startQuorate(words(`node --id n1 --standalone --data-dir ${temporaryDirectory('node')}`, admin));
 await eventually(async () => (await as(admin, 'model create service --id s --name s')).code === 0, { what: 'a write' });
 
-for (const [at, user] of [passwordAsKey, ...denied].entries())
+for (const [at, user] of [passwordAsKey, atLeader, ...denied].entries())
   test(`a denial holds, and the check names the rule that is missing (user ${at})`, async (t) => {
     t.regex((await as(user, 'model delete service s --yes')).stderr, /nats-refused/);
     t.like(await as(admin, 'model get service s'), { code: 0 });

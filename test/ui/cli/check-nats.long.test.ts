@@ -7,7 +7,7 @@ import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import * as z from 'zod';
 import type { NatsFacts, ServerFacts } from '../../../console/inspect/nats-check/facts.js';
-import { judgeNats } from '../../../console/inspect/nats-check/judge.js';
+import { judgeNats, serverCount } from '../../../console/inspect/nats-check/judge.js';
 import { findingSchema } from '../../../messaging/wire/schemas/operations.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
@@ -99,6 +99,11 @@ const judged = (change: Partial<NatsFacts>): readonly string[] =>
 
 test('correctly configured servers cause no warning or failure', (t) => {
   t.deepEqual(judged({}), []);
+});
+
+test('the summary counts servers, not addresses', (t) => {
+  t.is(serverCount(facts({ servers: [server(), second, server({ url: 'nats://balancer' })] })), 2);
+  t.is(serverCount(facts({ servers: [server()], serversReached: 3 })), 3);
 });
 
 test('a slow link is no problem for a router, and a timeout is not called a refusal', (t) => {

@@ -112,14 +112,21 @@ forTexts('--set keeps a quoted text, and never turns several lines into another 
 forTexts('--set with only comments empties a list or a map, and stays a text elsewhere', 100, (text) => {
   const comments = text.replaceAll(/[^ -~\n]/g, '').replaceAll(/^/gm, '# ');
   const data = { list: [1], map: { inner: [{}] }, text: 'old' };
-  const schema = { properties: { absent: { type: 'array' }, either: { type: ['array', 'string'] } } };
+  const properties = {
+    absent: { type: 'array' },
+    either: { type: ['array', 'string'] },
+    referred: { $ref: '#/definitions/list' },
+  };
+  const list = { anyOf: [{ type: 'array' }, { type: 'null' }, properties.referred] };
+  const schema = { properties, definitions: { list } };
   for (const value of ['\n', '---\n', '  # first\n'].map((start) => `${start}${comments}\n`)) {
     const read = (key: string): unknown =>
       key.split('.').reduce((held, name) => Object(held)[name], parseSets([`${key}=${value}`], { data, schema }));
     for (const key of ['roleAttributes', 'configs', 'schema', 'data', 'data.list', 'data.map.inner.0', 'data.absent'])
       assert.equal(read(key), null, key);
-    for (const key of ['data.text', 'data.new', 'data.either', 'schema.description'])
-      assert.equal(read(key), value, key);
+    assert.equal(read('data.referred'), null);
+    assert.equal(read('data.new'), value.startsWith('---') ? null : value);
+    for (const key of ['data.text', 'data.either', 'schema.description']) assert.equal(read(key), value, key);
   }
 });
 

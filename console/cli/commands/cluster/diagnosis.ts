@@ -108,7 +108,7 @@ export const checkNatsCommand = defineCommand({
       'quorate check nats --json | jq \'.findings[] | select(.outcome != "ok")\'',
   },
   async run({ out, target }, given) {
-    const [{ gatherNats }, { judgeNats }] = await Promise.all([
+    const [{ gatherNats }, { judgeNats, serverCount }] = await Promise.all([
       import('../../../inspect/nats-check/gather.js'),
       import('../../../inspect/nats-check/judge.js'),
     ]);
@@ -134,7 +134,7 @@ export const checkNatsCommand = defineCommand({
         roundTripMs: entered?.ok === true ? entered.roundTripMs : null,
       };
     });
-    const tried = plural(facts.servers.length, 'NATS server');
+    const tried = plural(serverCount(facts), 'NATS server');
     const verdict =
       wrong > 0
         ? `${out.style('bad', '✖')} ${tried}: ${plural(wrong, 'problem')}`
