@@ -135,7 +135,9 @@ function planLines(context: CommandContext, plan: UndoPlan): readonly string[] {
     `${out.style('bold', `Undo: ${changeText(change)}`)}${inTarget(context)}`,
     out.style('dim', `${formatPosition(change.position)}, by ${change.by}, ${formatTime(change.at)}`),
     '',
-    ...(steps.length === 0 ? ['Nothing would change: the entities already have their earlier values.'] : []),
+    ...(steps.length === 0 && plan.mayRun
+      ? ['Nothing would change: the entities already have their earlier values.']
+      : []),
     ...shown.flatMap((step) => {
       const name = (step.before ?? step.after)?.name ?? step.id;
       const changes = step.type === 'updated' ? fieldsOfStep(step) : [];

@@ -53,7 +53,7 @@ export async function stepsOfEdits(client: ApiClient, edits: readonly Edit[], si
   return { steps, before, after: trial.all(), input: inputOfEdits(edits) };
 }
 
-/** Converts the writes of an undo, which the leader has checked. Each entity is written once. */
+/** Converts the writes of an undo, which the leader has checked. An entity that gets its name back is written twice. */
 export async function stepsOfUndo(
   client: ApiClient,
   writes: readonly PendingWrite[],
@@ -61,13 +61,17 @@ export async function stepsOfUndo(
 ): Promise<Change> {
   const before = (await readModel({ client, kinds: [], signal })).entities;
   const after = afterWrites(before, writes);
-  const byKey = (model: readonly Entity[]) => new Map(model.map((entity) => [entityKey(entity), entity]));
-  const was = byKey(before);
-  const will = byKey(after);
-  const steps = writes.flatMap(({ type, kind, id, version }): Step[] => {
-    const held = was.get(entityKey({ kind, id })) ?? null;
-    const entity = will.get(entityKey({ kind, id })) ?? held;
-    return entity === null ? [] : [{ type, kind, entity, before: held, fields: fieldChanges(held, entity), version }];
+  const was = new Map(before.map((entity) => [entityKey(entity), entity]));
+  const written = new Map<string, Entity>();
+  const steps = writes.flatMap((write): Step[] => {
+    const key = entityKey(write);
+    const held = written.get(key) ?? was.get(key) ?? null;
+    const [entity = held] = afterWrites(held === null ? [] : [held], [write]);
+    if (entity === null) return [];
+    // The leader compares the versions before the first write.
+    const version = written.has(key) ? undefined : write.version;
+    written.set(key, entity);
+    return [{ type: write.type, kind: write.kind, entity, before: held, fields: fieldChanges(held, entity), version }];
   });
   return { steps, before, after, input: inputOfEdits(writes) };
 }

@@ -24,7 +24,9 @@ export function withRequestIds(client: ApiClient, given: string = newRequestId()
       // A repeated command finds no rollout to abort, and its changes must still get the same numbers.
       if (verb !== 'rollout.end' || options.requestId === undefined) changes += 1;
       const requestId = options.requestId ?? nthRequestId(given, changes);
-      const partOf = requestId.startsWith(`${given}-`) ? given : undefined;
+      // Without `partOf`, an id that ends in a number may be taken for a later change of another command.
+      const isOwn = requestId === given ? /-\d+$/.test(given) : requestId.startsWith(`${given}-`);
+      const partOf = isOwn ? given : undefined;
       try {
         return await client.request(verb, params, { overridePolicy, ...options, requestId, partOf });
       } catch (error) {

@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { ModelOverlay } from '../../../messaging/rules/model/overlay.js';
 import { firstWithin, jsonBytes } from '../../../messaging/util/json-size.js';
 import { isErrorCode, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { nthRequestId, parsePartId, revertIdOf } from '../../../messaging/wire/identifiers.js';
+import { nthRequestId, parseApplyRequestId, parsePartId, revertIdOf } from '../../../messaging/wire/identifiers.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
@@ -39,6 +39,7 @@ import {
 import { pendingWriteOf } from '../../model/rollout-policy.js';
 import { partOfStamp } from './entity-writes.js';
 import { reusedId } from './idempotency.js';
+import { LaterChanges } from './later-changes.js';
 import {
   AnswerRoom,
   Counts,
@@ -120,7 +121,7 @@ export async function planUndo(
     // `overwrite` 0 means that nothing may be overwritten. It needs its own test, because rows of earlier timelines may
     // have negative indexes.
     if (since !== undefined && (params.overwrite === 0 || since.index > params.overwrite))
-      hinder(() => changedSince(since, requireMeta(store), params.overwrite > 0), since);
+      hinder(() => changedSince(since, later.originOf(since), requireMeta(store), params.overwrite > 0), since);
     try {
       // Validate the old data again, because the config's type may have been replaced since.
       if (needsSchemaCheck(command)) command = await schemas.checked(overlay, command, true);
@@ -242,7 +243,8 @@ async function seriesOf(store: Store, command: string) {
 export async function partsNotReverted(store: Journal, series: string): Promise<(part: string) => boolean> {
   const reverts = new Set<string>();
   for await (const each of changesBack(store, { requestText: revertIdOf(series) })) reverts.add(commandIdOf(each));
-  return (part) => !reverts.has(revertIdOf(part));
+  // An operator may give a command the id of a part, followed by a number.
+  return (part) => parseApplyRequestId(part).id === part && !reverts.has(revertIdOf(part));
 }
 
 /** Refuses the undo if a row is trimmed, so that a command is never undone in part, or with incomplete values. */
@@ -294,68 +296,18 @@ async function changeBefore(store: Store, rows: readonly ChangeRow[]): Promise<C
   return firstOf(changesOf(store, first.entity.kind, first.entity.id, first.index));
 }
 
-/**
- * Tracks the latest change, by any client, to each entity since the command that is being undone. Writes continue while
- * an undo is planned.
- */
-class LaterChanges {
-  readonly #store: Store;
-  readonly #nets: readonly NetChange[];
-  readonly #undoId: string;
-  readonly #keys: ReadonlySet<string>;
-  readonly #last = new Map<string, ChangeRow>();
-  /** All changes up to this position were read. */
-  seenThrough: Position;
-
-  constructor(store: Store, nets: readonly NetChange[], undoId: string) {
-    this.#undoId = undoId;
-    this.#store = store;
-    this.#nets = nets;
-    this.#keys = new Set(nets.map(entityKey));
-    this.seenThrough = requireMeta(store).position;
-  }
-
-  /** Reads the changes that were made before the planning began. */
-  async readPast(): Promise<void> {
-    const after = this.#nets.reduce((lowest, { last }) => Math.min(lowest, last.index), Number.POSITIVE_INFINITY);
-    const [only, other] = this.#nets;
-    const text = only !== undefined && other === undefined ? { entityText: `"id":${JSON.stringify(only.id)}` } : {};
-    for await (const row of changesBack(this.#store, { after, ...text })) this.#note(row);
-  }
-
-  /**
-   * Returns the latest change to the entity since `net`, if there is one, including changes made during the planning.
-   */
-  of(net: NetChange): ChangeRow | undefined {
-    const { position } = requireMeta(this.#store);
-    if (position.timeline.id !== this.seenThrough.timeline.id)
-      throw new QuorateError('version-mismatch', 'a new timeline began while the undo was being planned', {
-        remedy: 'Run the undo again.',
-      });
-    if (position.index > this.seenThrough.index)
-      for (const row of this.#store.changesAfter(this.seenThrough.index, position.index - this.seenThrough.index))
-        this.#note(row);
-    this.seenThrough = position;
-    const row = this.#last.get(entityKey(net));
-    return row !== undefined && row.index > net.last.index ? row : undefined;
-  }
-
-  #note(row: ChangeRow): void {
-    // A retried undo finds its own first steps, and may have a second step for the same entity.
-    if (commandIdOf(row) === this.#undoId) return;
-    const key = entityKey(row.entity);
-    const known = this.#last.get(key);
-    if (this.#keys.has(key) && (known === undefined || row.index > known.index)) this.#last.set(key, row);
-  }
-}
-
-function changedSince({ entity, type, by, index }: ChangeRow, meta: ModelMeta, overwrites: boolean): QuorateError {
+function changedSince(
+  { entity, type, by, index }: ChangeRow,
+  origin: ChangeRow,
+  meta: ModelMeta,
+  overwrites: boolean,
+): QuorateError {
   const at = formatPosition(positionOfRow(meta, index));
   return new QuorateError(
     'version-mismatch',
     `the ${entity.kind} ${entity.name} was ${type} after that change, by ${by} at ${at}`,
     overwrites
       ? 'That write was made after the undo was planned. Repeat the undo to overwrite it too.'
-      : `Undo the later change of this ${entity.kind} first (\`quorate model undo ${at} --only\`), or overwrite it with --overwrite.`,
+      : `Undo the later change of this ${entity.kind} first (\`quorate model undo ${formatPosition(positionOfRow(meta, origin.index))} --only\`), or overwrite it with --overwrite.`,
   );
 }

@@ -1,7 +1,11 @@
 /** Work that a pipeline must be able to do without an override, and what it learns of a change in parts. */
+import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
 import ava from 'ava';
 import { checkUndo, driveAll, prepareEdit, startPrepared } from '../../../console/write/dialogs.js';
 import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { temporaryDirectory } from '../../../messaging/testing/temporary-directory.js';
 import { eventually } from '../../../messaging/testing/wait.js';
 import { applyLine, liveSites, newSites, startPipelineWorld, withVersion } from './pipeline-world.js';
 
@@ -57,6 +61,35 @@ test('the console rolls a large undo out in parts', async (t) => {
   });
   await driveAll(planning, await startPrepared(client, prepared), prepared.series);
   t.deepEqual(await stored(), withVersion(liveSites, 4));
+});
+
+test('an undo in stages gives a pruned entity its name back, also after a failed canary', async (t) => {
+  const before = await stored();
+  const withService = (id: string, version: number): string => {
+    const file = path.join(temporaryDirectory('service'), 'web.yaml');
+    writeFileSync(file, `{kind: service, id: ${id}, name: web}`);
+    return `${applyLine({ ...before, s0: version, s1: version })} -f ${file}`;
+  };
+  await succeed(withService('old', 4));
+  const undo = undoIn(await succeed(withService('new', 1)));
+  for (const site of ['s0', 's1']) refused.set(site, 2);
+  t.regex((await run(withService('new', 2))).output, /rollout-failed/);
+  await succeed(`${undo} --yes`);
+  t.deepEqual(await stored(), before);
+  t.like(JSON.parse(await succeed('model get service web --json')).entity, { id: 'old' });
+  await succeed(applyLine(before));
+});
+
+test('the advice of a refused undo leads back through any number of later changes', async (t) => {
+  const job = randomUUID();
+  await succeed(`model create service --name chain --tag v=0 --request-id ${job}-1`);
+  for (const step of [2, 3, 4, 5])
+    await succeed(`model update service chain --tag v=${step} --request-id ${job}-${step}`);
+  const undo = `model undo ${job}-2 --yes`;
+  for (let left = 3; left > 0; left--)
+    await succeed(`${/quorate (model undo \S+ --only)/.exec((await run(undo)).output)?.[1]} --yes`);
+  await succeed(undo);
+  t.like(JSON.parse(await succeed('model get service chain --json')).entity, { tags: { v: '0' } });
 });
 
 test('a run without changes fails only for a router of its own files', async (t) => {
