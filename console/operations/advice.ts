@@ -1,25 +1,23 @@
-/** Corrects the leader's advice for members that it does not hear, but this command does. */
+/** Reads the cluster, so that a command gives the same advice as the status. */
 
-import { remedyFor } from '../../messaging/rules/health/causes.js';
 import { shellCommands } from '../../messaging/rules/health/commands.js';
-import { behindLostRoute } from '../../messaging/rules/health/route-reasons.js';
+import { leaderOf } from '../../messaging/rules/health/members.js';
+import { concernsRepair, withRepairAdvice } from '../../messaging/rules/health/workflow-advice.js';
 import type { ShownPlan } from '../../messaging/rules/operations/confirmed-plan.js';
 import { readWholeCluster } from '../session/cluster-view.js';
 import type { Session } from '../session/session.js';
 
-/** The leader cannot tell a dead controller from one whose routes drop all bytes. */
-export async function withRouteAdvice<Plan extends ShownPlan>(
+export async function withShellAdvice<Plan extends ShownPlan>(
   session: Session,
   cluster: string,
   plan: Plan,
 ): Promise<Plan> {
-  if (!plan.findings.some(({ cause }) => cause?.type === 'unreachable')) return plan;
+  if (!plan.findings.some(concernsRepair)) return plan;
   const { facts } = await readWholeCluster(session, cluster);
-  const context = { facts, commands: shellCommands, during: plan.parameters };
-  const findings = plan.findings.map((finding) =>
-    finding.cause?.nodes.some((id) => behindLostRoute(facts, id) === 'runs')
-      ? { ...finding, remedy: remedyFor(finding.cause, context) }
-      : finding,
-  );
-  return { ...plan, findings };
+  // Without the leader's status, the leader knows more than this command.
+  if (leaderOf(facts) === null) return plan;
+  return {
+    ...plan,
+    findings: withRepairAdvice(plan.findings, { facts, commands: shellCommands, during: plan.parameters }),
+  };
 }

@@ -10,7 +10,7 @@ import type { Session } from '../session/session.js';
 import { confirm } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, inTarget } from '../terminal/context.js';
 import { planLines } from '../terminal/operation-lines.js';
-import { withRouteAdvice } from './advice.js';
+import { withShellAdvice } from './advice.js';
 import { confirmPlan, detached, followOperation, type OperationSettings } from './run.js';
 
 type ControlOptions = OperationSettings & { readonly id: string };
@@ -82,7 +82,7 @@ export async function confirmAndResume(
   const asked = session.client.request('operation.plan-resume', { id });
   const plan = await out.during(
     'Running the checks',
-    asked.then((found) => withRouteAdvice(session, given.cluster, found)),
+    asked.then((found) => withShellAdvice(session, given.cluster, found)),
   );
   const mayRun = plan.mayRun ? resumptionSentences[plan.how] : 'It cannot continue; nothing was changed.';
   if (given.dryRun) {

@@ -9,8 +9,14 @@ import { existingClusterRemedy } from '../../messaging/rules/health/two-clusters
 import { planChanged } from '../../messaging/rules/operations/confirmed-plan.js';
 import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
 import { impactOf } from '../../messaging/rules/operations/impact.js';
-import { type RecoveryView, type Survivor, viewOfRecovery } from '../../messaging/rules/operations/recovery.js';
+import {
+  isMoreUpToDate,
+  type RecoveryView,
+  type Survivor,
+  viewOfRecovery,
+} from '../../messaging/rules/operations/recovery.js';
 import { pollUntil } from '../../messaging/util/poll.js';
+import { shellOperands, shellOption } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import type {
   Beginning,
@@ -78,11 +84,12 @@ function planOf(given: Omit<BeginningPlan, 'after' | 'mayRun' | 'steps'>, steps:
   };
 }
 
-/** Always chooses the survivor with the newest log. Only the command line can leave one behind. */
+/** Plans for the named survivor. Only the command line can leave a newer log behind. */
 async function planRecovery(client: ApiClient, asked: Of<'recover'>): Promise<BeginningPlan> {
   const statuses = await client.collectStatus(collectMs);
   const view = viewOfRecovery(statuses);
-  const chosen = chooseSurvivor(view, undefined);
+  const chosen = chooseSurvivor(view, asked.node);
+  if (view.obstacle === null) refuseOlderSurvivor(view, chosen, []);
   const { node } = chosen;
   const voters = view.survivors.filter(({ membership }) => membership === 'voter').length;
   const others = [...view.missing, ...view.survivors.map((each) => each.node).filter((id) => id !== node)];
@@ -178,6 +185,22 @@ export function chooseSurvivor(view: RecoveryView, wanted: string | undefined): 
     });
   }
   return found;
+}
+
+export function recoveryLine({ node, removed }: Survivor, options = ''): string {
+  return `quorate recover ${shellOperands(node, `${removed ? ' --from-removed' : ''}${options}`)}`;
+}
+
+/** @throws QuorateError `better-survivor` if a survivor with a newer log is not named in `leaveBehind` */
+export function refuseOlderSurvivor(view: RecoveryView, chosen: Survivor, leaveBehind: readonly string[]): void {
+  const newer = view.survivors.filter((each) => isMoreUpToDate(each, chosen)).map(({ node }) => node);
+  const names = newer.filter((node) => !leaveBehind.includes(node));
+  if (names.length === 0) return;
+  throw new QuorateError(
+    'better-survivor',
+    `${listed(names)} ${names.length === 1 ? 'has' : 'have'} a newer log than ${chosen.node}`,
+    `Continue with the survivor that has the newest log: \`${recoveryLine(view.survivors[0] ?? chosen)}\`. To discard the newer entries: \`${recoveryLine(chosen, ` ${shellOption('leave-behind', newer.join(','))}`)}\`.`,
+  );
 }
 
 export async function untilItLeads(client: ApiClient, node: string, id: string): Promise<void> {

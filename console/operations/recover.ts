@@ -5,13 +5,7 @@
 
 import { randomUUID } from 'node:crypto';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
-import {
-  isMoreUpToDate,
-  type RecoveryView,
-  type Survivor,
-  viewOfRecovery,
-} from '../../messaging/rules/operations/recovery.js';
-import { shellOperands, shellOption } from '../../messaging/util/shell-word.js';
+import { type RecoveryView, type Survivor, viewOfRecovery } from '../../messaging/rules/operations/recovery.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import { isKnown } from '../../messaging/wire/schemas/operations.js';
@@ -22,7 +16,15 @@ import { type CommandContext, followUp } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
 import { tableLines } from '../terminal/table.js';
 import { lookElsewhere, refuseBesideLeader } from './elsewhere.js';
-import { chooseSurvivor, collectMs, lossesOf, recoveryMaxMs, untilItLeads } from './leaderless.js';
+import {
+  chooseSurvivor,
+  collectMs,
+  lossesOf,
+  recoveryLine,
+  recoveryMaxMs,
+  refuseOlderSurvivor,
+  untilItLeads,
+} from './leaderless.js';
 
 export interface RecoverOptions extends ConfirmFlags {
   readonly node: string | undefined;
@@ -49,30 +51,21 @@ export async function recoverOnline(context: CommandContext, given: RecoverOptio
   const statuses = await out.during('Asking the controllers', client.collectStatus(collectMs));
   const view = viewOfRecovery(statuses);
   const chosen = chooseSurvivor(view, earlier ?? given.node);
-  const behind = view.survivors.filter((each) => isMoreUpToDate(each, chosen));
   const [elsewhere, mayBeLost] = await Promise.all([lookElsewhere(client, statuses), lossesOf(client, view, chosen)]);
   const losses = [...elsewhere.warnings, ...mayBeLost];
   const leaveBehind = given.leaveBehind ?? [];
   if (earlier === null) showSurvivors(out, given, view, chosen, mayBeLost, elsewhere.warnings);
   if (earlier === null) refuseBesideLeader(elsewhere, 'quorum-present');
   if (earlier === null && view.obstacle !== null) throw new QuorateError(view.obstacle.code, view.obstacle.message);
-  const unnamed = behind.filter(({ node }) => !leaveBehind.includes(node));
-  if (unnamed.length > 0) {
-    const names = unnamed.map(({ node }) => node);
-    throw new QuorateError(
-      'better-survivor',
-      `${listed(names)} ${names.length === 1 ? 'has' : 'have'} a newer log than ${chosen.node}`,
-      `Continue with the survivor that has the newest log: \`${commandFor(view.survivors[0] ?? chosen)}\`. To discard the newer entries: ${shellOption('leave-behind', names.join(','))}.`,
-    );
-  }
+  refuseOlderSurvivor(view, chosen, leaveBehind);
   if (given.dryRun) {
     if (out.json) out.printJson(recoveryJson(chosen.node, view, losses));
-    else out.note(`Nothing was changed. To continue with ${chosen.node}: ${commandFor(chosen)}`);
+    else out.note(`Nothing was changed. To continue with ${chosen.node}: ${recoveryLine(chosen)}`);
     return 0;
   }
   if (chosen.removed && !given.fromRemoved)
     throw new QuorateError('removed', `${chosen.node} was removed from the cluster; nothing was changed`, {
-      remedy: `If all current members are permanently lost, or have older logs: \`${commandFor(chosen)}\`.`,
+      remedy: `If all current members are permanently lost, or have older logs: \`${recoveryLine(chosen)}\`.`,
     });
   const recheck = async () => {
     const present = await client.collectStatus(collectMs);
@@ -108,10 +101,6 @@ async function recoveredBy(client: ApiClient, requestId: string): Promise<string
 }
 
 /** Returns the command line that recovers from this survivor, ready to be pasted. */
-function commandFor({ node, removed }: Survivor): string {
-  return `quorate recover ${shellOperands(node, removed ? ' --from-removed' : '')}`;
-}
-
 function survivorLines(out: Output, view: RecoveryView, chosen: Survivor): readonly string[] {
   const dim = (title: string): string => out.style('dim', title);
   const table = tableLines(out, view.survivors, [

@@ -15,6 +15,7 @@ import {
   type WorkflowParameters,
 } from '../../messaging/wire/schemas/operations.js';
 import { isFinished, laterWritesTexts, resumptionSentences, titleOf } from '../presentation/operation.js';
+import { advisedErrorOf } from '../presentation/operation-reasons.js';
 import { operationTitle } from '../presentation/workflow-names.js';
 import { requireAccess } from '../session/access.js';
 import { roundTripMaxMs } from '../session/cluster-view.js';
@@ -32,7 +33,7 @@ import { type CommandContext, type ExitCode, followUp, inTarget } from '../termi
 import { planLines } from '../terminal/operation-lines.js';
 import { refusal } from '../terminal/refusal.js';
 import { StepPrinter } from '../terminal/step-printer.js';
-import { withRouteAdvice } from './advice.js';
+import { withShellAdvice } from './advice.js';
 import { listSnapshots } from './snapshots.js';
 
 export interface OperationSettings extends ClientSettings, CheckFlags {
@@ -68,7 +69,7 @@ export async function runOperation(
     const asked = session.client.request('operation.plan', parameters, { timeoutMs, signal });
     const plan = await out.during(
       'Running the checks',
-      asked.then((found) => withRouteAdvice(session, given.cluster, found)),
+      asked.then((found) => withShellAdvice(session, given.cluster, found)),
     );
     if (given.dryRun) {
       out.result({ ...plan, diffs: undefined }, () => [
@@ -202,7 +203,8 @@ async function finish(
     if (goal === 'done') for (const line of await afterwards(context, client, operation)) out.note(line);
     return 0;
   }
-  if (operation.error !== null) throw QuorateError.fromWire(operation.error);
+  const failure = advisedErrorOf(operation);
+  if (failure !== null) throw QuorateError.fromWire(failure);
   throw new QuorateError('operation-failed', `the operation ${operation.id} ended as ${operation.state}`, {
     remedy: `See its steps: \`${followUp(context, 'operations show', operation.id)}\`.`,
   });

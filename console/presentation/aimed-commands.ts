@@ -3,7 +3,7 @@
  * whole. Controllers write most remedies, and cannot know by which context or flags the reader has reached them.
  * Entity data, exports, logs and JSON never pass through here.
  */
-import { type SuggestedCommand, suggestedCommands } from './suggested-commands.js';
+import { paletteCommandsIn, type SuggestedCommand, suggestedCommands } from './suggested-commands.js';
 import { cells, clean, graphemes, wrap } from './text.js';
 
 /** An entry of the table of commands. */
@@ -76,7 +76,12 @@ type LayOut = (words: readonly string[]) => readonly string[];
 
 function adviceLines(given: string, width: number, layOutLong: LayOut): readonly string[] {
   const text = clean(given);
-  const commands = suggestedCommands(text);
+  const ofShell = suggestedCommands(text);
+  // A command of the palette cannot be continued with a backslash, so it counts as one word.
+  const ofPalette = paletteCommandsIn(text)
+    .filter(({ start, end }) => ofShell.every((other) => end <= other.start || start >= other.end))
+    .map((command) => ({ ...command, words: [command.words.join(' ')] }));
+  const commands = [...ofShell, ...ofPalette].sort((a, b) => a.start - b.start);
   if (commands.length === 0 || width <= 0) return wrap(text, width);
   const lines: string[] = [];
   let hasRoom = false;

@@ -13,6 +13,7 @@ import {
 import type { Reason } from '../../messaging/rules/health/reasons.js';
 import { routeLostCode } from '../../messaging/rules/health/route-reasons.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
+import { isRetryable, QuorateError, type WireError } from '../../messaging/wire/errors.js';
 import { isResumable, type OperationView } from '../../messaging/wire/schemas/operations.js';
 import { capital } from './format.js';
 import { operationTitle } from './workflow-names.js';
@@ -51,6 +52,13 @@ function reasonOf(operation: OperationView, now: number, present: readonly Reaso
   const sentence = `${title} failed${error === null ? '.' : `: ${error.message}`}`;
   const remedy = remedyAfterFailure(operation, present);
   return { ...about, code: 'operation-failed', level: 'warn', sentence, remedy, resumable: isResumable(operation) };
+}
+
+/** The error of a failed operation. The usual remedy of a passing fault is a retry, which only returns this record again. */
+export function advisedErrorOf(operation: OperationView): WireError | null {
+  const { error } = operation;
+  if (error === null || !isRetryable(QuorateError.fromWire(error))) return error;
+  return { ...error, remedy: remedyAfterFailure(operation, []) };
 }
 
 /** The remedy in the record was written at the time of the failure, and the cause may have been repaired since. */

@@ -33,6 +33,15 @@ export function suggestedCommands(text: string): readonly SuggestedCommand[] {
   return found;
 }
 
+/** The commands of the palette, with at most two operands. Prose may follow a command, and is then among its words. */
+export function paletteCommandsIn(text: string): readonly SuggestedCommand[] {
+  return [...text.matchAll(/(?<=^|[\s`(]):[a-z]+(?: [^\s`(),;:]*[^\s`(),;:.]){0,2}/g)].map(({ 0: line, index }) => ({
+    start: index,
+    end: index + line.length,
+    words: line.split(' '),
+  }));
+}
+
 function wordsAt(text: string, start: number): readonly string[] {
   const isBare = text[start - 1] !== '`';
   const pattern = isBare ? bareWord : wordInBackticks;

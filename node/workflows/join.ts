@@ -147,8 +147,9 @@ class CatchUpWatch {
     const near = match >= this.goal && actions.log().lastIndex - match <= lagSmallMax;
     this.closeSince = progress?.state === 'replicate' && steady && near ? (this.closeSince ?? now) : undefined;
     if (now - (this.closeSince ?? now) >= stabilisationMs) return true;
+    const silence = progress?.active === false ? `; ${target} does not answer` : '';
     if (progress?.state !== 'snapshot')
-      return `caught up to ${formatCount(match)} of ${formatCount(actions.log().lastIndex)} entries`;
+      return `caught up to ${formatCount(match)} of ${formatCount(actions.log().lastIndex)} entries${silence}`;
     this.neededSnapshot = true;
     return ofSnapshot(actions.snapshotProgress(target));
   }

@@ -1,5 +1,5 @@
 import type { OperationView } from '../../../messaging/index.js';
-import { isCancellable } from '../../../messaging/rules/health/operator-wait.js';
+import { isCancellable, joinerOf } from '../../../messaging/rules/health/operator-wait.js';
 import { volatile } from '../../../messaging/util/phrase.js';
 import { isResumable } from '../../../messaging/wire/schemas/operations.js';
 import { outdatedHeading } from '../../presentation/confirmation.js';
@@ -12,6 +12,7 @@ import {
   titleOf,
   withRemediesOnce,
 } from '../../presentation/operation.js';
+import { advisedErrorOf } from '../../presentation/operation-reasons.js';
 import { wrap } from '../../presentation/text.js';
 import { glyphs } from '../../presentation/tones.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
@@ -84,7 +85,9 @@ function promptSpans(viewport: Viewport, target: Target, dialog: WorkflowOverlay
       { text: viewport.keyOf('again'), tone: 'key' },
     ];
   }
-  return confirmationSpans(viewport, target, workflowConfirmation(dialog), 'confirm', dialog.input, target.withheld);
+  const spare = dialog.aim.type !== 'cancel' && dialog.parameters.workflow === 'replace' ? joinerOf(dialog) : undefined;
+  const purpose = spare === undefined ? 'confirm' : `confirm (with ${spare})`;
+  return confirmationSpans(viewport, target, workflowConfirmation(dialog), purpose, dialog.input, target.withheld);
 }
 
 function dialogPage(viewport: Viewport, records: Records, dialog: WorkflowOverlay): Page {
@@ -201,7 +204,8 @@ function recordLines(
   const warning = volatile(formatDuration(silent), (time) => ` ${glyphs.warn} No update for ${time}${request}.`);
   const isStale = held.operation.finishedAt === null && silent > operationSilentMs;
   const stale: Spans[] = isStale ? [[{ ...warning, tone: 'warn' }]] : [];
-  const { findings, error } = held.operation;
+  const { findings } = held.operation;
+  const error = advisedErrorOf(held.operation);
   const paletteKey = viewport.keyOf('palette');
   const operation = {
     ...held.operation,

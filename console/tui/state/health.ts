@@ -1,8 +1,8 @@
 /** The health of the cluster, with remedies that name the commands of the palette. */
 
-import { remedyFor } from '../../../messaging/rules/health/causes.js';
 import type { RemedyCommands } from '../../../messaging/rules/health/commands.js';
 import { type Health, judgeHealth } from '../../../messaging/rules/health/judge.js';
+import { withRepairAdvice } from '../../../messaging/rules/health/workflow-advice.js';
 import type { ShownPlan } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { commandHint } from '../key-bindings.js';
 import { findProcess, stoppedIds } from './processes.js';
@@ -30,10 +30,9 @@ function remedyCommands(facts: Facts, paletteKey: string): RemedyCommands {
 /** Gives each cause the remedy that the overview gives, which knows the processes that this console can start. */
 export function withConsoleAdvice(facts: Facts, paletteKey: string, plan: ShownPlan): ShownPlan {
   const context = { facts, commands: remedyCommands(facts, paletteKey), during: plan.parameters };
-  const findings = plan.findings.map((finding) => {
-    const remedy = (finding.cause && remedyFor(finding.cause, context)) || finding.remedy;
-    return withConsoleRemedy({ ...finding, remedy }, paletteKey, facts.origin?.aim);
-  });
+  const findings = withRepairAdvice(plan.findings, context).map((finding) =>
+    withConsoleRemedy(finding, paletteKey, facts.origin?.aim),
+  );
   return { ...plan, findings };
 }
 

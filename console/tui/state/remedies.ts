@@ -12,6 +12,7 @@ const inPalette: readonly (readonly [shell: RegExp, palette: string])[] = [
   [/^members ((?:join|remove|replace|promote|demote|transfer)(?: \w[\w-]*)*)$/u, '$1'],
   [/^operations ((?:watch|cancel|resume) \w[\w-]*)$/u, '$1'],
   [/^(members|routers|operations|migrate|recover|rollout (?:resume|promote|abort))$/u, '$1'],
+  [/^(recover \w[\w-]*)$/u, '$1'],
   [/^model (undo [\w@]+)$/u, '$1'],
   [/^model history$/u, 'changes'],
   [/^status$/u, 'overview'],

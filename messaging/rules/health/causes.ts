@@ -4,11 +4,12 @@ import { inOrder } from '../../util/words.js';
 import type { Place } from '../../wire/schemas/hosts.js';
 import type { Cause, OperationParameters } from '../../wire/schemas/operations.js';
 import type { RemedyCommands } from './commands.js';
-import { type ClusterFacts, leaderOf, mayJoin, membersOf } from './members.js';
+import { type ClusterFacts, leaderOf } from './members.js';
 import { joinerOf } from './operator-wait.js';
 import { placeOf, statusesOf } from './places.js';
-import { emptyVolume, forPod, ifNodeIsOff, isPod } from './pods.js';
-import { howTo, replaceCommand } from './remedies.js';
+import { forPod, ifNodeIsOff, isPod } from './pods.js';
+import { howTo } from './remedies.js';
+import { repairPlan } from './repair-plan.js';
 import { behindLostRoute, mayRunAdvice, routeRemedy } from './route-reasons.js';
 
 export interface RemedyContext {
@@ -89,34 +90,30 @@ function unreachableRemedy(nodes: readonly string[], names: string, context: Rem
     : `Start ${names}${start}, or fix ${nodes.length === 1 ? 'its' : 'their'} network. ${orElse}`;
 }
 
-/** How to give up the first of these members. Only one membership change can run at a time. */
+/** Words the first step of the plan of repair for these members. Only one membership change can run at a time. */
 function retirementOf(
   nodes: readonly string[],
   { facts, commands, during, isBusy = leaderOf(facts)?.record.status.operation != null }: RemedyContext,
 ): { readonly ifLost: string; readonly ifDamaged: string } {
-  const [id = ''] = nodes;
+  const step = repairPlan(facts, { during, lost: nodes }).find(({ node }) => nodes.includes(node));
+  const id = step?.node ?? '';
   const lost = `If ${nodes.length === 1 ? 'it' : id} will not return${isBusy ? ', and once the running operation is over or cancelled' : ''}`;
   if (during?.workflow === 'rollback') {
     const way = during.node === id ? 'choose another voter to stay.' : 'continue: the rollback removes it.';
     return { ifLost: `${lost}, ${way}`, ifDamaged: `${id} is damaged, so ${way}` };
   }
   const wait = isBusy ? 'Wait until the running operation is over, or cancel it. ' : '';
-  const place = placeOf(facts, id);
-  // Removing only the member would leave the key of a deployed host valid, and the host in the plan.
-  const deploy = replaceCommand(place, id);
-  if (deploy !== null)
-    return { ifLost: `${lost}, replace it: \`${deploy}\``, ifDamaged: `${wait}Replace it: \`${deploy}\`` };
-  if (isPod(place)) {
-    const renew = `delete its volume claim, and the leader sends the data again: \`${emptyVolume(place)}\``;
+  if (step?.kind === 'fix-route') {
+    const remedy = routeRemedy(statusesOf(facts), [id]);
+    return { ifLost: remedy, ifDamaged: remedy };
+  }
+  if (step?.kind === 'replace-host')
+    return { ifLost: `${lost}, replace it: \`${step.command}\``, ifDamaged: `${wait}Replace it: \`${step.command}\`` };
+  if (step?.kind === 'renew-volume') {
+    const renew = `delete its volume claim, and the leader sends the data again: \`${step.command}\``;
     return { ifLost: `If its volume is lost or damaged, ${renew}`, ifDamaged: `To replace its data, ${renew}` };
   }
-  // A replacement keeps the number of voters, so it is preferred if a blank controller is waiting.
-  const blanks = membersOf(facts)
-    .filter(mayJoin)
-    .map((row) => row.id);
-  const joining = blanks.find((each) => during !== undefined && joinerOf({ parameters: during }) === each);
-  const blank = joining ?? blanks[0];
-  if (blank === undefined)
+  if (step?.kind !== 'replace')
     return {
       // A removal alone gives a restart no further voter to rely on.
       ifLost:
@@ -125,9 +122,11 @@ function retirementOf(
           : `${lost}: ${commands.remove(id)}`,
       ifDamaged: `${wait}${commands.remove(id)}, reset its data directory, and join it again.`,
     };
-  const replace = commands.replace(id, blank);
+  const replace = commands.replace(id, step.spare);
+  const isOwnStep = during?.workflow === 'replace' && during.node === id;
+  const isInstead = during !== undefined && joinerOf({ parameters: during }) === step.spare && !isOwnStep;
   return {
-    ifLost: joining === undefined ? `${lost}: ${replace}` : `${lost}, give its place to ${blank} instead: ${replace}`,
-    ifDamaged: `${wait}Replace it${joining === undefined ? '' : ' instead'}: ${replace}`,
+    ifLost: isInstead ? `${lost}, give its place to ${step.spare} instead: ${replace}` : `${lost}: ${replace}`,
+    ifDamaged: `${wait}Replace it${isInstead ? ' instead' : ''}: ${replace}`,
   };
 }

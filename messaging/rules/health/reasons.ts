@@ -20,6 +20,7 @@ import { alarmRemedy, isPod, planAgain, rejoinAdvice } from './pods.js';
 import { type Reason, statementOf } from './reason.js';
 import { howTo } from './remedies.js';
 import { isLeftBehind, leftBehindRemedy } from './removed.js';
+import { type RepairStep, repairPlan, repairStepOf } from './repair-plan.js';
 import { behindLostRoute } from './route-reasons.js';
 import { versionReasons } from './version-reasons.js';
 import { isStalled, isUnheard } from './voters.js';
@@ -73,9 +74,10 @@ export function memberReasons(
   leader: Leader | null,
   commands: RemedyCommands,
 ): readonly Reason[] {
+  const steps = leader === null ? [] : repairPlan(facts);
   return rows.flatMap((row) =>
     row.membership === 'none'
-      ? outsiderReasons(row, rows, leader, commands)
+      ? outsiderReasons(row, rows, leader, commands, repairStepOf(steps, row.id))
       : insiderReasons(facts, row, leader, commands),
   );
 }
@@ -85,6 +87,7 @@ function outsiderReasons(
   rows: readonly MemberRow[],
   leader: Leader | null,
   commands: RemedyCommands,
+  step: RepairStep | undefined,
 ): readonly Reason[] {
   const status = row.record?.status;
   if (status === undefined || row.silent) return [];
@@ -110,7 +113,15 @@ function outsiderReasons(
           ),
         ];
       return [
-        about(row, 'waits-to-join', 'info', 'is blank and can join the cluster.', `Join it: ${commands.join(row.id)}`),
+        about(
+          row,
+          'waits-to-join',
+          'info',
+          'is blank and can join the cluster.',
+          step?.kind === 'replace'
+            ? `Keep it as a spare. If ${step.node} will not return: ${commands.replace(step.node, row.id)}`
+            : `Join it: ${commands.join(row.id)}`,
+        ),
       ];
     case 'removed':
       return [isLed ? removedReason(row, status, leader, reset) : removedWithoutLeader(row, status, rows)];

@@ -162,7 +162,7 @@ export const oneTimeline: Check = {
 export const votersOddAfter: Check = {
   name: 'voters-odd-after',
   remedy: 'Plan for 3 or 5 voters: an even number survives no more failures than the odd number below it.',
-  answer: (facts, { after: { voters }, parameters, target }) => {
+  answer: (facts, { after: { voters }, parameters }) => {
     const before = impactNow(facts);
     if (voters === before.voters) return ok(`the number of voters stays ${voters}`);
     if (voters > votersSensibleMax)
@@ -171,14 +171,10 @@ export const votersOddAfter: Check = {
         `Join it as a learner, or use at most ${votersSensibleMax} voters.`,
       );
     const unable = voters > before.voters ? unableVoters(facts) : '';
-    const away = unhealthyVoters(facts).find((id) => inabilityIn(facts, id) === 'away');
-    // A deployed host or a pod is replaced by other commands.
-    const instead =
-      parameters.workflow === 'join' && away !== undefined && placeIn(facts, away)?.platform === undefined
-        ? `Plan for 3 or 5 voters. If ${away} will not return, keep the number: \`quorate members replace ${shellOperands([away, target])}\`.`
-        : undefined;
+    const away =
+      parameters.workflow === 'join' ? unhealthyVoters(facts).filter((id) => inabilityIn(facts, id) === 'away') : [];
     return voters % 2 === 0
-      ? warn(`there will be ${plural(voters, 'voter')}, an even number${unable}`, instead)
+      ? blaming(away, warn(`there will be ${plural(voters, 'voter')}, an even number${unable}`))
       : ok(`there will be ${plural(voters, 'voter')}`);
   },
 };

@@ -39,7 +39,8 @@ for (const [cause, progress, remedy] of [
       const shared = remediesOf({ ...plan, findings: plan.findings.filter((finding) => finding.cause) });
       t.is(shared.length, 1);
       t.regex(shared.join(), remedy);
-      t.regex(plan.findings.find(({ check }) => check === 'voters-odd-after')?.remedy ?? '', /3 or 5 voters/);
+      const ofNumber = cause === 'unreachable' && parameters === join ? /replace b x/ : /3 or 5 voters/;
+      t.regex(plan.findings.find(({ check }) => check === 'voters-odd-after')?.remedy ?? '', ofNumber);
       t.true(plan.findings.some((finding) => finding.cause?.type === cause));
       t.false(recorded(plan.findings).some((finding) => 'cause' in finding));
       t.is(firstScreen(plan).match(/^ +→ (?!Plan for 3 or 5)/gm)?.length, 1);

@@ -40,7 +40,7 @@ import { frameOf } from './frame.js';
 test('health problems are listed with numbered quick fixes, and a disconnected console offers none', (t) => {
   t.deepEqual(
     quickFixesOf(degradedState()).map(({ reason, command, number }) => `${reason.code}: m${number} ${command}`),
-    ['member-silent: m1 member n3', 'routers-offline: m3 routers offline', 'waits-to-join: m4 join n4'],
+    ['member-silent: m1 member n3', 'routers-offline: m3 routers offline', 'waits-to-join: m4 member n4'],
   );
   t.is(selectedRow(stateAfter(degradedState(), ...keys('m', '3')), 'routers')?.id, 'edge-fra-2');
   t.deepEqual(
@@ -54,8 +54,8 @@ test('health problems are listed with numbered quick fixes, and a disconnected c
 });
 
 test('a quick fix opens a plan or a screen, and starts no operation', (t) => {
-  const [state, effects] = reduceAll(degradedState(), keys('m', '4'));
-  t.deepEqual(dialogOf(state)?.parameters, { workflow: 'join', node: 'n4', role: 'voter' });
+  const [state, effects] = reduceAll(degradedState(), keys('m', '2'));
+  t.deepEqual(dialogOf(state)?.parameters, { workflow: 'replace', node: 'n3', with: 'n4', role: 'voter' });
   t.deepEqual(
     effects.flatMap((effect) => (effect.type === 'request' ? [effect.request.verb] : [])),
     ['operation.plan'],

@@ -9,6 +9,7 @@ import { paletteCommands } from '../../../console/tui/state/commands/palette.js'
 import { noSnapshotsText } from '../../../console/tui/state/data/snapshots.js';
 import { open } from '../../../console/tui/state/input/navigation.js';
 import type { State } from '../../../console/tui/state/state.js';
+import { placeOf } from '../../../console/tui/state/state.js';
 import { shellCommands } from '../../../messaging/rules/health/commands.js';
 import { leaderOrStandalone, membersOf } from '../../../messaging/rules/health/members.js';
 import { noMemberReason } from '../../../messaging/rules/health/no-member.js';
@@ -116,6 +117,7 @@ test('a similar name is reported by Enter, and chosen with Tab or an arrow key',
   const typed = stateAfter(stateWith(['x12'], 'voter'), ...keys(':'), ...typing('remove x1'));
   const refused = stateAfter(typed, ...keys('enter'));
   t.is(dialogOf(refused), null);
+  t.deepEqual(placeOf(refused), placeOf(typed));
   t.regex(frameOf(refused), /x1 is unknown.*Similar names: x12/s);
   for (const key of ['tab', 'down'])
     t.like(dialogOf(stateAfter(typed, ...keys(key, 'enter')))?.parameters, { node: 'x12' });

@@ -1,8 +1,8 @@
 /** Maps each reason that needs attention to the command that repairs it, or shows more about it. */
 
 import { worstFirst } from '../../../../messaging/rules/health/judge.js';
-import { mayJoin, membersOf } from '../../../../messaging/rules/health/members.js';
 import type { Reason } from '../../../../messaging/rules/health/reasons.js';
+import { repairPlan } from '../../../../messaging/rules/health/repair-plan.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
 import { retryInShell, withRouterReasons } from '../../../presentation/rejections.js';
@@ -93,6 +93,9 @@ function processCommandFor({ processes }: State, { code, node, shellOnly }: Reas
   return code === 'removed-runs' && shellOnly !== true ? findProcess(processes, node) && `reset ${node}` : undefined;
 }
 
+/** The blank controllers that no lost member needs. */
+const joinable = (state: State) => repairPlan(state).flatMap(({ kind, node }) => (kind === 'join' ? node : []));
+
 function commandFor(state: State, { code, node, operation, resumable, change, shellOnly }: Reason): string | null {
   switch (code) {
     case 'change-rejected':
@@ -109,11 +112,11 @@ function commandFor(state: State, { code, node, operation, resumable, change, sh
     case 'all-silent':
       return null;
     case 'waits-to-join':
-      return `join ${node}`;
+      return joinable(state).some((id) => id === node) ? `join ${node}` : `member ${node}`;
     case 'single-voter':
     case 'even-voters': {
-      const blank = membersOf(state).find(mayJoin);
-      return blank === undefined ? 'add controller' : `join ${blank.id}`;
+      const [blank] = joinable(state);
+      return blank === undefined ? 'add controller' : `join ${blank}`;
     }
     case 'standalone':
       return `migrate ${node}`;

@@ -158,10 +158,8 @@ export function takePlan(state: State, answer: AnswerTo<PlanVerb>): Step<State> 
     how === 'none' && dialog.aim.type === 'resume'
       ? watching(state, dialog.aim.operation)
       : planned(state, answer.outcome.value, how);
-  // The plan of a recovery chooses the survivor, and that of a replacement the role.
-  const parameters = ['recover', 'replace'].includes(dialog.parameters.workflow)
-    ? answer.outcome.value.parameters
-    : dialog.parameters;
+  // The plan of a replacement chooses the role.
+  const parameters = dialog.parameters.workflow === 'replace' ? answer.outcome.value.parameters : dialog.parameters;
   return [withDialog(state, dialog, { phase, parameters, top: 0 }), []];
 }
 

@@ -22,6 +22,8 @@ interface Prerequisite {
 
 const standaloneIn = (state: State) => membersOf(state).find(({ record }) => record?.status.state === 'standalone');
 
+const localFile = (state: State): string => `${paletteHint(state, 'restore ./FILE')} takes a file on this machine.`;
+
 function workflowPrerequisites(state: State): Readonly<Record<OperationParameters['workflow'], Prerequisite>> {
   const hint = (command: string): string => paletteHint(state, command);
   const isCluster = configurationOf(state) !== null;
@@ -66,7 +68,7 @@ function workflowPrerequisites(state: State): Readonly<Record<OperationParameter
     restore: {
       title: 'Restore the model',
       needs: 'a snapshot',
-      remedy: `Select one here and press ${keyFor(state.keymap, 'actions')}${leaderOf(state) === null ? '' : `; ${hint('snapshot')} creates one`}. For a file on this machine: ${hint('restore ./FILE')}`,
+      remedy: `Select one here and press ${keyFor(state.keymap, 'actions')}${leaderOf(state) === null ? '' : `; ${hint('snapshot')} creates one`}. ${localFile(state)}`,
       screen: 'backups',
     },
     migrate: {
@@ -162,7 +164,7 @@ export function prerequisiteCommand(state: State, verb: string, operands = ''): 
   if (prerequisite === null) return undefined;
   const entry = explanation(verb, prerequisite, unknownIn(state, verb, operands));
   const refusal = refusalOfTarget(state, verb, operands);
-  return refusal === undefined ? entry : { ...entry, run: (now) => goTo(flash(now, 'warn', ...refusal), 'members') };
+  return refusal === undefined ? entry : { ...entry, run: (now) => [flash(now, 'warn', ...refusal), []] };
 }
 
 /** Says why the named controller cannot be the target, where the command's prerequisite would mislead. */
@@ -181,14 +183,14 @@ function refusalOfTarget(
   const row = membersOf(state).find((each) => each.id === id);
   if (row === undefined)
     return verb === 'recover' || verb === 'rollback'
-      ? [`${id} is unknown.`, 'This screen lists the controllers.']
+      ? [`${id} is unknown.`, `${paletteHint(state, 'members')} lists the controllers.`]
       : undefined;
   if (verb !== 'join' || configurationOf(state) === null) return undefined;
   if (row.membership !== 'none') return [`${id} is a member already.`, ''];
   if (row.silent) return [`${id} does not answer.`, 'Start it first.'];
   return row.record?.status.state === 'blank'
     ? undefined
-    : [`${id} is not blank.`, `Save its data, and reset it: see ${paletteHint(state, 'attention')}`];
+    : [`${id} is not blank.`, `Save its data, and reset it: see ${paletteHint(state, 'attention')}.`];
 }
 
 const controllerVerbs = [
@@ -219,7 +221,13 @@ function unknownIn(state: State, verb: string, operands: string): string {
 
 function explanation(verb: string, { title, needs, remedy, screen }: Prerequisite, unknown = ''): Command {
   const run: Command['run'] = (state) => {
-    const explained = flash(state, 'warn', `${unknown}${paletteHint(state, verb)} needs ${needs}.`, remedy);
+    const sentence = `${unknown}${paletteHint(state, verb)} needs ${needs}.`;
+    // A mistyped name leaves the operator on the present screen.
+    if (unknown !== '' && screen !== undefined) {
+      const see = `See ${paletteHint(state, screen === 'new-controller' ? 'add controller' : screen)}.`;
+      return [flash(state, 'warn', sentence, verb === 'restore' ? `${see} ${localFile(state)}` : see), []];
+    }
+    const explained = flash(state, 'warn', sentence, remedy);
     if (screen === undefined) return [explained, []];
     return screen === 'new-controller' ? open(explained, { screen, replaces: null }) : goTo(explained, screen);
   };

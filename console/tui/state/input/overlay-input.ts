@@ -141,9 +141,11 @@ function followAdvice(state: State, { phase }: WorkflowOverlay): Step<State> {
   const findings = phase.step === 'planned' ? phase.plan.findings : [];
   const failures = findings.filter(({ outcome }) => outcome === 'fail');
   const advice = (failures.length > 0 ? failures : findings).map(({ remedy }) => remedy).join(' ');
-  const commands = advisedIn(state, phase.step === 'refused' ? phase.error.remedy : advice).flatMap(
-    (id) => findCommand(state, id) ?? [],
-  );
+  const ids =
+    phase.step === 'watching'
+      ? [`resume ${phase.operation}`]
+      : advisedIn(state, phase.step === 'refused' ? phase.error.remedy : advice);
+  const commands = ids.flatMap((id) => findCommand(state, id) ?? []);
   const [first, second] = commands;
   if (first === undefined) return [state, []];
   if (first.changes && second === undefined) return runCommand(state, first);

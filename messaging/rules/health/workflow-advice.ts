@@ -1,0 +1,46 @@
+/** Gives the findings of a workflow the advice of the plan of repair. A client may hear more than the leader. Pure. */
+import type { Finding } from '../../wire/schemas/operations.js';
+import { type RemedyContext, remedyFor } from './causes.js';
+import { repairPlan, repairStepOf } from './repair-plan.js';
+import { behindLostRoute } from './route-reasons.js';
+
+/** These warnings all follow from the absence of a workflow's target, so they share one remedy. */
+const aboutLeaving = [
+  'quorum-healthy',
+  'failures-survived',
+  'voters-odd-after',
+  'target-reachable',
+  'spare-not-needed',
+];
+
+const missesTarget = ({ check, outcome }: Finding): boolean => check === 'target-reachable' && outcome !== 'ok';
+
+export const concernsRepair = (finding: Finding): boolean => finding.cause !== undefined || missesTarget(finding);
+
+export function withRepairAdvice(findings: readonly Finding[], context: RemedyContext): readonly Finding[] {
+  const leaving = findings.some(missesTarget) ? leavingRemedy(context) : undefined;
+  return findings.map((finding) => {
+    const { cause, outcome, check, remedy } = finding;
+    if (cause !== undefined) return { ...finding, remedy: remedyFor(cause, context) || remedy };
+    return outcome === 'warn' && aboutLeaving.includes(check) ? { ...finding, remedy: leaving ?? remedy } : finding;
+  });
+}
+
+/** Confirms the removal or replacement of a silent member, unless the plan has a better step for it. */
+function leavingRemedy(context: RemedyContext): string | undefined {
+  const { facts, commands, during } = context;
+  if (during?.workflow !== 'remove' && during?.workflow !== 'replace') return undefined;
+  const { node } = during;
+  const step = repairStepOf(repairPlan(facts, { during, lost: [node] }), node);
+  const ofStatus = remedyFor({ type: 'unreachable', nodes: [node] }, context);
+  if (step?.kind === 'fix-route')
+    return behindLostRoute(facts, node) === 'runs' ? `${node} runs behind a lost route. ${ofStatus}` : ofStatus;
+  if (step?.kind === 'renew-volume') return ofStatus;
+  if (step?.kind === 'replace-host')
+    return `Replace its host instead, which also revokes its key: \`${step.command}\`.`;
+  const proceed = `You can continue without ${node}. If it returns, it stays out of the cluster.`;
+  if (during.workflow === 'replace') return proceed;
+  return step?.kind === 'replace'
+    ? `${step.spare} is blank, and can take its place: ${commands.replace(node, step.spare)}`
+    : `${proceed} Afterwards, start a blank controller, and join it.`;
+}
