@@ -80,7 +80,7 @@ function adviceLines(given: string, width: number, layOutLong: LayOut): readonly
   // A command of the palette cannot be continued with a backslash, so it counts as one word.
   const ofPalette = paletteCommandsIn(text)
     .filter(({ start, end }) => ofShell.every((other) => end <= other.start || start >= other.end))
-    .map((command) => ({ ...command, words: [command.words.join(' ')] }));
+    .map((command) => ({ ...command, words: [text.slice(command.start, command.end)] }));
   const commands = [...ofShell, ...ofPalette].sort((a, b) => a.start - b.start);
   if (commands.length === 0 || width <= 0) return wrap(text, width);
   const lines: string[] = [];

@@ -34,11 +34,13 @@ export function suggestedCommands(text: string): readonly SuggestedCommand[] {
 }
 
 /** The commands of the palette, with at most two operands. Prose may follow a command, and is then among its words. */
-export function paletteCommandsIn(text: string): readonly SuggestedCommand[] {
-  return [...text.matchAll(/(?<=^|[\s`(]):[a-z]+(?: [^\s`(),;:]*[^\s`(),;:.]){0,2}/g)].map(({ 0: line, index }) => ({
+export function paletteCommandsIn(text: string, prefix = ':'): readonly SuggestedCommand[] {
+  const key = prefix.replaceAll(/\W/g, '\\$&');
+  const pattern = new RegExp(String.raw`(?<=^|[\s\x60(])${key}[a-z]+(?: [^\s\x60(),;:]*[^\s\x60(),;:.]){0,2}`, 'g');
+  return [...text.matchAll(pattern)].map(({ 0: line, index }) => ({
     start: index,
     end: index + line.length,
-    words: line.split(' '),
+    words: line.slice(prefix.length).split(' '),
   }));
 }
 

@@ -6,7 +6,7 @@ import { readTextFile } from '../../messaging/files/text-file.js';
 import { sortOutAddresses } from '../../messaging/nats/address.js';
 import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
 import { lackSentence, lacksOf } from '../../messaging/nats/credentials/security.js';
-import { NoServerAnswers, natsFailureOf } from '../../messaging/nats/failure.js';
+import { deniedSubjectOf, NoServerAnswers, natsFailureOf } from '../../messaging/nats/failure.js';
 import { withClusterName } from '../../messaging/rules/remedy-placeholders.js';
 import { listed } from '../../messaging/util/words.js';
 import { deployVerbs } from '../../messaging/wire/deploy-verbs.js';
@@ -92,7 +92,7 @@ export async function withSession<T>(
   } catch (error) {
     // NATS does not say why it refuses a request, so the advice would be to check credentials that are correct.
     if (error instanceof QuorateError && error.code === 'nats-refused' && natsFailureOf(error) === 'not-permitted')
-      await requireAccess(deployVerbs.some((verb) => error.message.endsWith(verb)) ? 'deploy' : 'admin', connection, {
+      await requireAccess(accessNeededOn(deniedSubjectOf(error)), connection, {
         cluster: given.cluster,
         as: given.as,
       });
@@ -101,6 +101,9 @@ export async function withSession<T>(
     await connection.close();
   }
 }
+
+const accessNeededOn = (subject: string | undefined): 'deploy' | 'admin' =>
+  subject === undefined || deployVerbs.some((verb) => subject.endsWith(`.${verb}`)) ? 'deploy' : 'admin';
 
 /** Adds the way out of a disaster if no host answers, and the authority is that of a folder with bundles. */
 function withLostHostsAdvice(error: unknown, authorityFile: string | undefined): unknown {

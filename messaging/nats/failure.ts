@@ -72,6 +72,13 @@ export function denialOf(error: Error): { readonly operation: string; readonly s
   return { operation: String(error.operation), subject: String(error.subject) };
 }
 
+/** The subject on which a request was not allowed; undefined for any other failure. */
+export function deniedSubjectOf(error: unknown): string | undefined {
+  if (!(error instanceof Error)) return undefined;
+  const denial = denialOf(error);
+  return denial?.operation === 'publish' ? denial.subject : deniedSubjectOf(error.cause);
+}
+
 /** Whether a request failed because its reply subject may not be subscribed to. NATS still delivers such a request. */
 export function isInboxRefused(error: unknown): boolean {
   if (!(error instanceof Error)) return false;

@@ -92,7 +92,7 @@ async function withStayingParts(
     if (signal.aborted) throw error;
     const { code, message, remedy, details } = toQuorateError(error);
     const lines = [
-      staying.length === 0 ? remedy : remedy.replace('Nothing was changed. ', ''),
+      staying.length === 0 ? remedy : `For this part: ${remedy}`,
       ...staying,
       'No later part has begun. The command that began the change continues with the rest.',
       ...(completed?.position == null ? [] : [takeBack(context, completed.position)]),

@@ -82,6 +82,10 @@ export function planPage(
       'More advice',
       hints.map((each) => ({ ...findingBlock(each, true, 3, width), counted: 'hint' })),
     ),
+    ...section(
+      'Unchanged',
+      groups.unchanged.map((each) => findingBlock(each, plan.mayRun, 3, width)),
+    ),
     ...(plan.mayRun ? [] : steps),
     ...section(
       'Checks that passed',
@@ -102,24 +106,30 @@ function pageOf(blocks: readonly Block[]): Page {
   return { lines: blocks.flatMap(({ lines }) => lines), below };
 }
 
-type Groups = Readonly<Record<'failures' | 'losses' | 'warnings' | 'passed', readonly ShownFinding[]>>;
+type Groups = Readonly<Record<'failures' | 'losses' | 'warnings' | 'unchanged' | 'passed', readonly ShownFinding[]>>;
 
-function groupsOf({ findings }: OperationPlan): Groups {
+function groupsOf({ findings, before, after }: OperationPlan): Groups {
   const groupOf = ({ check, outcome }: Finding): keyof Groups => {
     if (outcome === 'fail') return 'failures';
     if (lossChecks.includes(check)) return 'losses';
-    return outcome === 'ok' ? 'passed' : 'warnings';
+    if (outcome === 'ok') return 'passed';
+    return check === 'failures-survived' && before.failuresSurvived === after.failuresSurvived
+      ? 'unchanged'
+      : 'warnings';
   };
+  const isLast = (finding: Finding): number => Number(groupOf(finding) === 'unchanged');
   const {
     failures = [],
     losses = [],
     warnings = [],
+    unchanged = [],
     passed = [],
-  } = Object.groupBy(withRemediesOnce(findings), groupOf);
+  } = Object.groupBy(withRemediesOnce(findings.toSorted((a, b) => isLast(a) - isLast(b))), groupOf);
   return {
     failures: shownFindings(failures),
     losses: shownFindings(losses),
     warnings: shownFindings(warnings.toSorted((a, b) => Number(isAboutQuorum(b)) - Number(isAboutQuorum(a)))),
+    unchanged: shownFindings(unchanged),
     passed: shownFindings(passed),
   };
 }

@@ -20,6 +20,7 @@ import { commandHint } from '../key-bindings.js';
 import { workflowConfirmation } from '../state/actions/workflow.js';
 import { clusterText } from '../state/data/contexts.js';
 import { operationSilentMs } from '../state/limits.js';
+import { operationsOf } from '../state/lists/tables.js';
 import type { PreparingOverlay, WorkflowOverlay } from '../state/overlays.js';
 import { withConsoleRemedy } from '../state/remedies.js';
 import type { State } from '../state/state.js';
@@ -210,7 +211,7 @@ function recordLines(
   const operation = {
     ...held.operation,
     findings: findings.map((finding) => withConsoleRemedy(finding, paletteKey, records.origin.aim)),
-    error: error && withConsoleRemedy(error, paletteKey, records.origin.aim),
+    error: error && withConsoleRemedy(error, paletteKey, records.origin.aim, operationsOf(records)[0]?.id),
   };
   return operationLines(viewport, records, operation, [...stale, ...problem, ...next(held.operation)]);
 }

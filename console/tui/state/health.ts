@@ -7,7 +7,7 @@ import type { ShownPlan } from '../../../messaging/rules/operations/confirmed-pl
 import { commandHint } from '../key-bindings.js';
 import { findProcess, stoppedIds } from './processes.js';
 import { consoleRemedy, withConsoleRemedy } from './remedies.js';
-import type { Facts } from './state.js';
+import type { Facts, State } from './state.js';
 
 function remedyCommands(facts: Facts, paletteKey: string): RemedyCommands {
   const processOf = (id: string) => findProcess(facts.processes, id);
@@ -28,10 +28,15 @@ function remedyCommands(facts: Facts, paletteKey: string): RemedyCommands {
 }
 
 /** Gives each cause the remedy that the overview gives, which knows the processes that this console can start. */
-export function withConsoleAdvice(facts: Facts, paletteKey: string, plan: ShownPlan): ShownPlan {
+export function withConsoleAdvice(
+  facts: Facts & Pick<State, 'operations'>,
+  paletteKey: string,
+  plan: ShownPlan,
+): ShownPlan {
   const context = { facts, commands: remedyCommands(facts, paletteKey), during: plan.parameters };
+  const running = facts.operations.byId.values().find(({ operation }) => operation.finishedAt === null);
   const findings = withRepairAdvice(plan.findings, context).map((finding) =>
-    withConsoleRemedy(finding, paletteKey, facts.origin?.aim),
+    withConsoleRemedy(finding, paletteKey, facts.origin?.aim, running?.operation.id),
   );
   return { ...plan, findings };
 }

@@ -105,7 +105,8 @@ export const routersArrived: Verification = {
       progress: () => (seen === undefined ? {} : progressOf(seen)),
       until: async () => {
         seen = await work.actions.routersArrived(leftBehindBy(work.parameters));
-        if (!seen.heardAll) return 'listening for routers that were connected before this controller started';
+        if (!seen.heardAll && seen.verified === seen.connected)
+          return 'listening for routers that were connected before this controller started';
         return (seen.verified === seen.connected && seen.different.length === 0) || inWords(seen);
       },
       otherwise: (last, why) =>

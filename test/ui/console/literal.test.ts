@@ -2,12 +2,14 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
 import * as fc from 'fast-check';
+import { advisedIn } from '../../../console/tui/state/actions/advised.js';
 import { dialogOf } from '../../../console/tui/state/actions/workflow.js';
 import { type Command, verbOf } from '../../../console/tui/state/commands/command.js';
 import { commandsOf } from '../../../console/tui/state/commands/index.js';
 import { paletteCommands } from '../../../console/tui/state/commands/palette.js';
 import { noSnapshotsText } from '../../../console/tui/state/data/snapshots.js';
 import { open } from '../../../console/tui/state/input/navigation.js';
+import { consoleRemedy } from '../../../console/tui/state/remedies.js';
 import type { State } from '../../../console/tui/state/state.js';
 import { placeOf } from '../../../console/tui/state/state.js';
 import { shellCommands } from '../../../messaging/rules/health/commands.js';
@@ -103,6 +105,8 @@ test('a typed name selects the command with that name, or none', async (t) => {
           const [first] = paletteCommands(state, text);
           if (first !== undefined && acts(first)) assert.equal(nameIn(first.id), other, text);
         }
+        const aim = dialogOf(stateAfter(state, ...entered(typed)))?.aim;
+        if (aim !== undefined) assert.equal(nameIn(JSON.stringify(aim)), other, typed);
       }
     },
   );
@@ -144,6 +148,21 @@ test('one key opens the dialog that the advice names', (t) => {
       with: 'n4',
     });
   }
+});
+
+test('advice names the newest operation without its id, and each advised command opens', (t) => {
+  for (const [role, verb] of [
+    ['voter', 'cancel'],
+    ['blank', 'resume'],
+  ] as const) {
+    const state = stateWith(['x1'], role);
+    const advice = consoleRemedy(`Or: \`quorate operations ${verb} x1\`.`, ':', undefined, 'x1');
+    t.is(advice, `Or: \`:${verb}\`.`);
+    t.deepEqual(advisedIn(state, advice), [`${verb} x1`]);
+    t.like(dialogOf(stateAfter(state, ...entered(verb)))?.aim, { type: verb, operation: 'x1' });
+  }
+  const ids = ['migrate x1', 'restore n1/x1.snapshot'];
+  t.deepEqual(advisedIn(healthyState(), 'Try `:migrate`, :restore x1.snapshot, or :remove n11.', ids), ids);
 });
 
 test('equal events of many routers are one row with a count', (t) => {

@@ -49,8 +49,9 @@ export function reasonsOf(state: State): readonly Reason[] {
       only ? `\`quorate model undo ${change} --only\` in a shell` : commandHint(paletteKey, `undo ${change}`),
     list: commandHint(paletteKey, 'routers'),
   });
-  const all = withOperation(found, operationsOf(state)[0], wallTime(state)).map((reason) =>
-    withConsoleRemedy(reason, paletteKey, state.origin.aim),
+  const [newest] = operationsOf(state);
+  const all = withOperation(found, newest, wallTime(state)).map((reason) =>
+    withConsoleRemedy(reason, paletteKey, state.origin.aim, newest?.id),
   );
   // Offline routers come before the other notes, because their users are affected now.
   const rank = ({ code }: Reason): number => (code === 'routers-offline' ? 0 : 1);
@@ -76,11 +77,17 @@ export function quickFixCommands(state: State): readonly string[] {
   return [...new Set(commands)].slice(0, quickFixesMax);
 }
 
-/** Follows the order of the advice. A later step, which may give something up, never comes first. */
+/** No return of a member cures these reasons, so their advice has no gentler step before its command. */
+const directCodes = ['damaged', 'single-voter', 'even-voters'];
+/** For other reasons, a command that may give something up never comes first. */
+const harmlessVerbs = ['start', 'join', 'migrate', 'resume', 'watch', 'routers', 'deploy renew'];
+
 function commandsFor(state: State, reason: Reason): readonly string[] {
-  const [firstStep = ''] = reason.remedy.split('. ');
-  const first = processCommandFor(state, reason) ?? advisedIn(state, firstStep)[0] ?? commandFor(state, reason);
-  return first === null ? [] : [...new Set([first, ...advisedIn(state, reason.remedy)])];
+  const advised = advisedIn(state, reason.remedy);
+  const mayLead = (id: string) =>
+    directCodes.includes(reason.code) || harmlessVerbs.some((verb) => id.startsWith(verb));
+  const first = processCommandFor(state, reason) ?? advised.slice(0, 1).find(mayLead) ?? commandFor(state, reason);
+  return first === null ? [] : [...new Set([first, ...advised])];
 }
 
 /** The fix for a process that the console can start or reset. */

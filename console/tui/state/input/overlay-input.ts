@@ -13,6 +13,7 @@ import { findCommand, runCommand } from '../commands/index.js';
 import { openOperationActions } from '../commands/operations.js';
 import { paletteCommands } from '../commands/palette.js';
 import { inProcessDialog } from '../commands/processes.js';
+import { snapshotCommands } from '../commands/snapshots.js';
 import { inWaiting, runChosen, runTyped } from '../commands/typed.js';
 import { prepareRestore } from '../data/snapshots.js';
 import { bodyRows } from '../layout.js';
@@ -144,7 +145,11 @@ function followAdvice(state: State, { phase }: WorkflowOverlay): Step<State> {
   const ids =
     phase.step === 'watching'
       ? [`resume ${phase.operation}`]
-      : advisedIn(state, phase.step === 'refused' ? phase.error.remedy : advice);
+      : advisedIn(
+          state,
+          phase.step === 'refused' ? phase.error.remedy : advice,
+          snapshotCommands(state).map(({ id }) => id),
+        );
   const commands = ids.flatMap((id) => findCommand(state, id) ?? []);
   const [first, second] = commands;
   if (first === undefined) return [state, []];

@@ -278,7 +278,7 @@ export const tables = {
 export type RowOf<Name extends ListName> = (typeof tables)[Name] extends Table<infer Row> ? Row : never;
 
 /** Operations, newest first. */
-export function operationsOf(state: State): readonly OperationView[] {
+export function operationsOf(state: Pick<State, 'operations'>): readonly OperationView[] {
   return [...state.operations.byId.values()]
     .map((each) => each.operation)
     .sort((a, b) => b.startedAt - a.startedAt || (a.id < b.id ? 1 : -1));

@@ -3,6 +3,8 @@
  * and no healthy one may have left.
  */
 import assert from 'node:assert/strict';
+import { paletteCommandsIn } from '../../../../console/presentation/suggested-commands.js';
+import { advisedIn } from '../../../../console/tui/state/actions/advised.js';
 import { offersOf } from '../../../../console/tui/state/actions/offers.js';
 import { withConsoleAdvice } from '../../../../console/tui/state/health.js';
 import { judgeHealth } from '../../../../messaging/rules/health/judge.js';
@@ -79,6 +81,12 @@ async function firstRemedies({ clients }: Estate, operator: Operator): Promise<r
     );
     assert.doesNotMatch(advice, /disk|caught up|quorate members/);
     for (const [, id = ''] of advice.matchAll(/:(?:remove|replace) (\w+)/g)) assert(troubled.includes(id), advice);
+    const givenAway = new Set(Array.from(advice.matchAll(/:replace (\w+) x/g), ([, id]) => id));
+    if (parameters.workflow === 'replace' && troubled.includes(parameters.node)) givenAway.add(parameters.node);
+    assert(givenAway.size <= 1, `the spare is given to several members: ${advice}`);
+    for (const { words } of paletteCommandsIn(advice))
+      if (['start', 'remove', 'replace'].includes(words[0] ?? '') && !words.includes('NEW'))
+        assert.equal(advisedIn(operator.console, `:${words.join(' ')}`).length, 1, `does not open: ${advice}`);
     const first = findings.find(({ outcome }) => outcome === 'fail') ?? findings.find(warnsOfMember);
     // Giving up the silent voter is itself the repair.
     const isRepair =
