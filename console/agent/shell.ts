@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
+import { maskedText } from '../../messaging/util/private-keys.js';
 import { ignoringErrors } from '../../messaging/util/try-or.js';
 
 export interface ShellOptions {
@@ -148,9 +149,9 @@ class Tail {
     return Buffer.concat(this.#chunks).subarray(-this.#bytesMax);
   }
 
-  /** The bytes as one line, without colours and control characters. */
+  /** The bytes as one line, without colours, control characters and private keys. */
   text(): string {
-    return stripVTControlCharacters(this.bytes().toString())
+    return maskedText(stripVTControlCharacters(this.bytes().toString()))
       .replaceAll(/[\s\p{Cc}]+/gu, ' ')
       .trim();
   }

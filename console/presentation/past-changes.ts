@@ -134,7 +134,8 @@ export function valueText(value: unknown): string {
 
 /** Like `valueText`, with visible whitespace and control characters. */
 export function shownValue(value: unknown): string {
-  return typeof value === 'string' && /[^\S ]|\p{Cc}| $/u.test(value) ? visibleLine(value) : valueText(value);
+  const text = valueText(value);
+  return /[^\S ]|[\p{Cc}\p{Cf}]| $/u.test(text) ? visibleLine(text) : text;
 }
 
 /** The warnings about failed changes that an undo would bring back. */

@@ -11,6 +11,7 @@ import { fileDestinationOf, replaceAt } from '../../messaging/files/destination.
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { firstProblem, plainWords } from '../../messaging/util/schema-problem.js';
+import { withoutKeys } from '../../messaging/util/secret-shapes.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { withFileLock } from '../local/file-lock.js';
@@ -154,7 +155,15 @@ function withUnknownKeys({ current, byName }: Contexts, path: string): object {
 }
 
 /** Adds or replaces a context. If no context is in use, this one is selected. */
+/** @throws QuorateError `invalid-config` */
 export function withEntry({ current, byName }: Contexts, name: string, context: Context) {
+  for (const [key, value] of Object.entries(context))
+    if (key.endsWith('File') && typeof value === 'string' && withoutKeys(value, '') !== value)
+      throw new QuorateError(
+        'invalid-config',
+        `${key} holds a key instead of a path`,
+        'Save the key in a file, and give the path of that file.',
+      );
   return { current: current ?? name, byName: { ...byName, [name]: context } };
 }
 

@@ -1,19 +1,23 @@
 /**
- * Replaces private keys in data that is shown to people. Only the base64 of a complete block is replaced, so that no other
- * text can hide from a reviewer between its markers. Pure.
+ * Replaces private keys in data that is shown to people. Only a seed or the base64 of a complete block is replaced, so that
+ * no other text can hide from a reviewer. Pure.
  */
 import { hash } from 'node:crypto';
 
-/** A line break may be escaped, as in a JSON file that holds a key, and a line may be commented out. */
-const gap = /(?:\n[ \t]*#|\s|\\[nr])+/;
+/** A line break may be escaped, as in a JSON, properties or XML file, and a line may be commented out. */
+const gap = /(?:\n[ \t]*#|\s|\\{1,4}[nr\r\n]|&#(?:1[03]|x[AD]);)+/;
 const blocks =
-  /(-----BEGIN ([A-Z\d ]*PRIVATE KEY(?: BLOCK)?)-----(?:\s*(?:Proc-Type|DEK-Info|Version|Comment): [^\n]*\n)*)([^-]*)(?=-----END \2-----)/g;
+  /(-----BEGIN ([A-Z\d ]*PRIVATE KEY(?: BLOCK)?)-----(?:(?:\s|\\[nr])*(?:Proc-Type|DEK-Info|Version|Comment): [^\n\\]*(?:\n|\\[nr]))*)([^-]*)(?=-----END \2-----)/g;
+/** Some writers of JSON escape `/` and `+`. */
+const escapedDigits = /\\{1,4}(?:\/|u002[BF])/gi;
+/** The private key of a NATS credentials file. */
+const seeds = /(?:\b|(?<=\\n))S[ACNOUX][A-Z2-7]{56}\b/g;
 const lineLengthMin = 40;
 
 function isBase64(lines: readonly string[]): boolean {
   // OpenPGP ends with a checksum.
   const data = /^=[\w+/]{4}$/.test(lines.at(-1) ?? '') ? lines.slice(0, -1) : lines;
-  const whole = data.join('');
+  const whole = data.join('').replace(escapedDigits, '/');
   return (
     /^[A-Za-z\d+/]{40,}={0,2}$/.test(whole) &&
     whole.length % 4 === 0 &&
@@ -21,15 +25,18 @@ function isBase64(lines: readonly string[]): boolean {
   );
 }
 
-export function maskedText(text: string): string {
+const maskOf = (key: string): string => `[private key ${hash('sha256', key).slice(0, 12)}]`;
+
+export const maskedText = (text: string): string => maskedBlocks(text).replace(seeds, maskOf);
+
+function maskedBlocks(text: string): string {
   if (!text.includes('PRIVATE KEY')) return text;
   return text.replace(blocks, (block, head: string, _label: string, body: string) => {
     const lines = body.split(gap).filter((line) => line !== '');
     if (!isBase64(lines)) return block;
     const last = lines.at(-1) ?? '';
     const [from, to] = [body.indexOf(lines[0] ?? ''), body.lastIndexOf(last) + last.length];
-    const fingerprint = hash('sha256', body.slice(from, to)).slice(0, 12);
-    return `${head}${body.slice(0, from)}[private key ${fingerprint}]${body.slice(to)}`;
+    return `${head}${body.slice(0, from)}${maskOf(body.slice(from, to))}${body.slice(to)}`;
   });
 }
 

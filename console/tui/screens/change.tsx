@@ -165,7 +165,7 @@ export function changeOfField(change: FieldChange, width: number): readonly Span
   return [
     [],
     [{ text: `   ${field}`, tone: 'accent' }],
-    ...(before === undefined ? [] : sentenceLines('  -', shownValue(before), width, 'bad')),
-    ...(after === undefined ? [] : sentenceLines('  +', shownValue(after), width, 'ok')),
+    ...(before === undefined ? [] : diffRows([`- ${shownValue(before)}`], width)),
+    ...(after === undefined ? [] : diffRows([`+ ${shownValue(after)}`], width)),
   ];
 }

@@ -108,6 +108,8 @@ export function compareRestore(modelPath: string, path: string): RestoreComparis
 /** Maximum size of all diffs, so that the answer fits into one message. */
 const diffBytesMax = 128 * 1024;
 
+const jsonLines = (value: unknown): string => (value === undefined ? '' : `${JSON.stringify(value, null, 2)}\n`);
+
 /** Each config gets an equal share of the space. Lines that do not fit are counted. */
 function textDiffs(database: ReturnType<typeof openReadOnly>, configs: readonly string[]) {
   const bodies = database
@@ -120,13 +122,17 @@ function textDiffs(database: ReturnType<typeof openReadOnly>, configs: readonly 
     const [before, after] = (bodies.get(config) ?? []).map((body) =>
       tryOr((): unknown => JSON.parse(body).spec.data, undefined),
     );
-    const texts = splitAtTexts(withMaskedKeys({ field: 'data', before, after })).filter(isTextChange);
-    if (texts.length === 0) return [];
+    const changes = splitAtTexts(withMaskedKeys({ field: 'data', before, after }));
+    if (!changes.some(isTextChange)) return [];
+    // The changed lines alone would pass for the whole change of this config.
+    const texts = changes.map((each) =>
+      isTextChange(each) ? each : { ...each, before: jsonLines(each.before), after: jsonLines(each.after) },
+    );
     for (const changedMax of [Infinity, 100, 20, 4, 0]) {
       const lines = texts.flatMap((text) => [visibleLine(text.field), ...lineDiff(text, changedMax).lines]);
       if (Buffer.byteLength(JSON.stringify(lines)) <= diffBytesMax / configs.length) return { config, lines };
     }
-    return { config, lines: [`… and ${plural(texts.length, 'changed text')}`] };
+    return { config, lines: [`… and ${plural(texts.length, 'changed value')}`] };
   });
 }
 

@@ -2,11 +2,15 @@
 import { generateKeyPairSync } from 'node:crypto';
 import test from 'ava';
 import * as fc from 'fast-check';
+import { runShell } from '../../../console/agent/shell.js';
 import type { Step } from '../../../console/model-files/apply/apply-plan.js';
 import { fieldChanges } from '../../../console/presentation/field-changes.js';
 import { fieldsOfStep } from '../../../console/presentation/past-changes.js';
 import { PlanView } from '../../../console/rollout/flows/plan-view.js';
+import { withEntry } from '../../../console/session/contexts.js';
 import { Output } from '../../../console/terminal/output.js';
+import { changeOfField } from '../../../console/tui/screens/change.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { hasPrivateKey, maskedText } from '../../../messaging/util/private-keys.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
@@ -159,4 +163,42 @@ test('an encrypted key is masked, and nothing else can hide between the markers'
     '# -----BEGIN PRIVATE KEY-----\npassword: x\n',
   ])
     t.is(maskedText(harmful), harmful);
+});
+
+test('a key is masked however a file escapes it, and so is a seed', (t) => {
+  const { seed } = createKeyPair();
+  const encrypted = generateKeyPairSync('ec', { namedCurve: 'P-521' }).privateKey.export({
+    type: 'sec1',
+    format: 'pem',
+    cipher: 'aes-128-cbc',
+    passphrase: 'secret',
+  });
+  for (const text of [
+    JSON.stringify(encrypted).replaceAll('/', '\\/').replaceAll('+', '\\u002B'),
+    JSON.stringify(JSON.stringify(newKey())),
+    newKey().replaceAll('\n', '\\n\\\n  '),
+    newKey().replaceAll('\n', '&#10;'),
+    seed,
+    JSON.stringify(`-----BEGIN USER NKEY SEED-----\n${seed}\n`),
+  ]) {
+    t.true(hasPrivateKey(text), text);
+    t.notRegex(maskedText(text), /[\w+/]{40}/);
+  }
+});
+
+test('a context refuses a key in place of its path, and a failed check does not repeat one', async (t) => {
+  for (const key of [newKey(), createKeyPair().seed]) {
+    t.throws(() => withEntry({ current: null, byName: {} }, 'one', { credsFile: `/home/${key}` }), {
+      code: 'invalid-config',
+    });
+    const result = await runShell('cat >&2; exit 1', { env: process.env, timeoutMs: 60_000, input: key });
+    t.regex(JSON.stringify(result), /\[private key \w+\]/);
+  }
+});
+
+test('an invisible character is escaped, and the console cuts no character of a value', (t) => {
+  t.regex(planOf('admin', 'ad\u200bmin'), /ad\\u200bmin/i);
+  for (let length = 70; length < 82; length++)
+    for (const row of changeOfField({ field: 'v', before: undefined, after: `${'x'.repeat(length)}1tail` }, 80))
+      t.true(row.map(({ text }) => text).join('').length <= 80);
 });

@@ -42,6 +42,8 @@ test('every plan shows the first and the last changed line', async (t) => {
   await shows(`model undo ${/r\d+@\d+/.exec(history)?.[0]} --dry-run`, 'old');
   await shows('restore old.snapshot --dry-run --list', 'old');
   t.notRegex((await quorate('restore old.snapshot --dry-run --json')).said, /diffs/);
+  await quorate('model update config web --set data.port=2222');
+  t.regex((await quorate('restore old.snapshot --dry-run --list')).said, /data\.port.*-2222\s+\+1111/s);
 });
 
 test('an edit that is not stored stays in a private file, which the printed command submits', async (t) => {
