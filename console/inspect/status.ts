@@ -110,8 +110,9 @@ function gateLines(out: Output, { rows }: ClusterView): readonly string[] {
  */
 function remedyOf(context: CommandContext, { code, remedy, operation, resumable }: Reason): string {
   if (code === 'operation-running') return `${remedy}  ${followUp(context, 'operations watch', operation ?? 'ID')}`;
-  if (code === 'operation-failed')
-    return `${remedy}  ${followUp(context, `operations ${resumable === true ? 'resume' : 'show'}`, operation ?? 'ID')}`;
+  // The remedy of a resumable operation has its command.
+  if (code === 'operation-failed' && resumable !== true)
+    return `${remedy}  ${followUp(context, 'operations show', operation ?? 'ID')}`;
   return remedy;
 }
 

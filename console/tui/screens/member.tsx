@@ -2,7 +2,9 @@
 
 import { hostsOf, placeOf } from '../../../messaging/rules/health/hosts.js';
 import { lagOf, leaderOf, type MemberRow, membersOf, type RaftView } from '../../../messaging/rules/health/members.js';
+import type { Reason } from '../../../messaging/rules/health/reason.js';
 import { replaceCommand, serviceCommand } from '../../../messaging/rules/health/remedies.js';
+import { behindLostRoute, routeLostCode } from '../../../messaging/rules/health/route-reasons.js';
 import { gateText } from '../../../messaging/rules/health/version-reasons.js';
 import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
@@ -59,16 +61,15 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
   ];
   const title = headingSpans({ title: row.id, info, width });
   const { reasons } = healthOf(facts, viewport.keyOf('palette'));
-  const attention = reasonLines(
-    reasons.filter(({ node }) => node === row.id),
-    width,
-  );
+  const isBehindRoute = behindLostRoute(facts, row.id) === 'runs';
+  const isOwn = ({ code, node }: Reason): boolean => node === row.id || (isBehindRoute && code === routeLostCode);
+  const attention = reasonLines(reasons.filter(isOwn), width);
   const ofHosts = reasonLines(
-    reasons.filter(({ code, node }) => node !== row.id && hostCodes.includes(code)),
+    reasons.filter((reason) => !isOwn(reason) && hostCodes.includes(reason.code)),
     width,
   );
   const bringBack =
-    row.membership !== 'none' && row.silent && facts.connection.up
+    row.membership !== 'none' && row.silent && facts.connection.up && !isBehindRoute
       ? [[], ...section('To start it again', width, fieldLines(bringBackFields(viewport, facts, row.id), width))]
       : [];
   if (record === null) return [title, ...attention, ...bringBack, ...fieldLines(hearsayFields(facts, row), width)];

@@ -87,8 +87,17 @@ function promptSpans(viewport: Viewport, target: Target, dialog: WorkflowOverlay
     ];
   }
   const spare = dialog.aim.type !== 'cancel' && dialog.parameters.workflow === 'replace' ? joinerOf(dialog) : undefined;
-  const purpose = spare === undefined ? 'confirm' : `confirm (with ${spare})`;
-  return confirmationSpans(viewport, target, workflowConfirmation(dialog), purpose, dialog.input, target.withheld);
+  const detail = spare && `(with ${spare})`;
+  const purpose = detail === undefined ? 'confirm' : `confirm ${detail}`;
+  return confirmationSpans(
+    viewport,
+    target,
+    workflowConfirmation(dialog),
+    purpose,
+    dialog.input,
+    target.withheld,
+    detail,
+  );
 }
 
 function dialogPage(viewport: Viewport, records: Records, dialog: WorkflowOverlay): Page {

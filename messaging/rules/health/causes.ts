@@ -9,7 +9,7 @@ import { joinerOf } from './operator-wait.js';
 import { placeOf, statusesOf } from './places.js';
 import { forPod, ifNodeIsOff, isPod } from './pods.js';
 import { howTo } from './remedies.js';
-import { repairPlan } from './repair-plan.js';
+import { isSpareCutOff, repairPlan } from './repair-plan.js';
 import { behindLostRoute, mayRunAdvice, routeRemedy } from './route-reasons.js';
 
 export interface RemedyContext {
@@ -19,6 +19,8 @@ export interface RemedyContext {
   readonly during?: OperationParameters;
   /** Whether another operation runs, beside which a change of membership is refused. By default, the leader's status says. */
   readonly isBusy?: boolean;
+  /** True if the workflow is itself the next step, so that no other command must distract from it. */
+  readonly isLater?: boolean;
 }
 
 /** The commands that start these controllers, in parentheses. Empty if none is known. */
@@ -93,7 +95,7 @@ function unreachableRemedy(nodes: readonly string[], names: string, context: Rem
 /** Words the first step of the plan of repair for these members. Only one membership change can run at a time. */
 function retirementOf(
   nodes: readonly string[],
-  { facts, commands, during, isBusy = leaderOf(facts)?.record.status.operation != null }: RemedyContext,
+  { facts, commands, during, isLater, isBusy = leaderOf(facts)?.record.status.operation != null }: RemedyContext,
 ): { readonly ifLost: string; readonly ifDamaged: string } {
   const step = repairPlan(facts, { during, lost: nodes }).find(({ node }) => nodes.includes(node));
   const id = step?.node ?? '';
@@ -107,6 +109,11 @@ function retirementOf(
     const remedy = routeRemedy(statusesOf(facts), [id]);
     return { ifLost: remedy, ifDamaged: remedy };
   }
+  if (step?.kind === 'await') {
+    const remedy = `The running operation concerns ${id}. Wait until it is over, or cancel it.`;
+    return { ifLost: remedy, ifDamaged: remedy };
+  }
+  if (isLater) return { ifLost: `${lost}, repair it afterwards.`, ifDamaged: `Repair ${id} afterwards.` };
   if (step?.kind === 'replace-host')
     return { ifLost: `${lost}, replace it: \`${step.command}\``, ifDamaged: `${wait}Replace it: \`${step.command}\`` };
   if (step?.kind === 'renew-volume') {
@@ -122,7 +129,8 @@ function retirementOf(
           : `${lost}: ${commands.remove(id)}`,
       ifDamaged: `${wait}${commands.remove(id)}, reset its data directory, and join it again.`,
     };
-  const replace = commands.replace(id, step.spare);
+  const route = isSpareCutOff(facts, step.spare) ? `repair the lost route to ${step.spare}, and then ` : '';
+  const replace = `${route}${commands.replace(id, step.spare)}`;
   const isOwnStep = during?.workflow === 'replace' && during.node === id;
   const isInstead = during !== undefined && joinerOf({ parameters: during }) === step.spare && !isOwnStep;
   return {

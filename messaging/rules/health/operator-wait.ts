@@ -31,6 +31,13 @@ export function joinerOf({ parameters }: Pick<OperationView, 'parameters'>): str
   return typeof id === 'string' ? id : undefined;
 }
 
+/** The controllers that a workflow removes, replaces or adds. Undefined for other workflows. */
+export function membersChangedBy(parameters: OperationView['parameters']): string[] | undefined {
+  const given: Readonly<Record<string, unknown>> = parameters;
+  if (!['join', 'remove', 'replace'].includes(parameters.workflow)) return undefined;
+  return [given['node'], given['with']].filter((id) => typeof id === 'string');
+}
+
 export function silentJoinerRemedy(operation: OperationView, joiner: string): string {
   const start = `Start ${joiner}, or fix its network.`;
   return isCancellable(operation)

@@ -14,14 +14,24 @@ import { keepDamaged, remedyFor } from './causes.js';
 import type { RemedyCommands } from './commands.js';
 import type { Level } from './level.js';
 import { contactMsMax, lagEntriesMax, silentAfterMs, staleAfterMs } from './limits.js';
-import { ageOf, type ClusterFacts, claimants, isFresh, type Leader, lagOf, type MemberRow } from './members.js';
-import { placeOf } from './places.js';
+import {
+  ageOf,
+  type ClusterFacts,
+  claimants,
+  configurationOf,
+  isFresh,
+  type Leader,
+  lagOf,
+  leaderOf,
+  type MemberRow,
+} from './members.js';
+import { placeOf, statusesOf } from './places.js';
 import { alarmRemedy, isPod, planAgain, rejoinAdvice } from './pods.js';
 import { type Reason, statementOf } from './reason.js';
 import { howTo } from './remedies.js';
 import { isLeftBehind, leftBehindRemedy } from './removed.js';
-import { type RepairStep, repairPlan, repairStepOf } from './repair-plan.js';
-import { behindLostRoute } from './route-reasons.js';
+import { isSpareCutOff, type RepairStep, repairPlan, repairStepOf } from './repair-plan.js';
+import { behindLostRoute, routeRemedy } from './route-reasons.js';
 import { versionReasons } from './version-reasons.js';
 import { isStalled, isUnheard } from './voters.js';
 
@@ -77,12 +87,26 @@ export function memberReasons(
   const steps = leader === null ? [] : repairPlan(facts);
   return rows.flatMap((row) =>
     row.membership === 'none'
-      ? outsiderReasons(row, rows, leader, commands, repairStepOf(steps, row.id))
+      ? outsiderReasons(facts, row, rows, leader, commands, repairStepOf(steps, row.id))
       : insiderReasons(facts, row, leader, commands),
   );
 }
 
+function blankRemedy(facts: ClusterFacts, id: string, commands: RemedyCommands, step: RepairStep | undefined): string {
+  if (isSpareCutOff(facts, id))
+    return `The leader has no route to its NATS server. ${routeRemedy(statusesOf(facts), [id])}`;
+  if (leaderOf(facts) === null && configurationOf(facts) !== null)
+    return 'Keep it running. It can join only when there is a leader.';
+  const once = statusesOf(facts).some(({ operation }) => operation !== null)
+    ? ' once the running operation is over'
+    : '';
+  return step?.kind === 'replace'
+    ? `Keep it as a spare. If ${step.node} will not return${once && `, and${once}`}: ${commands.replace(step.node, id)}`
+    : `Join it${once}: ${commands.join(id)}`;
+}
+
 function outsiderReasons(
+  facts: ClusterFacts,
   row: MemberRow,
   rows: readonly MemberRow[],
   leader: Leader | null,
@@ -100,7 +124,7 @@ function outsiderReasons(
   const reset = resetCommand === undefined ? '' : ` (${resetCommand})`;
   switch (status.state) {
     case 'blank':
-      if (leader?.raft.configuration.removed?.includes(row.id) === true)
+      if (leader?.raft.configuration.removed?.includes(row.id) === true && step?.kind !== 'replace')
         return [
           about(
             row,
@@ -118,9 +142,7 @@ function outsiderReasons(
           'waits-to-join',
           'info',
           'is blank and can join the cluster.',
-          step?.kind === 'replace'
-            ? `Keep it as a spare. If ${step.node} will not return: ${commands.replace(step.node, row.id)}`
-            : `Join it: ${commands.join(row.id)}`,
+          blankRemedy(facts, row.id, commands, step),
         ),
       ];
     case 'removed':

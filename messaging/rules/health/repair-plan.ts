@@ -5,7 +5,7 @@
 
 import type { OperationParameters } from '../../wire/schemas/operations.js';
 import { staleAfterMs } from './limits.js';
-import { type ClusterFacts, type MemberRow, mayJoin, membersOf } from './members.js';
+import { type ClusterFacts, leaderOf, type MemberRow, mayJoin, membersOf } from './members.js';
 import { joinerOf } from './operator-wait.js';
 import { placeOf } from './places.js';
 import { emptyVolume, isPod } from './pods.js';
@@ -16,6 +16,8 @@ import { isUnheard } from './voters.js';
 export type RepairStep =
   /** The member runs or may run behind a lost route, so it is not given up. */
   | { readonly kind: 'fix-route'; readonly node: string }
+  /** The running operation removes, replaces or adds the member. */
+  | { readonly kind: 'await'; readonly node: string }
   | { readonly kind: 'replace'; readonly node: string; readonly spare: string }
   /** Removing only the member would leave the key of a deployed host valid, and the host in the plan. */
   | { readonly kind: 'replace-host' | 'renew-volume'; readonly node: string; readonly command: string }
@@ -32,10 +34,15 @@ export interface RepairOptions {
 export function repairPlan(facts: ClusterFacts, { during, lost = [] }: RepairOptions = {}): readonly RepairStep[] {
   const rows = membersOf(facts);
   const chosen = during && joinerOf({ parameters: during });
+  const leader = leaderOf(facts);
+  const busy = leader?.record.status.operationNodes ?? [];
+  const barred = leader?.record.status.gates.includes('id-reuse') ? [] : (leader?.raft.configuration.removed ?? []);
+  const rankOf = (id: string): number => (id === chosen ? 0 : isSpareCutOff(facts, id) ? 2 : 1);
   const spares = rows
     .filter(mayJoin)
     .map(({ id }) => id)
-    .sort((a, b) => Number(b === chosen) - Number(a === chosen));
+    .filter((id) => id === chosen || !(busy.includes(id) || barred.includes(id)))
+    .sort((a, b) => rankOf(a) - rankOf(b));
   const isLearner = (id: string): boolean => rows.some((row) => row.id === id && row.membership === 'learner');
   const turnOf = (id: string): number => {
     if (during?.workflow === 'replace' && during.node === id) return -1;
@@ -45,6 +52,7 @@ export function repairPlan(facts: ClusterFacts, { during, lost = [] }: RepairOpt
     .sort((a, b) => Number(isLearner(a)) - Number(isLearner(b)) || turnOf(a) - turnOf(b))
     .map((node): RepairStep => {
       if (behindLostRoute(facts, node) !== null) return { kind: 'fix-route', node };
+      if (busy.includes(node) && turnOf(node) === 0) return { kind: 'await', node };
       const place = placeOf(facts, node);
       const command = replaceCommand(place, node);
       if (command !== null) return { kind: 'replace-host', node, command };
@@ -54,6 +62,15 @@ export function repairPlan(facts: ClusterFacts, { during, lost = [] }: RepairOpt
     })
     .sort((a, b) => Number(b.kind === 'fix-route') - Number(a.kind === 'fix-route'));
   return [...steps, ...spares.map((node): RepairStep => ({ kind: 'join', node }))];
+}
+
+/** Whether a blank controller runs on a NATS server that the leader does not reach. */
+export function isSpareCutOff(facts: ClusterFacts, id: string): boolean {
+  const server = facts.nodes.get(id)?.status.nats?.name;
+  return (
+    leaderOf(facts)?.record.status.natsServers?.some(({ name, state }) => name === server && state === 'isolated') ===
+    true
+  );
 }
 
 /** The step in which the controller is repaired, or used as the spare. */

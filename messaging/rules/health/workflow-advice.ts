@@ -1,8 +1,10 @@
 /** Gives the findings of a workflow the advice of the plan of repair. A client may hear more than the leader. Pure. */
 import type { Finding } from '../../wire/schemas/operations.js';
 import { type RemedyContext, remedyFor } from './causes.js';
-import { repairPlan, repairStepOf } from './repair-plan.js';
-import { behindLostRoute } from './route-reasons.js';
+import { joinerOf } from './operator-wait.js';
+import { statusesOf } from './places.js';
+import { isSpareCutOff, repairPlan, repairStepOf } from './repair-plan.js';
+import { behindLostRoute, routeRemedy } from './route-reasons.js';
 
 /** These warnings all follow from the absence of a workflow's target, so they share one remedy. */
 const aboutLeaving = [
@@ -15,13 +17,24 @@ const aboutLeaving = [
 
 const missesTarget = ({ check, outcome }: Finding): boolean => check === 'target-reachable' && outcome !== 'ok';
 
-export const concernsRepair = (finding: Finding): boolean => finding.cause !== undefined || missesTarget(finding);
+const missesSpare = ({ check, outcome }: Finding): boolean => check === 'candidate-reachable' && outcome === 'fail';
+
+export const concernsRepair = (finding: Finding): boolean =>
+  finding.cause !== undefined || missesTarget(finding) || missesSpare(finding);
 
 export function withRepairAdvice(findings: readonly Finding[], context: RemedyContext): readonly Finding[] {
-  const leaving = findings.some(missesTarget) ? leavingRemedy(context) : undefined;
+  const { facts, during } = context;
+  const isDemotingLost =
+    during?.workflow === 'demote' && repairStepOf(repairPlan(facts), during.node)?.kind === 'replace';
+  const leaving = findings.some(missesTarget) || isDemotingLost ? leavingRemedy(context) : undefined;
+  const isLater =
+    during?.workflow === 'replace' && leaving !== undefined && findings.every(({ outcome }) => outcome !== 'fail');
+  const spare = during && joinerOf({ parameters: during });
   return findings.map((finding) => {
     const { cause, outcome, check, remedy } = finding;
-    if (cause !== undefined) return { ...finding, remedy: remedyFor(cause, context) || remedy };
+    if (missesSpare(finding) && spare !== undefined && isSpareCutOff(facts, spare))
+      return { ...finding, remedy: `${spare} runs behind a lost route. ${routeRemedy(statusesOf(facts), [spare])}` };
+    if (cause !== undefined) return { ...finding, remedy: remedyFor(cause, { ...context, isLater }) || remedy };
     return outcome === 'warn' && aboutLeaving.includes(check) ? { ...finding, remedy: leaving ?? remedy } : finding;
   });
 }
@@ -29,7 +42,8 @@ export function withRepairAdvice(findings: readonly Finding[], context: RemedyCo
 /** Confirms the removal or replacement of a silent member, unless the plan has a better step for it. */
 function leavingRemedy(context: RemedyContext): string | undefined {
   const { facts, commands, during } = context;
-  if (during?.workflow !== 'remove' && during?.workflow !== 'replace') return undefined;
+  if (during?.workflow !== 'remove' && during?.workflow !== 'replace' && during?.workflow !== 'demote')
+    return undefined;
   const { node } = during;
   const step = repairStepOf(repairPlan(facts, { during, lost: [node] }), node);
   const ofStatus = remedyFor({ type: 'unreachable', nodes: [node] }, context);

@@ -312,6 +312,8 @@ export const nodeStatusSchema = z.object({
   /** The reason why this leader or standalone controller currently refuses writes, if it does. */
   writesRefused: z.object({ code: z.string(), message: z.string(), remedy: z.string() }).optional(),
   operation: z.string().nullable(),
+  /** The controllers that this operation removes, replaces or adds. Absent before 0.11.0. */
+  operationNodes: z.array(z.string()).optional(),
   alarms: z.array(alarmSchema),
   /** Names of settings that were given but have no effect, such as `bootstrap`. */
   ignoredSettings: z.array(z.string()),

@@ -79,6 +79,7 @@ export class Report {
         alarms: alarms.list(),
         leaderSubject: api.leaderSubject,
         operation: services.operations?.running() ?? null,
+        operationNodes: services.operations?.changedMembers(),
         logTimeline: state.logTimeline(),
         backup: backups?.status() ?? null,
         nats: natsStatusOf(connections, watched?.natsServers ?? []),

@@ -1,6 +1,6 @@
 /** Operations on this controller: connects the workflow engine to a running member. */
 
-import { awaitedRestart, mayShareRestart } from '../../../messaging/rules/health/operator-wait.js';
+import { awaitedRestart, mayShareRestart, membersChangedBy } from '../../../messaging/rules/health/operator-wait.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type {
   ConfirmedPlan,
@@ -49,6 +49,13 @@ export class OperationService {
   /** Id of the operation that runs here. */
   running(): string | null {
     return this.#engine.running();
+  }
+
+  /** The controllers that the running operation removes, replaces or adds. */
+  changedMembers(): string[] | undefined {
+    const id = this.running();
+    const operation = id === null ? undefined : this.#context.storage.model.record('operation', id)?.operation;
+    return operation && membersChangedBy(operation.parameters);
   }
 
   /**

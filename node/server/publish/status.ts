@@ -51,6 +51,7 @@ export interface StatusSources {
   readonly leaderSubject?: 'untested' | 'works' | 'denied';
   readonly ignoredSettings: readonly string[];
   readonly operation: string | null;
+  readonly operationNodes?: string[] | undefined;
   readonly logTimeline: Timeline | null;
   readonly backup: BackupStatus | null;
   readonly nats?: NodeStatus['nats'];
@@ -117,6 +118,7 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
     insecure: lacksOf([...config.nats.servers, ...config.advertise], config.nats),
     writesRefused: refusalOf(sources, raft),
     operation: sources.operation,
+    operationNodes: sources.operationNodes,
     alarms: [...sources.alarms],
     ignoredSettings: [...sources.ignoredSettings],
   };

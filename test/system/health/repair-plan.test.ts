@@ -11,10 +11,12 @@ import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { shellCommands } from '../../../messaging/rules/health/commands.js';
 import { judgeHealth } from '../../../messaging/rules/health/judge.js';
 import type { ClusterFacts } from '../../../messaging/rules/health/members.js';
+import { statusesOf } from '../../../messaging/rules/health/places.js';
 import { repairPlan, repairStepOf } from '../../../messaging/rules/health/repair-plan.js';
 import { withRepairAdvice } from '../../../messaging/rules/health/workflow-advice.js';
 import { errorTable, isErrorCode, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding, OperationParameters } from '../../../messaging/wire/schemas/operations.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { drawn } from '../../support/texts.js';
 import { blankStatus, failedJoin, progressOf, statusOf } from '../../ui/console/fixtures.js';
 
@@ -103,6 +105,66 @@ test('a voter behind a lost route is not given up, and needs no spare', (t) => {
   t.like(repairStepOf(repairPlan(facts, { lost: ['n3'] }), 'x1'), { kind: 'join' });
   for (const during of [replacing('n3', 'x1'), { workflow: 'remove', node: 'n3' } as const])
     t.regex(adviceOf(facts, during), /^n3 runs behind a lost route\. [^\n]*$/);
+});
+
+/** The same cluster, with other fields in the leader's status. */
+function withLeader(facts: ClusterFacts, change: (status: NodeStatus) => Partial<NodeStatus>): ClusterFacts {
+  return factsOf(
+    statusesOf(facts).map((status) => (status.node === 'n1' ? { ...status, ...change(status) } : status)),
+    'demo',
+  );
+}
+const planText = (facts: ClusterFacts): string =>
+  repairPlan(facts)
+    .map((step) => Object.values(step).join(' '))
+    .join(', ');
+const remedyOf = (facts: ClusterFacts, id: string): string =>
+  judgeHealth(facts).reasons.find(({ node }) => node === id)?.remedy ?? '';
+
+test('a member that is being replaced gets no second spare', (t) => {
+  const facts = withLeader(clusterWith(['n4', 'n5', 'a1'], ['x1']), () => ({
+    operation: 'o',
+    operationNodes: ['n4', 'a1'],
+  }));
+  t.is(planText(facts), 'await n4, replace n5 x1, await a1');
+  t.regex(remedyOf(facts, 'x1'), /If n5 will not return, and once the running operation is over/);
+});
+
+test('a spare with the id of a removed member has one job, and none before the gate', (t) => {
+  const reusing = (gates: string[]) =>
+    withLeader(clusterWith(['n4'], ['x1']), ({ raft }) => ({
+      gates,
+      raft: raft && { ...raft, configuration: { ...raft.configuration, removed: ['x1'] } },
+    }));
+  t.regex(remedyOf(reusing(['id-reuse']), 'x1'), /^Keep it as a spare/);
+  t.is(planText(reusing([])), 'remove n4');
+});
+
+test('no join is advised without a leader', (t) => {
+  t.notRegex(remedyOf(clusterWith(['n1', 'n2', 'n3'], ['x1']), 'x1'), /members join|^$/);
+});
+
+test('a spare behind a lost route is taken last, and every advice names the route', (t) => {
+  const cutOff = (spares: string[]) => {
+    const natsServers = [{ name: 'far', address: 'far:4222', state: 'isolated' } as const];
+    const facts = withLeader(clusterWith(['n4'], spares), () => ({ natsServers }));
+    const nats = { server: 'far', name: 'far', servers: 3 };
+    return factsOf(
+      statusesOf(facts).map((each) => (each.node === 'x1' ? { ...each, nats } : each)),
+      'demo',
+    );
+  };
+  t.is(planText(cutOff(['x1', 'x2'])), 'replace n4 x2, join x1');
+  const facts = cutOff(['x1']);
+  const silent: Finding = { check: 'candidate-reachable', outcome: 'fail', sentence: '', remedy: 'Start it.' };
+  const [advised] = withRepairAdvice([silent], { facts, during: replacing('n4', 'x1'), commands: shellCommands });
+  for (const remedy of [remedyOf(facts, 'n4'), remedyOf(facts, 'x1'), advised?.remedy]) t.regex(remedy ?? '', /route/);
+});
+
+test('the dialog of a replacement leads to no other dialog, and a demotion gives no spare away twice', (t) => {
+  const facts = clusterWith(['n4', 'n5'], ['x1']);
+  t.notRegex(adviceOf(facts, replacing('n4', 'x1'), ['n5']), /quorate members/);
+  t.regex(adviceOf(facts, { workflow: 'demote', node: 'n4' }), /^[^\n]*replace n4 x1$/);
 });
 
 test('a failed operation never advises the retry that returns its own record', (t) => {

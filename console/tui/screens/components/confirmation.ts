@@ -29,6 +29,8 @@ export function confirmationSpans(
   purpose: string,
   input: TextInput,
   barred = target.barred,
+  /** What the typed words leave out. If no question fits, it is shown for as long as the input leaves room. */
+  detail?: string,
 ): Spans {
   if (barred !== null) return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${barred}`, tone: 'warn' }];
   const room =
@@ -43,11 +45,13 @@ export function confirmationSpans(
     inCluster,
     ` in cluster ${target.cluster}`,
     ` to ${purpose}`,
-  ];
+  ].filter((each) => each.includes(detail ?? '') && cells(each) <= room);
+  const unused = Math.max(0, cells(confirmation.words) - cells(input.text));
+  const short = detail !== undefined && cells(detail) < room + unused ? ` ${detail}` : '';
   return [
     { text: ' Type ' },
     { text: quotedConfirmation(confirmation), tone: 'key' },
-    { text: `${questions.find((each) => cells(each) <= room) ?? ''}: ` },
+    { text: `${questions[0] ?? short}: ` },
     ...inputSpans(input),
   ];
 }

@@ -6,6 +6,8 @@
 
 import type { WorkflowParameters } from '../../../../messaging/index.js';
 import { isFresh, leaderOf, type MemberRow, mayJoin, membersOf } from '../../../../messaging/rules/health/members.js';
+import { type RepairStep, repairPlan, repairStepOf } from '../../../../messaging/rules/health/repair-plan.js';
+import { behindLostRoute } from '../../../../messaging/rules/health/route-reasons.js';
 import { viewOfRecovery } from '../../../../messaging/rules/operations/recovery.js';
 import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { successorAmong } from '../../../presentation/recovery.js';
@@ -20,9 +22,15 @@ export interface Offer extends Pick<Command, 'id' | 'title' | 'words' | 'blocked
 
 export function offersOf(state: State): readonly Offer[] {
   // Silent members come first, because they are the likeliest to be removed or replaced.
-  const rows = [...membersOf(state)].sort((a, b) => Number(b.silent) - Number(a.silent));
+  const steps = repairPlan(state);
+  const isLost = ({ id, silent }: MemberRow): boolean => silent && behindLostRoute(state, id) === null;
+  const rows = [...membersOf(state)].sort((a, b) => Number(isLost(b)) - Number(isLost(a)));
   const barred = barredBy(state);
-  const ofLeader = [...rows.flatMap((row) => offersFor(row, rows)), ...clusterOffers(state), ...routerOffers(rows)];
+  const ofLeader = [
+    ...rows.flatMap((row) => offersFor(row, rows, repairStepOf(steps, row.id))),
+    ...clusterOffers(state),
+    ...routerOffers(rows),
+  ];
   return [...ofLeader.map((offer) => ({ ...offer, blocked: barred ?? offer.blocked })), ...recoveryOffers(state)];
 }
 
@@ -71,7 +79,7 @@ function servesAlone(state: State): boolean {
   return [...state.nodes.values()].some((record) => record.status.state === 'standalone' && isFresh(state, record));
 }
 
-function offersFor(row: MemberRow, rows: readonly MemberRow[]): readonly Offer[] {
+function offersFor(row: MemberRow, rows: readonly MemberRow[], step: RepairStep | undefined): readonly Offer[] {
   const { id, membership } = row;
   if (membership === 'none') {
     const standing = row.record?.status.state;
@@ -81,7 +89,8 @@ function offersFor(row: MemberRow, rows: readonly MemberRow[]): readonly Offer[]
   const offers: Offer[] = [
     offer(id, `remove ${id}`, `Remove ${id} from the cluster`, 'delete member', { workflow: 'remove', node: id }),
   ];
-  for (const blank of rows.filter(mayJoin)) {
+  const isPlanned = (blank: MemberRow): number => Number(step?.kind === 'replace' && step.spare === blank.id);
+  for (const blank of rows.filter(mayJoin).sort((a, b) => isPlanned(b) - isPlanned(a))) {
     const title = `Replace ${id} with ${blank.id}`;
     const parameters = {
       workflow: 'replace',

@@ -208,7 +208,7 @@ const controllerVerbs = [
   'snapshot',
 ];
 
-/** A sentence about the operand that names nothing, followed by a space. Empty if there is none. */
+/** A sentence about operands that name nothing or the wrong thing, followed by a space. Empty if there is none. */
 function unknownIn(state: State, verb: string, operands: string): string {
   if (operands === '') return '';
   if (verb === 'edit' || verb === 'delete') return `${operands} is not selected. `;
@@ -216,7 +216,8 @@ function unknownIn(state: State, verb: string, operands: string): string {
   if (verb === 'restore' || verb === 'verify') return `No controller lists ${operands}. `;
   const known = membersOf(state).map(({ id }) => id);
   const unknown = operands.split(/\s+/u).find((word) => !known.includes(word));
-  return unknown !== undefined && controllerVerbs.includes(verb) ? `${unknown} is unknown. ` : '';
+  if (!controllerVerbs.includes(verb)) return '';
+  return unknown === undefined ? `Cannot ${verb} ${operands}. ` : `${unknown} is unknown. `;
 }
 
 function explanation(verb: string, { title, needs, remedy, screen }: Prerequisite, unknown = ''): Command {
