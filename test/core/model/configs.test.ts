@@ -95,7 +95,7 @@ test('the history of large configs comes in pages that fit into a message, and l
     if (before === undefined)
       t.regex(
         changeText(page.changes[0] ?? t.fail()),
-        /^updated config a: data\.text .{161} \([\d,]+ more characters\) → .{161} \([\d,]+ more characters\)$/,
+        /^updated config a: data\.text .{1001} \([\d,]+ more characters\) → .{1001} \([\d,]+ more characters\)$/,
       );
     before = page.next;
   }
