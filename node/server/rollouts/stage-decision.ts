@@ -108,11 +108,17 @@ function awaitPossibleCanaries(facts: StageFacts, { users }: Evidence): StageDec
   return users.some(({ presence }) => presence === 'unknown') ? waitOrFail(facts) : undefined;
 }
 
-/** A router that keeps rejecting counts after all if no other router has taken its data, or is left to try it. */
+/**
+ * A troubled router that does not run the change counts after all if no other router has taken its data, or is left to
+ * try it. Its earlier fault may explain the refusal, but the data is then untested, and runs nowhere.
+ */
 function chargeRefusalsOfUnseenData(facts: StageFacts, evidence: Evidence): StageDecision | undefined {
-  const { judged, untestedOf, rendered } = evidence;
+  const { judged, good, untestedOf, rendered } = evidence;
   const hasUnseenData = (router: Router) => untestedOf(router).some((each) => !rendered.has(each));
-  const rejecting = judged.filter((each) => isAsBefore(each, 'rejection') && hasUnseenData(each));
+  // Without a good router, `requireGoodRouter` gives the unhealthy ones the whole timeout to recover.
+  const isRefusing = (router: GivenRouter): boolean =>
+    isAsBefore(router, 'rejection') || (good.length > 0 && isAsBefore(router) && router.lacksChange === true);
+  const rejecting = judged.filter((each) => isRefusing(each) && hasUnseenData(each));
   return rejecting.length > 0 ? excuseOrFail(rejecting, facts) : undefined;
 }
 

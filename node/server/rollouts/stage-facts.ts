@@ -81,6 +81,7 @@ export function factsOf(
       hasTime: report.hasTime,
       isCatchingUp: hasConfirmedOwnStage && verdict.state === 'pending',
       runsChange: !hasMissedIt && (participant.configs.length === 0 ? router.subjects : changed).length > 0,
+      lacksChange: verdict.state === 'rejected' ? verdict.rejection.unverified !== true : verdict.state === 'pending',
       tests: participant.configs.length === 0 ? router.subjects : tested.flatMap(({ subjects }) => subjects),
       renders: same.flatMap(({ subjects }) => subjects),
     };

@@ -30,6 +30,8 @@ export interface GivenRouter extends Router {
   readonly isCatchingUp?: boolean;
   /** False if the change has not reached its program, or has left its files as they were. */
   readonly runsChange: boolean;
+  /** True if its program has refused the change, was taken back from it, or has not loaded it. */
+  readonly lacksChange?: boolean;
   /** Those of its subjects that it tests if it is good, and those that it has rendered to the same files as before. */
   readonly tests: readonly string[];
   readonly renders: readonly string[];

@@ -88,6 +88,19 @@ const table: readonly [title: string, Given, now: Fleet, outcome: string][] = [
     {},
     'undo',
   ],
+  [
+    'site configs that only unhealthy routers have tried, and taken back, fail beside a good shared config',
+    { stages: 'abc', sites: 'bc', start: { sick: 'bc' } },
+    { reverts: 'bc' },
+    'undo',
+  ],
+  [
+    'they pass if those routers run them',
+    { stages: 'abc', sites: 'bc', start: { sick: 'bc' } },
+    { unverified: 'bc' },
+    'pass',
+  ],
+  ['or if another router does', { stages: 'abc', sites: 'abc', start: { sick: 'bc' } }, { reverts: 'bc' }, 'pass'],
   ['a site config without an effect tests nothing for other sites', { sites: 'ade' }, { same: 'a' }, 'add-canaries d'],
   [
     'an offline site canary is replaced',

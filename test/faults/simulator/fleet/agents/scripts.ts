@@ -48,6 +48,12 @@ export const agentScripts: Readonly<Record<string, AgentPlan>> = {
     }),
     isTakeover: true,
   },
+  'fatal site configs behind a fix of the shared one': planOf({
+    before: [{ kind: 'backend dies' }],
+    delaySeconds: 30,
+    change: { shared: 'good', sites: { quality: 'fatal', routers: [2, 3, 4] } },
+    runs: 1,
+  }),
   'a first config that one router keeps, and that breaks the others': {
     ...planOf({
       before: [{ kind: 'backend dies' }],
