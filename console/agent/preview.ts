@@ -7,6 +7,7 @@ import { readModelFile } from '../../messaging/clients/router/disk/model-file.js
 import { connectRouter, type RouterClient, type RouterOptions } from '../../messaging/clients/router/index.js';
 import { routerLimits } from '../../messaging/clients/router/limits.js';
 import type { ModelView } from '../../messaging/clients/router/model-view.js';
+import { withScopeOfKey } from '../../messaging/clients/router/session/key-scope.js';
 import { makeTemporaryFolder } from '../../messaging/files/work-folder.js';
 import { type PollClock, pollUntil } from '../../messaging/util/poll.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
@@ -109,7 +110,7 @@ async function readModel(
   folder: string,
   timeoutMs: number | undefined,
 ): Promise<Model> {
-  const { cluster, id, scope = 'whole', dataDirectory: directory } = router;
+  const { cluster, id, scope = 'whole', dataDirectory: directory } = withScopeOfKey(router);
   const pid = Number(await promises.readFile(pidFileIn(directory), 'utf8').catch(() => undefined));
   const isRunning = pid > 0 && pid !== process.pid && commandLineOf(pid).includes('router');
   // The router may not have saved the latest change yet, and it cannot be asked.

@@ -2,12 +2,11 @@
 
 import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { renameDurably } from '../../messaging/files/atomic-file.js';
-import { keepAside } from '../../messaging/files/keep-aside.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { asRequestError, type Msg, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
 import { laterAuthority, losesAuthority, withRenewals } from '../../messaging/nats/credentials/authority-renewal.js';
-import { formatCreds, userClaimsOf, writeSecretFile as write } from '../../messaging/nats/credentials/creds.js';
+import { formatCreds, userClaimsOf, writeSecretFile } from '../../messaging/nats/credentials/creds.js';
 import { createKeyPair, publicKeyOf } from '../../messaging/nats/credentials/nkeys.js';
 import { moveConnection, otherServersOf } from '../../messaging/nats/dial/move.js';
 import { isUnanswered } from '../../messaging/nats/failure.js';
@@ -20,6 +19,7 @@ import { enrolmentReplySchema } from '../../messaging/wire/schemas/enrolment.js'
 import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { obtainCreds, overRouterLink } from './key-request.js';
 import { configuredRouter, currentServers, routerConfig, routerFilesIn } from './router-config.js';
+import { writeRouterFile } from './router-file.js';
 import type { EnrolmentToken } from './token.js';
 
 export interface EnrolledRouter {
@@ -51,16 +51,15 @@ export async function enrol(token: EnrolmentToken, directory: string, now: numbe
     : null;
   const authority = laterAuthority(heldAuthority, token.authority);
   const servers = await currentServers(token.servers, directory, token.cluster);
-  write(tls.caFile, authority);
+  writeSecretFile(tls.caFile, authority);
   try {
     const own = { ...overRouterLink, servers, tls, name: `quorate enrol ${token.router}` };
     const publicKey =
       token.jwt === undefined
         ? await enrolSeed(token, { ...own, nkeySeedFile: files.seed }, now)
         : await enrolCreds(token, { ...own, credsFile: files.creds }, now);
-    if (losesAuthority(heldAuthority ?? '', authority)) keepAside(files.authority);
-    write(files.authority, withRenewals(authority));
-    write(files.config, config);
+    writeRouterFile(files.authority, withRenewals(authority), losesAuthority(heldAuthority ?? '', authority));
+    writeRouterFile(files.config, config);
     return { router: token.router, publicKey, configFile: files.config };
   } finally {
     rmSync(tls.caFile, { force: true });
@@ -139,7 +138,7 @@ function readOrCreateKey(seedFile: string): string {
     });
   }
   const pair = createKeyPair();
-  write(seedFile, `${pair.seed}\n`);
+  writeRouterFile(seedFile, `${pair.seed}\n`);
   return pair.publicKey;
 }
 
@@ -206,7 +205,7 @@ async function connectWithToken(
   const { jwt, seed, expiresAt } = token;
   if (expiresAt <= now)
     throw new QuorateError('enrolment-refused', `the token expired at ${new Date(expiresAt).toISOString()}`);
-  write(file, jwt === undefined ? `${seed}\n` : formatCreds({ jwt, seed }));
+  writeSecretFile(file, jwt === undefined ? `${seed}\n` : formatCreds({ jwt, seed }));
   try {
     return await openConnection({
       ...own,

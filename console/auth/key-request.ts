@@ -2,7 +2,6 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { routerLimits } from '../../messaging/clients/router/limits.js';
-import { keepAside } from '../../messaging/files/keep-aside.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { addressOf } from '../../messaging/nats/address.js';
 import {
@@ -28,6 +27,7 @@ import {
   provenText,
 } from '../../messaging/wire/schemas/enrolment.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
+import { writeRouterFile } from './router-file.js';
 
 export interface KeyExchange {
   readonly cluster: string;
@@ -61,7 +61,7 @@ export const overRouterLink = {
  */
 export async function obtainCreds({ cluster, router, connection, seed, own }: KeyExchange): Promise<string> {
   const seedFile = `${own.credsFile}.seed`;
-  if (!existsSync(seedFile) || readSeed(seedFile) === seed) writeSecretFile(seedFile, `${createKeyPair().seed}\n`);
+  if (!existsSync(seedFile) || readSeed(seedFile) === seed) writeRouterFile(seedFile, `${createKeyPair().seed}\n`);
   const next = readSeed(seedFile);
   const publicKey = publicKeyOf(next) ?? '';
   const text = provenText(cluster, router, publicKey);
@@ -89,8 +89,7 @@ export async function obtainCreds({ cluster, router, connection, seed, own }: Ke
   } finally {
     rmSync(trialFile, { force: true });
   }
-  if (tryOr(() => userClaimsOf(readTextFile(own.credsFile)), null) === null) keepAside(own.credsFile);
-  writeSecretFile(own.credsFile, creds);
+  writeRouterFile(own.credsFile, creds, tryOr(() => userClaimsOf(readTextFile(own.credsFile)), null) === null);
   rmSync(seedFile);
   if (needsConfirmation === true) await submit();
   return publicKey;

@@ -1,7 +1,11 @@
 /** The changes to the router's unit that an agent needs, because it writes other programs' files and runs commands. */
 import { dirname } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { fail } from '../../messaging/rules/operations/finding.js';
+import { inOrder } from '../../messaging/util/words.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
+import { spellingsIn, valueAt } from '../local/config-keys.js';
+import { parseYaml } from '../model-files/yaml/typed-yaml.js';
 
 export interface AgentInstallation {
   /** The files that the agent writes. Symbolic links are already followed. */
@@ -25,6 +29,17 @@ export function agentFindings({ files }: AgentInstallation): readonly Finding[] 
         'Give an absolute path in another folder, such as one below /etc or /var/lib.',
       ),
     );
+}
+
+/** Names the rules that the next text of the config file removes or changes. Any of them may have been written by hand. */
+export function lostRules(present: string, next: string): string | undefined {
+  const rulesIn = (text: string): Record<string, unknown> =>
+    Object(valueAt(spellingsIn(Object(parseYaml(text, { texts: true }))), ['router', 'apply']));
+  const after = rulesIn(next);
+  const lost = Object.entries(rulesIn(present))
+    .filter(([name, rule]) => !isDeepStrictEqual(rule, after[name]))
+    .map(([name]) => `${name in after ? 'changes' : 'removes'} the rule ${name}`);
+  return lost.length === 0 ? undefined : `--agent ${inOrder(lost)}`;
 }
 
 /**

@@ -5,15 +5,16 @@
 
 import { chmodSync, lchownSync, lstatSync, readFileSync, type Stats, statSync, utimesSync } from 'node:fs';
 import { replaceFileSync, syncFolder } from '../../messaging/files/atomic-file.js';
-import { keepAside } from '../../messaging/files/keep-aside.js';
+import { keepAside, keepCopy } from '../../messaging/files/keep-aside.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
+import { type FileAccess, settingsAccess } from '../../messaging/files/service-access.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { withSettings } from '../model-files/formats/config-edit.js';
 import { keepingEdits } from './edited-files.js';
 import { runsReplacedProgram } from './programs.js';
 import type { HostFile, Ownership, Service } from './services.js';
-import { idOf, outputOf, run, stopped, unitState } from './system.js';
+import { idOf, nameOf, outputOf, run, stopped, unitState } from './system.js';
 
 export interface Change {
   /** Identifies the change, so that it is made only once. */
@@ -73,31 +74,38 @@ export function statOf(path: string, kind: 'file' | 'folder'): Stats | undefined
   });
 }
 
-function idsOf({ owner = 'root', group = 'root' }: Ownership): readonly [number, number] {
-  return [idOf('passwd', owner) ?? -1, idOf('group', group) ?? -1];
+/** The owner and the mode that the path gets. Ids are looked up late, because an earlier change may create the user. */
+function accessOf(wanted: Ownership, found: Stats | undefined): FileAccess {
+  const { owner = 'root', group = 'root', mode, reader } = wanted;
+  if (found !== undefined && reader !== undefined) return settingsAccess(found, reader, found.isDirectory());
+  return { uid: idOf('passwd', owner) ?? -1, gid: idOf('group', group) ?? -1, mode };
 }
 
 function isOwnedAs(found: Stats, wanted: Ownership): boolean {
-  const [uid, gid] = idsOf(wanted);
+  const { uid, gid, mode } = accessOf(wanted, found);
   // A service may choose the modes of the files that it owns, as long as other users have no access.
-  const isOpen = wanted.owner === undefined ? (found.mode & 0o777) !== wanted.mode : (found.mode & 0o007) !== 0;
+  const isOpen = wanted.owner === undefined ? (found.mode & 0o777) !== mode : (found.mode & 0o007) !== 0;
   return found.uid === uid && found.gid === gid && !isOpen;
 }
 
-function described({ path, mode, owner = 'root', group = 'root' }: Ownership): string {
-  return `${path} (0${mode.toString(8)} ${owner}:${group})`;
+function described(wanted: Ownership, found: Stats | undefined): string {
+  const { path, owner = 'root', group = 'root', reader } = wanted;
+  const { uid, gid, mode } = accessOf(wanted, found);
+  const names = found && reader ? `${nameOf('passwd', uid)}:${nameOf('group', gid)}` : `${owner}:${group}`;
+  return `${path} (0${mode.toString(8)} ${names})`;
 }
 
 function folderChanges(folder: Ownership): readonly Change[] {
   const found = statOf(folder.path, 'folder');
   if (found !== undefined && isOwnedAs(found, folder)) return [];
   const apply = (): void => {
+    const { uid, gid, mode } = accessOf(folder, found);
     makeDirectory(folder.path, 0o700);
-    lchownSync(folder.path, ...idsOf(folder));
-    chmodSync(folder.path, folder.mode);
+    lchownSync(folder.path, uid, gid);
+    chmodSync(folder.path, mode);
     syncFolder(folder.path);
   };
-  return [onFiles(folder, `${found === undefined ? 'create' : 'protect'} ${described(folder)}`, apply)];
+  return [onFiles(folder, `${found === undefined ? 'create' : 'protect'} ${described(folder, found)}`, apply)];
 }
 
 export function fileChanges(file: HostFile): readonly Change[] {
@@ -106,19 +114,22 @@ export function fileChanges(file: HostFile): readonly Change[] {
   const text = file.content(present);
   if (found !== undefined && text === present && isOwnedAs(found, file)) return [];
   const isKept = present !== null && present !== text && file.isForeign?.(present, text) === true;
+  const loss = present === null ? undefined : file.lossIn?.(present, text);
   const write = (): void => {
-    const [uid, gid] = idsOf(file);
+    const { mode, ...owner } = accessOf(file, found);
     if (isKept) keepAside(file.path);
-    replaceFileSync(file.path, text, { mode: file.mode, owner: { uid, gid } });
+    if (loss !== undefined) keepCopy(file.path, loss);
+    replaceFileSync(file.path, text, { mode, owner });
   };
-  const keeping = isKept ? ', and keep the present file beside it' : '';
-  return [onFiles(file, `${text === present ? 'protect' : 'write'} ${described(file)}${keeping}`, write)];
+  const keeping = isKept || loss ? `, and keep the present file beside it${loss ? `, because ${loss}` : ''}` : '';
+  return [onFiles(file, `${text === present ? 'protect' : 'write'} ${described(file, found)}${keeping}`, write)];
 }
 
 /** Removes a setting that only the first start needs. The file keeps its time, so that it causes no restart. */
 export function removeSetting(path: string, key: string): void {
-  const { atime, mtime } = statSync(path);
-  replaceFileSync(path, withSettings(readFileSync(path, 'utf8'), path, { [key]: null }), { mode: 0o644 });
+  const { atime, mtime, mode, uid, gid } = statSync(path);
+  const text = withSettings(readFileSync(path, 'utf8'), path, { [key]: null });
+  replaceFileSync(path, text, { mode: mode & 0o777, owner: { uid, gid } });
   utimesSync(path, atime, mtime);
 }
 

@@ -31,6 +31,8 @@ export const routerFolder = '/var/lib/quorate-router';
 export const archiveFolder = '/opt/quorate';
 export const unitFolder = '/etc/systemd/system';
 
+export const agentDropInName = '20-agent.conf';
+
 export const units = {
   nats: 'quorate-nats.service',
   controller: 'quorate-controller.service',

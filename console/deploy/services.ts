@@ -1,6 +1,7 @@
 /** Describes the services of a host as data: users, folders, files and units. Changes nothing. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import type { Account } from '../../messaging/files/service-access.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { laterAuthority, losesAuthority } from '../../messaging/nats/credentials/authority-renewal.js';
 import { userClaimsOf } from '../../messaging/nats/credentials/creds.js';
@@ -8,11 +9,12 @@ import { routerConfig } from '../auth/router-config.js';
 import type { EnrolmentToken } from '../auth/token.js';
 import { withSettings } from '../model-files/formats/config-edit.js';
 import { packageRoot, program } from '../package-paths.js';
-import { type AgentInstallation, agentDropIn, agentFolders } from './agent-unit.js';
+import { type AgentInstallation, agentDropIn, agentFolders, lostRules } from './agent-unit.js';
 import type { Bundle } from './bundle.js';
 import * as at from './layout.js';
 import { hostConfigPaths } from './layout.js';
 import { nodeProgram } from './programs.js';
+import { nextUser } from './unit-user.js';
 
 export interface Ownership {
   readonly path: string;
@@ -20,6 +22,8 @@ export interface Ownership {
   /** The user who owns the path. Default: root. */
   readonly owner?: string;
   readonly group?: string;
+  /** If set, the owner and the mode above are only for a new path. One that exists keeps its own, if this user can read it. */
+  readonly reader?: Account | undefined;
 }
 
 export interface HostFile extends Ownership {
@@ -29,6 +33,8 @@ export interface HostFile extends Ownership {
   readonly isGenerated?: boolean;
   /** Whether the present content is the operator's, and must be kept under another name. */
   isForeign?(present: string, next: string): boolean;
+  /** What the next content would lose, if the present one must therefore be kept in a copy. */
+  lossIn?(present: string, next: string): string | undefined;
   /** True if a change to this file takes effect without a restart of the service. */
   readonly isLive?: boolean;
 }
@@ -113,7 +119,12 @@ export function controllerService(bundle: Bundle): Service {
         isForeign: isFirstInstallation,
       })),
       ...clientFiles(bundle),
-      { path: config, mode: 0o644, content: (present) => controllerConfig(bundle, present) },
+      {
+        path: config,
+        mode: 0o644,
+        reader: nextUser(at.units.controller, user).account ?? undefined,
+        content: (present) => controllerConfig(bundle, present),
+      },
       ...unit.files,
     ],
   };
@@ -151,26 +162,32 @@ export function routerService(
       'router.apply': agent?.section,
     });
   const dropIn = {
-    path: join(unit.folder.path, '20-agent.conf'),
+    path: join(unit.folder.path, at.agentDropInName),
     mode: 0o644,
     content: () => agentDropIn(agent),
     isGenerated: true,
   };
   // The unit can open only folders that exist. Those that exist belong to other programs, and keep their owner.
   const missing = (agent === null ? [] : agentFolders(agent)).flatMap(missingFolders);
+  const user = routerUser(agent);
+  const reader = nextUser(at.units.router, user).account ?? undefined;
+  // Only systemd reads the files of a unit.
+  const ofRoot = <Path extends Ownership>(each: Path): Path => ({ ...each, reader: { uid: 0, gids: [0] } });
   return {
     unit: at.units.router,
     inputs: [program],
-    user: agent === null ? at.users.quorate : 'root',
+    user,
     home: at.dataFolder,
-    folders: [configFolder, unit.folder, ...missing.map((path) => ({ path, mode: 0o755 }))],
+    folders: [{ ...configFolder, reader }, ofRoot(unit.folder), ...missing.map((path) => ({ path, mode: 0o755 }))],
     files: [
-      { path: config, mode: 0o644, content },
-      ...unit.files,
-      ...(agent !== null || existsSync(dropIn.path) ? [dropIn] : []),
+      { path: config, mode: 0o644, reader, content, lossIn: lostRules },
+      ...[...unit.files, ...(agent !== null || existsSync(dropIn.path) ? [dropIn] : [])].map(ofRoot),
     ],
   };
 }
+
+/** The user that our own files give the router's unit. */
+export const routerUser = (agent: AgentInstallation | null): string => (agent === null ? at.users.quorate : 'root');
 
 function missingFolders(path: string): readonly string[] {
   return existsSync(path) ? [] : [...missingFolders(dirname(path)), path];

@@ -22,6 +22,8 @@ export function outputOf(program: string, ...args: readonly string[]): string | 
   return status === 0 ? stdout.trim() : null;
 }
 
+export const succeeds = (program: string, ...args: readonly string[]): boolean => outputOf(program, ...args) !== null;
+
 /** Returns the output of a program. @throws QuorateError `operation-failed` with the program's error output. */
 export function run(program: string, ...args: readonly string[]): string {
   const { status, stdout, stderr, error } = spawn(program, args);
@@ -43,6 +45,10 @@ export function idOf(kind: 'passwd' | 'group', name: string): number | null {
   return entry === null ? null : Number(entry.split(':')[2]);
 }
 
+export function nameOf(kind: 'passwd' | 'group', id: number): string {
+  return outputOf('getent', kind, String(id))?.split(':')[0] ?? String(id);
+}
+
 export interface UnitState {
   readonly isActive: boolean;
   readonly isEnabled: boolean;
@@ -53,6 +59,8 @@ export interface UnitState {
   readonly pid: number;
   /** The program that the unit starts, including the effect of `systemctl edit`. */
   readonly program: string;
+  /** The file of Quorate that the program runs, if it is Node. */
+  readonly script: string;
 }
 
 export function unitState(unit: string): UnitState {
@@ -69,6 +77,7 @@ export function unitState(unit: string): UnitState {
     invocation: value('InvocationID'),
     pid: Number(value('MainPID')),
     program: /^ExecStart=\{ path=([^;]*) ;/m.exec(lines.join('\n'))?.[1] ?? '',
+    script: /^ExecStart=.*? argv\[\]=.*? (\/.*?\/dist\/\S+)/m.exec(lines.join('\n'))?.[1] ?? '',
     startedAt: Date.now() - runningMs,
   };
 }

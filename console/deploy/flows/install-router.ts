@@ -2,21 +2,25 @@
 
 import { existsSync } from 'node:fs';
 import { fail } from '../../../messaging/rules/operations/finding.js';
+import { softwareVersion } from '../../../messaging/version.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { enrol } from '../../auth/enrol.js';
 import { configuredRouter } from '../../auth/router-config.js';
 import type { EnrolmentToken } from '../../auth/token.js';
+import { packageRoot } from '../../package-paths.js';
 import type { CheckFlags } from '../../terminal/confirm.js';
 import type { CommandContext } from '../../terminal/context.js';
 import { type AgentInstallation, agentFindings } from '../agent-unit.js';
 import { changesFor, userChanges } from '../changes.js';
+import { handOverChanges } from '../hand-over.js';
 import { systemFindings } from '../host-checks.js';
 import * as at from '../layout.js';
 import { hostConfigPaths } from '../layout.js';
+import { otherRouterCopy, routerCopyFinding } from '../program-change.js';
 import { programFindings } from '../programs.js';
-import { routerService } from '../services.js';
+import { routerService, routerUser } from '../services.js';
 import { awaitRouter } from '../started.js';
-import { run } from '../system.js';
+import { presentUser } from '../unit-user.js';
 import { Report } from './install-report.js';
 
 export interface RouterInstallOptions extends CheckFlags {
@@ -35,26 +39,27 @@ export async function installRouter({ out, signal }: CommandContext, given: Rout
   const report = new Report(out, id, given);
   report.require([
     ...systemFindings(),
-    ...programFindings(['chown', 'journalctl']),
+    ...programFindings(['journalctl']),
     ...(token === null ? [] : otherRouterFindings(token)),
   ]);
   const agent = await given.readAgent();
-  report.check(agent === null ? [] : agentFindings(agent));
-  const service = routerService(token, agent, given.servers);
-  const { user } = service;
-  report.apply(userChanges(service));
-  // Gives the folder to the service user. This also runs after a failure, because a router that is already running
-  // must be able to read the files that were written.
-  const handOver = (): void => {
-    if (existsSync(at.routerFolder))
-      run('chown', '--recursive', '--no-dereference', `${user}:${user}`, at.routerFolder);
-  };
+  const used = otherRouterCopy();
+  const switched =
+    used === undefined ? [] : [routerCopyFinding(used, { folder: packageRoot, version: softwareVersion })];
+  report.check([...(agent === null ? [] : agentFindings(agent)), ...switched]);
+  for (const { outcome, sentence } of switched) if (outcome === 'ok' && !given.verbose) out.note(`Note: ${sentence}.`);
+  if (agent === null)
+    out.note('This router has no rule, so it will configure no program. --agent FILE installs rules.');
+  report.apply(userChanges({ user: routerUser(agent), home: at.dataFolder }));
   if (token !== null) {
-    if (!given.dryRun) await out.during('Enrolling', enrol(token, at.routerFolder, Date.now())).finally(handOver);
+    if (!given.dryRun) await out.during('Enrolling', enrol(token, at.routerFolder, Date.now()));
     else out.note('Whether the token is still unused shows only when the router enrols.');
     report.apply([{ key: 'enrolment', title: `enrol ${token.router} in ${at.routerFolder}`, apply: () => undefined }]);
-  } else if (!given.dryRun) handOver();
-  report.apply(changesFor([service]));
+  }
+  // If the unit is new or gets another user, systemd hands the folder over at the start (`StateDirectory=`).
+  const user = presentUser(at.units.router);
+  if (user !== undefined) report.apply(handOverChanges(at.routerFolder, user));
+  report.apply(changesFor([routerService(token, agent, given.servers)]));
   const patience = { timeoutMs: given.timeoutMs, signal };
   await report.end(() =>
     out.during(

@@ -33,7 +33,7 @@ import { followWrite } from '../follow-write.js';
 import { withRetryFlag } from '../refusal-text.js';
 import { completedPartsOf } from '../series.js';
 import { requireStages } from '../start.js';
-import { ifInterrupted, takeBack } from './wait.js';
+import { ifInterrupted, takeBack, warnIfUnhandled } from './wait.js';
 
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 
@@ -184,6 +184,7 @@ export function printCompleted(
 ): void {
   const { out } = context;
   const { position } = rollout;
+  warnIfUnhandled(context, routers);
   if (out.json) return out.printJson({ ...more, position, routers, rollout });
   if (rollout.excused !== undefined) out.print(`  ${out.style('warn', '!')} ${clean(excusedText(rollout.excused))}`);
   if (isUnfinished(rollout)) {

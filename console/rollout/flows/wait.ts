@@ -103,6 +103,7 @@ export async function waitForRouters(
     : ifInterrupted(context, 'the change stays in the model, unconfirmed', takeBack(context, position), following));
   if (result === 'settled') {
     warnIfUnproven(context, routers);
+    warnIfUnhandled(context, routers);
     return routers;
   }
   const details = { position, routers, undone: null };
@@ -187,6 +188,13 @@ function warnIfUnproven({ out }: Context, { counts, rejections, unconfirmed, unh
     out.warn(`a later change replaced this one before ${plural(counts.superseded, 'router')} had confirmed it`);
   if (unhealthy !== undefined)
     out.warn(clean(`the health check fails on ${reasonsText(unhealthy.routers, unhealthy.count)}`));
+}
+
+export function warnIfUnhandled({ out }: Pick<Context, 'out'>, routers: ReportSummary | undefined): void {
+  if (routers?.unhandled === undefined) return;
+  out.warn(
+    `no rule or handler reports on the configs of ${clean(routers.unhandled.join(', '))}, so no program may run them. To install a rule, run \`quorate deploy router --agent FILE\` on the router.`,
+  );
 }
 
 /**

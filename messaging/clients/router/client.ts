@@ -22,8 +22,8 @@ import { copyingView, copyOf, copyOfData, handleCopy } from './program/program-c
 import type { RouterEvents } from './program/program-events.js';
 import { ProgramEvents } from './program/program-events.js';
 import { Reporter } from './program/reporter.js';
-import { withScopeOfKey } from './session/key-scope.js';
-import { Session } from './session/session.js';
+import { isScopeUnknown, withScopeOfKey } from './session/key-scope.js';
+import { Session, type SessionOptions } from './session/session.js';
 import type { RouterCounters } from './sync/counters.js';
 import { type RouterPhase, refusedAsDisabled } from './sync/router-state.js';
 import { originOf } from './sync/turn.js';
@@ -44,9 +44,16 @@ export function connectRouter(options: RouterOptions): Promise<ConnectedRouter> 
 
 /** Like {@link connectRouter}, but opens connections with `open`. The simulator passes its own function. */
 export async function connectRouterWith(open: Opener, given: RouterOptions): Promise<ConnectedRouter> {
-  const options = withScopeOfKey(given);
-  checkOptions(options);
-  return new NatsRouterClient(options, open, await readSavedState(options));
+  // This comes first, so that a key that appears in between is not missed.
+  const awaitsKey = isScopeUnknown(given);
+  const checked = withScopeOfKey(given);
+  checkOptions(checked);
+  const state = await readSavedState(checked);
+  // Until the key can be read, the router serves its saved model, of either scope.
+  if (!awaitsKey || state.saved?.found !== 'foreign' || state.saved.copy?.scope !== 'own')
+    return new NatsRouterClient(checked, { open, awaitsKey }, state);
+  const options = { ...checked, scope: 'own' } as const;
+  return new NatsRouterClient(options, { open, awaitsKey }, await readSavedState(options));
 }
 
 class NatsRouterClient implements RouterClient {
@@ -63,7 +70,11 @@ class NatsRouterClient implements RouterClient {
   readonly #session: Session;
   #closing: Promise<void> | null = null;
 
-  constructor(options: RouterOptions, open: Opener, { endpoints, saved, origin, lastServer }: SavedState) {
+  constructor(
+    options: RouterOptions,
+    link: Pick<SessionOptions, 'open' | 'awaitsKey'>,
+    { endpoints, saved, origin, lastServer }: SavedState,
+  ) {
     const clock = options.clock ?? realClock;
     const log = options.log ?? (() => {});
     const isClosing = (): boolean => this.#closing !== null;
@@ -106,7 +117,7 @@ class NatsRouterClient implements RouterClient {
     this.#local = local;
     this.#reporter = reporter;
     this.#events = events;
-    this.#session = new Session(options, { open, lastServer, clock, log, local, reporter, events, isClosing });
+    this.#session = new Session(options, { ...link, lastServer, clock, log, local, reporter, events, isClosing });
     this.#session.begin(endpoints, saved, origin);
   }
 

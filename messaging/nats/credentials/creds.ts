@@ -5,6 +5,7 @@ import * as z from 'zod';
 import { replaceFileSync } from '../../files/atomic-file.js';
 import { fileBehind } from '../../files/destination.js';
 import { keepAside } from '../../files/keep-aside.js';
+import type { FileAccess } from '../../files/service-access.js';
 import { readTextFile } from '../../files/text-file.js';
 import { tryOr } from '../../util/try-or.js';
 import type { ConnectionOptions } from '../options.js';
@@ -70,16 +71,26 @@ export function isOwnScopeKey({ creds, credsFile }: Pick<ConnectionOptions, 'cre
   return creds === undefined ? holderOfCreds(credsFile)?.scope === 'own' : hasOwnScope(userClaimsOf(creds));
 }
 
+/** Whether the creds file is missing, closed or incomplete at present, so that its scope is unknown. */
+export function isKeyUnreadable({ creds, credsFile }: Pick<ConnectionOptions, 'creds' | 'credsFile'> = {}): boolean {
+  if (creds !== undefined || credsFile === undefined) return false;
+  return tryOr(() => !statSync(credsFile).isCharacterDevice() && userClaimsOf(readTextFile(credsFile)) === null, true);
+}
+
 function hasOwnScope(claims: UserClaims | null): boolean {
   return claims?.nats.tags?.includes(speakerTag('own-router')) === true;
 }
 
-/** Replaces a file that only its owner can read. A link of root or the caller is followed. */
-export function writeSecretFile(given: string, text: string): void {
+/** Replaces a file that only its owner can read, unless `access` is given. A link of root or the caller is followed. */
+export function writeSecretFile(given: string, text: string, access?: FileAccess): void {
   const behind = tryOr(() => fileBehind(given), undefined);
   if (behind === undefined) keepAside(given);
   const path = behind ?? given;
   // Under sudo, the file must stay readable for the service that owned it.
   const before = process.getuid?.() === 0 ? statSync(path, { throwIfNoEntry: false }) : undefined;
-  replaceFileSync(path, text, { isShared: true, owner: before?.uid === 0 ? undefined : before });
+  replaceFileSync(path, text, {
+    isShared: true,
+    mode: access?.mode,
+    owner: access ?? (before?.uid === 0 ? undefined : before),
+  });
 }

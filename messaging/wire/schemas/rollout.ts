@@ -171,6 +171,8 @@ export const rolloutSchema = z.object({
     /** Number of routers with directed delivery whose parts the change does not touch. Absent if there are none. */
     unconcerned: z.int().optional(),
   }),
+  /** Up to 20 of the routers that count as `received` although they refer to configs. Absent if none was found. */
+  unhandled: z.array(z.string()).optional(),
   /** One rejection for each of the first 20 routers that rejected the change. */
   rejections: z.array(
     z.object({

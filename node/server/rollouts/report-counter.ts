@@ -6,6 +6,7 @@
 import { hasReached, unhealthyOf } from '../../../messaging/rules/rollout/reports.js';
 import { boundedCache, type Cache, cached } from '../../../messaging/util/caches.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
 import {
@@ -20,6 +21,9 @@ import { listRemedy } from '../changes/past-changes.js';
 import { described, type LastChange, lastChangeOf, listRejections } from '../changes/rejections.js';
 import { type Progress, type RouterReports, readerOf, serviceLimits } from '../routers/index.js';
 import { CommandChanges, type RouterVerdict, stateAt } from './command-changes.js';
+
+/** Each costs a read of the model, at every poll. */
+const receivedExaminedMax = 200;
 
 type Params = ApiParsedParams<'routers.rollout'>;
 export type Outcome =
@@ -144,8 +148,12 @@ export function summaryOf(
   const offline = [...idsOf('offline'), ...disabled];
   const rejected = outcomes.filter((each) => each.state === 'rejected');
   const lost = outcomes.filter((each) => each.state === 'lost');
+  const unhandled = idsOf('received')
+    .slice(0, receivedExaminedMax)
+    .filter((id) => configIdsOf(model.get('router', id) ?? { spec: {} }).length > 0);
   return {
     position,
+    ...(unhandled.length > 0 && { unhandled: unhandled.slice(0, rolloutListedMax) }),
     counts: {
       applied: idsOf('applied').length,
       received: idsOf('received').length,

@@ -3,6 +3,7 @@ import { copyFileSync } from 'node:fs';
 import test from 'ava';
 import { softwareVersion } from '../../../messaging/version.js';
 import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
+import { textBlockOf } from '../hosts/manual.js';
 import { sshRefused } from '../hosts/sshd.js';
 import { archiveFor, folderNameOf, otherArchitecture } from '../package/archives.js';
 import { pack } from '../package/installed.js';
@@ -92,9 +93,21 @@ const runsNextNode = async (host: Machine, service = 'controller'): Promise<bool
 
   const site = withNpm;
   const token = await operator.succeed('quorate auth enrol router edge-1');
-  await site.succeed(`tar -xzf first.tar.gz -C /opt && /opt/${folder}/bin/quorate deploy router --token ${token}`);
-  await site.succeed('tar -xzf next.tar.gz -C /opt && /opt/next/bin/quorate deploy router');
+  const recipe = textBlockOf('deployment.md', 'tar -xzf quorate-VERSION').trim().split('\n');
+  const follow = (lines: readonly string[], name: string, flags = '') =>
+    site.succeed(
+      `${lines.join(' && ').replaceAll('quorate-VERSION-linux-x64', name).replace('--token TOKEN', flags)} 2>&1`,
+    );
+  await site.succeed(`mv first.tar.gz ${folder}.tar.gz`);
+  t.regex(await follow(recipe, folder, `--token ${token}`), /will configure no program/);
+  t.regex(
+    await follow(recipe, 'next'),
+    /the router runs \S+ from \/opt\/quorate-.* changes it to \S+ from \/opt\/next/s,
+  );
   t.true(await runsNextNode(site, 'router'));
-  await site.succeed(`/opt/${folder}/bin/quorate deploy router`);
+  t.regex(await follow(recipe.slice(1), folder), /the router runs 99\.0\.0.*downgrades/s);
   t.false(await runsNextNode(site, 'router'));
+  // Earlier releases advised to call the program in its folder.
+  await site.succeed('/opt/next/bin/quorate deploy router');
+  t.true(await runsNextNode(site, 'router'));
 });

@@ -2,7 +2,7 @@
  * Keys with the scope `own`, on real servers. The deployment begins with the permissions of release 0.3.0, and has a leaf
  * node with a link of that release. It runs on the oldest supported nats-server, if that is installed.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { encodeUser } from '@nats-io/jwt';
 import ava, { type ExecutionContext } from 'ava';
@@ -212,6 +212,42 @@ test('a running router that holds the whole model asks for a restart when it get
   await enrol((await auth(store, 'enrol router narrowed --scope own')).stdout.trim(), directory);
   await eventually(() => alarms.includes('router.scope.changed'), { what: 'the alarm' });
 });
+
+for (const [at, [saved, late]] of (
+  [
+    ['own', 'own'],
+    [null, 'own'],
+    ['whole', 'own'],
+    ['own', 'whole'],
+    ['whole', 'whole'],
+  ] as const
+).entries())
+  test(`a late key with the scope ${late} is followed, after a saved model with the scope ${saved}`, async (t) => {
+    const { store, api } = await world();
+    const id = `mount-${at}`;
+    const { directory, creds } = await enrolled(id, ` --scope ${saved ?? late}`);
+    await api.request('model.create', { kind: 'service', name: `other-${at}` });
+    const options = await optionsOf(id);
+    if (saved !== null) {
+      await using first = await connectRouter(options);
+      await first.whenLive(60_000);
+    }
+    if ((saved ?? late) !== late) {
+      await auth(store, `revoke router ${id}`);
+      await enrol((await auth(store, `enrol router ${id} --scope ${late}`)).stdout.trim(), directory);
+    }
+    renameSync(creds, `${creds}.away`);
+    const client = await connectRouter(options);
+    t.teardown(() => client.close());
+    t.is(client.model.get('router', id) !== undefined, saved !== null);
+    renameSync(`${creds}.away`, creds);
+    await client.whenLive(60_000);
+    await api.request('model.update', { kind: 'router', id, patch: { tags: { floor: 'two' } } });
+    await eventually(() => client.model.get('router', id)?.tags['floor'] === 'two', { what: 'the change' });
+    t.is(client.model.list('service').length > 0, late === 'whole');
+    await client.close();
+    t.is(JSON.parse(readFileSync(path.join(options.dataDirectory, 'model.json'), 'utf8')).scope, late);
+  });
 
 test('the scope survives a rotation, also in a cluster from a backup that predates the key', async (t) => {
   const { api, killController, startController } = await world();

@@ -2,6 +2,7 @@
 
 import { holderOfCreds } from '../../../../messaging/nats/credentials/creds.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
+import { hostConfigPaths, units } from '../../../deploy/layout.js';
 import { checkedRoles, type Role } from '../../../inspect/nats-check/facts.js';
 import { plural } from '../../../presentation/format.js';
 import { connectionOptions } from '../../../session/session.js';
@@ -108,9 +109,10 @@ export const checkNatsCommand = defineCommand({
       'quorate check nats --json | jq \'.findings[] | select(.outcome != "ok")\'',
   },
   async run({ out, target }, given) {
-    const [{ gatherNats }, { judgeNats, serverCount }] = await Promise.all([
+    const [{ gatherNats }, { judgeNats, serverCount }, { unreadableFindings }] = await Promise.all([
       import('../../../inspect/nats-check/gather.js'),
       import('../../../inspect/nats-check/judge.js'),
+      import('../../../deploy/unit-user.js'),
     ]);
     const { role, name } = holderOf(given, (target?.context ?? null) !== null);
     const connection = connectionOptions(given);
@@ -119,7 +121,13 @@ export const checkNatsCommand = defineCommand({
       `Trying ${plural(given.nats.length, 'NATS server')}`,
       gatherNats({ connection, cluster: given.cluster, role, name, timeoutMs }),
     );
-    const findings = judgeNats(facts);
+    const { credsFile, nkeySeedFile, tokenFile, passwordFile, tls } = connection;
+    const files = [credsFile, nkeySeedFile, tokenFile, passwordFile, tls?.caFile, tls?.certFile, tls?.keyFile];
+    const isService = role === 'router' || role === 'controller';
+    const findings = [
+      ...judgeNats(facts),
+      ...(isService ? unreadableFindings(units[role], hostConfigPaths[role], files) : []),
+    ];
     const wrong = findings.filter(({ outcome }) => outcome === 'fail').length;
     const warnings = findings.filter(({ outcome }) => outcome === 'warn').length;
     const servers = facts.servers.map(({ url, probe, connection: entered }) => {

@@ -2,7 +2,6 @@
 
 import type { RouterOptions } from '../../../../messaging/clients/router/index.js';
 import { makeDirectory } from '../../../../messaging/files/make-directory.js';
-import { isOwnScopeKey } from '../../../../messaging/nats/credentials/creds.js';
 import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../../messaging/rules/health/expiry-watch.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
@@ -91,7 +90,8 @@ export const routerCommand = defineCommand({
       dataDirectory: given.dataDirectory,
       version: softwareVersion,
       protocol: spokenVersions(context.env),
-      scope: isOwnScopeKey(credentials) ? 'own' : given.scope,
+      // Otherwise the key decides.
+      scope: given.scope === 'own' ? 'own' : undefined,
       modelAgeMaxMs: given.modelAgeMaxMs,
       keepaliveMs: given.keepaliveMs,
     };

@@ -1,7 +1,7 @@
 /** The router's subscriptions. This module decodes and validates messages; decisions are made elsewhere. */
 import * as z from 'zod';
 import type { Msg, NatsConnection, Subscription } from '../../../nats/connection.js';
-import { isOwnScopeKey } from '../../../nats/credentials/creds.js';
+import { isKeyUnreadable, isOwnScopeKey } from '../../../nats/credentials/creds.js';
 import { compiled } from '../../../util/compiled-schema.js';
 import { toQuorateError } from '../../../wire/errors.js';
 import { broadcastSchema, partMessageSchema } from '../../../wire/schemas/directed.js';
@@ -16,12 +16,11 @@ import type { LinkOptions } from './link-options.js';
 type Options = Pick<LinkOptions, 'cluster' | 'router' | 'connection' | 'handlers'>;
 
 export class Subscriptions {
-  /** Whether the router's key has the scope `own`. */
-  readonly hasOwnKey: boolean;
   readonly broadcasts: Broadcasts;
   readonly #options: Options;
   readonly #current: () => NatsConnection | null;
   readonly #subjects;
+  #hasOwnKey: boolean | 'unknown';
   #isDirected = false;
   /** The subscription to the events of all entities, or to the broadcasts for directed routers. */
   #changes: Subscription | undefined;
@@ -30,8 +29,13 @@ export class Subscriptions {
     this.#options = options;
     this.#current = current;
     this.#subjects = subjectsOf(options.cluster);
-    this.hasOwnKey = isOwnScopeKey(options.connection);
+    this.#hasOwnKey = isKeyUnreadable(options.connection) ? 'unknown' : isOwnScopeKey(options.connection);
     this.broadcasts = new Broadcasts(options.router);
+  }
+
+  /** Whether the router's key has the scope `own`. That is known from the first connection on. */
+  get hasOwnKey(): boolean {
+    return this.#hasOwnKey === true;
   }
 
   get isDirected(): boolean {
@@ -50,6 +54,7 @@ export class Subscriptions {
 
   subscribe(connection: NatsConnection): void {
     const { handlers, router } = this.#options;
+    if (this.#hasOwnKey === 'unknown') this.#hasOwnKey = isOwnScopeKey(this.#options.connection);
     this.#subscribeToChanges(connection);
     this.#listen(connection, this.#subjects.endpoints(), (message) => handlers.endpoints(parseJson(message)));
     this.#listen(connection, this.#subjects.routerDirect(router), (message) => {

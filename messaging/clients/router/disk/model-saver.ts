@@ -40,7 +40,9 @@ export interface ModelSaverOptions extends Owner {
 
 export class ModelSaver {
   readonly kept: KeptModels;
-  readonly #options: Omit<ModelSaverOptions, 'finding'>;
+  readonly #options: Omit<ModelSaverOptions, 'finding' | 'scope'> & { scope: Owner['scope'] };
+  /** The scope of the model in memory, while it differs from the router's. */
+  #formerScope: Owner['scope'] | undefined;
   /** The replaced models that are not on disk yet. */
   #replaced: readonly Replaced[] = [];
   /** An intact model that was ignored at the start, until the controllers have judged its mark. */
@@ -85,6 +87,12 @@ export class ModelSaver {
     });
   }
 
+  /** The next reload brings a model of this scope. */
+  changeScope(scope: Owner['scope']): void {
+    this.#formerScope = this.#options.scope;
+    this.#options.scope = scope;
+  }
+
   /** Records the mark of the model's last change. */
   marked(history: HistoryMark | undefined): void {
     this.#history = history;
@@ -114,6 +122,7 @@ export class ModelSaver {
     const copy = this.#copy();
     const changes = reload();
     this.#ignored = undefined;
+    this.#formerScope = undefined;
     if (copy === null || changes.every(({ type }) => type === 'created')) return changes;
     const lost = copy.position.timeline.id === model.position?.timeline.id ? 0 : lostFrom(copy, model);
     if (lost === 0 && copy.position === this.#keptAt) return changes;
@@ -148,7 +157,14 @@ export class ModelSaver {
     if (model.position === null) return null;
     const entities = model.kinds().flatMap((kind) => model.list(kind));
     const liveAt = this.#liveAt ?? clock.wallMs();
-    return { clusterId: this.#clusterId, position: model.position, history: this.#history, entities, liveAt };
+    return {
+      clusterId: this.#clusterId,
+      position: model.position,
+      history: this.#history,
+      entities,
+      liveAt,
+      scope: this.#formerScope,
+    };
   }
 
   /** Queues a write behind the previous one. After a failure, the next change or confirmation retries it. */

@@ -1,6 +1,6 @@
 /** What a key with the scope `own` means for the router client. NATS refuses it everything but directed delivery. */
 
-import { isOwnScopeKey } from '../../../nats/credentials/creds.js';
+import { isKeyUnreadable, isOwnScopeKey } from '../../../nats/credentials/creds.js';
 import { QuorateError } from '../../../wire/errors.js';
 import type { HelloReply } from '../../../wire/schemas/router.js';
 import type { NewAlarm } from '../alerts.js';
@@ -15,8 +15,13 @@ export function withScopeOfKey(options: RouterOptions): RouterOptions {
   });
 }
 
-/** The key is read at each connect, but the scope of the model is fixed at the start. Returns an alarm if they conflict. */
-export function scopeAlarmOf({ scope, credentials }: RouterOptions): NewAlarm | null {
+/** Whether the scope depends on a key that cannot be read yet. The first connection then decides it. */
+export function isScopeUnknown({ scope, credentials }: RouterOptions): boolean {
+  return scope === undefined && isKeyUnreadable(credentials);
+}
+
+/** The key is read at each connect, but the scope of the model is fixed at the first. Returns an alarm if they conflict. */
+export function scopeAlarmOf(scope: RouterOptions['scope'], { credentials }: RouterOptions): NewAlarm | null {
   if (scope === 'own' || !isOwnScopeKey(credentials)) return null;
   return {
     code: 'router.scope.changed',

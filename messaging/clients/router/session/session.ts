@@ -1,5 +1,6 @@
 /** Runs the pure state machine of `router-state.ts`: messages and timers become its inputs, and its effects are carried out. */
 
+import { isOwnScopeKey } from '../../../nats/credentials/creds.js';
 import { toQuorateError } from '../../../wire/errors.js';
 import { isSamePosition, type Position } from '../../../wire/position.js';
 import { protocolVersion, supportedVersions } from '../../../wire/protocol.js';
@@ -42,6 +43,8 @@ import { Timers } from './timers.js';
 
 export interface SessionOptions {
   readonly open: Opener;
+  /** True if the scope of the options is provisional, because the key could not be read. */
+  readonly awaitsKey: boolean;
   readonly lastServer: string | undefined;
   readonly clock: RouterClock;
   readonly log: RouterLog;
@@ -70,12 +73,14 @@ export class Session {
   readonly #timers: Timers;
   readonly #wantedKeepaliveMs: number;
   #lastProbe: { readonly session: RouterState['session']; readonly untilMs: number } | undefined;
+  #awaitsKey: boolean;
   #state: RouterState;
 
   constructor(
     options: RouterOptions,
-    { open, lastServer, clock, log, local, reporter, events, isClosing }: SessionOptions,
+    { open, awaitsKey, lastServer, clock, log, local, reporter, events, isClosing }: SessionOptions,
   ) {
+    this.#awaitsKey = awaitsKey;
     this.#clock = clock;
     this.#log = log;
     this.#local = local;
@@ -340,8 +345,9 @@ export class Session {
         connected: (server) => {
           this.#log('info', 'connected', { server });
           this.#authority.connected(server);
+          if (this.#awaitsKey) this.#takeScope(isOwnScopeKey(options.credentials) ? 'own' : 'whole');
           this.dispatch({ input: 'connected' });
-          const alarm = scopeAlarmOf(options);
+          const alarm = scopeAlarmOf(this.#state.settings.scope, options);
           if (alarm !== null) this.raise(alarm);
         },
         disconnected: () => {
@@ -385,6 +391,14 @@ export class Session {
           }),
       },
     });
+  }
+
+  #takeScope(scope: 'whole' | 'own'): void {
+    this.#awaitsKey = false;
+    if (scope === this.#state.settings.scope) return;
+    this.#local.saver?.changeScope(scope);
+    this.dispatch({ input: 'key-read', scope });
+    this.#requests.setDirected(wantsDirected(this.#state.settings));
   }
 
   /** Ends a long wait for the controllers, because a message shows that they are back. */

@@ -43,6 +43,8 @@ export type DiskInput =
   | { readonly input: 'model-read'; readonly position: Position; readonly part: Part | null }
   /** The mark of the saved model, even if the router cannot use that model. */
   | { readonly input: 'mark-read'; readonly history: HistoryMark | undefined }
+  /** Before the first hello: the key implies another scope than that of the saved model, which is therefore replaced. */
+  | { readonly input: 'key-read'; readonly scope: RouterSettings['scope'] }
   /** The controllers do not know the router's mark, and the router has kept its model. */
   | { readonly input: 'start-over' }
   | { readonly input: 'alarm'; readonly alarm: NewAlarm };
@@ -113,6 +115,9 @@ function step(turn: Turn, input: RouterInput | DiskInput): void {
           mode: following.withPart(turn.state.follow.mode, input.part),
         },
       };
+      return;
+    case 'key-read':
+      onKeyRead(turn, input.scope);
       return;
     case 'origin-read':
       turn.state = { ...turn.state, origin: input.origin };
@@ -303,6 +308,12 @@ function onAlertAnswered(turn: Turn, id: string, taken: boolean): void {
   turn.state = { ...turn.state, alerts };
   if (retryMs === null) sendAlert(turn);
   else timer(turn, 'alert', retryMs / 4, retryMs);
+}
+
+function onKeyRead(turn: Turn, scope: RouterSettings['scope']): void {
+  const settings = { ...turn.state.settings, scope };
+  const { held, anchor, history } = turn.state.follow;
+  turn.state = { ...turn.state, settings, follow: { ...initialFollowOf(settings, held?.timeline ?? anchor), history } };
 }
 
 function initialFollowOf({ scope, router }: RouterSettings, anchor: Timeline | null): following.Follow {

@@ -1,0 +1,70 @@
+/** Finds the user under which a unit runs, and the files that this user cannot read. */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import type { Account } from '../../messaging/files/service-access.js';
+import { warn } from '../../messaging/rules/operations/finding.js';
+import { tryOr } from '../../messaging/util/try-or.js';
+import type { Finding } from '../../messaging/wire/schemas/operations.js';
+import { agentDropInName } from './layout.js';
+import { idOf, outputOf, succeeds } from './system.js';
+
+export interface UnitUser {
+  readonly name: string;
+  /** Null if the user does not exist yet. */
+  readonly account: Account | null;
+}
+
+const shown = (unit: string, property: string): string =>
+  outputOf('systemctl', 'show', '--value', `--property=${property}`, unit) ?? '';
+
+/** The user of the unit as systemd has loaded it. Undefined if there is no such unit. */
+export function presentUser(unit: string): UnitUser | undefined {
+  if (shown(unit, 'LoadState') !== 'loaded') return undefined;
+  return userNamed(shown(unit, 'User') || 'root', `${shown(unit, 'Group')} ${shown(unit, 'SupplementaryGroups')}`);
+}
+
+/** The user of the unit after an installation whose own files name `ours`. A drop-in of the operator overrides that. */
+export function nextUser(unit: string, ours: string): UnitUser {
+  const isOverridden = shown(unit, 'DropInPaths')
+    .split(' ')
+    .some(
+      (file) => basename(file) !== agentDropInName && /^\s*User\s*=/m.test(tryOr(() => readFileSync(file, 'utf8'), '')),
+    );
+  return (isOverridden ? presentUser(unit) : undefined) ?? userNamed(ours, shown(unit, 'SupplementaryGroups'), ours);
+}
+
+function userNamed(name: string, groups: string, ownGroup = ''): UnitUser {
+  const uid = idOf('passwd', name);
+  const named = `${ownGroup} ${groups}`
+    .split(' ')
+    .flatMap((group) => (group === '' ? [] : (idOf('group', group) ?? [])));
+  const held = outputOf('id', '-G', name)?.split(' ').map(Number) ?? [];
+  return { name, account: uid === null ? null : { uid, gids: [...named, ...held] } };
+}
+
+/** Root can read every file, so its test of a service's settings proves nothing about the service itself. */
+export function unreadableFindings(
+  unit: string,
+  config: string,
+  files: readonly (string | undefined)[],
+): readonly Finding[] {
+  const user = process.getuid?.() === 0 && existsSync(config) ? presentUser(unit)?.name : undefined;
+  if (user === undefined || user === 'root') return [];
+  const settings = readFileSync(config, 'utf8');
+  const groups = `${shown(unit, 'Group')} ${shown(unit, 'SupplementaryGroups')}`.split(' ').filter(Boolean);
+  const asUser = ['-u', user, ...groups.flatMap((group, at) => [at === 0 ? '-g' : '-G', group]), '--'];
+  if (!succeeds('runuser', ...asUser, 'true'))
+    return [
+      warn('unit-files', `it is unknown whether ${user}, who runs ${unit}, can read its files`, 'Install `runuser`.'),
+    ];
+  return [config, ...files.filter((file) => file !== undefined && settings.includes(file))]
+    .filter((file = '') => !succeeds('runuser', ...asUser, 'test', '-r', file))
+    .map((file) =>
+      warn(
+        'unit-files',
+        `${unit} runs as ${user}, who cannot read ${file}`,
+        `Give that user access to the file and its folders, for example with \`chown ${user} ${file}\`.`,
+      ),
+    );
+}
