@@ -4,6 +4,16 @@ router:
       file: /etc/nginx/nginx.conf
       field: conf
       check: nginx -t -q -c "$QUORATE_FILE"
-      reload: systemctl reload nginx
-      health: curl -fsS --max-time 3 http://127.0.0.1:8080/healthz
+      # nginx starts new workers only if it has loaded the new file.
+      reload: |
+        workers() { grep -ls "^PPid:.$(cat /run/nginx.pid)$" /proc/[0-9]*/status; }
+        before=$(workers)
+        systemctl reload nginx || exit
+        for try in $(seq 40); do
+          workers | grep -qvxF "$before" && exit
+          sleep 0.25
+        done
+        echo "nginx has started no new workers, so it runs its old config; see its log" >&2
+        exit 1
+      health: curl -fsS --noproxy '*' --max-time 3 http://127.0.0.1:8080/healthz
       onRemove: keep

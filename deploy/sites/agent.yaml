@@ -1,12 +1,18 @@
 router:
   apply:
     shop:
-      types: [template.v1, shop.v1]
+      types: [template.v2, shop.v2]
       file: /etc/nginx/nginx.conf
       render: >-
-        jq -j '."shop.v1" as $shop | ."template.v1".text
-        | gsub("{{(?<key>[a-z]+)}}"; $shop[.key] // error("no value for " + .key))'
+        jq -j '(."shop.v2" + { revision: env.QUORATE_REVISION }) as $values | ."template.v2".text
+        | gsub("{{ *(?<key>[a-z0-9_]+) *}}"; $values[.key] // error("no value for " + .key))
+        | if contains("{{") then error("cannot fill in " + match("{{[^\n}]*}*").string) else . end'
       check: nginx -t -q -c "$QUORATE_FILE"
       reload: systemctl reload nginx
-      health: curl -fsS --max-time 3 http://127.0.0.1:8080/healthz
+      # nginx keeps its old config if it cannot load the new one, so ask for the revision. A hand-written file has none.
+      health: |
+        answer=$(curl -fsS --noproxy '*' --max-time 3 http://127.0.0.1:8080/healthz) || exit
+        case $answer in *"$QUORATE_REVISION"*) exit ;; esac
+        echo "nginx has not loaded revision $QUORATE_REVISION; see its log" >&2
+        exit 1
       onRemove: keep

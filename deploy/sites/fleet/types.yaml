@@ -1,20 +1,20 @@
 - kind: configType
-  name: template.v1
+  name: template.v2
   spec:
     schema: { type: object, required: [text], properties: { text: { type: string } } }
-- kind: config
-  name: template
-  spec:
-    type: template.v1
-    data:
-      text: !file nginx.conf
-# These values are copied into nginx's configuration, so the patterns allow no character that could end a text.
+# A schema cannot be changed, so this one covers every column. The values are copied into nginx's configuration, where
+# they must not end a text or a directive, or begin a variable or a comment.
 - kind: configType
-  name: shop.v1
+  name: shop.v2
   spec:
     schema:
       type: object
-      required: [name, hours]
+      required: [name]
       properties:
         name: { type: string, pattern: '^[A-Za-z0-9_-]+$' }
-        hours: { type: string, pattern: '^[^"$\\]+$' }
+      additionalProperties:
+        description: >-
+          No value may contain " $ \ ; { } or a control character, and no word may begin with ' or #.
+        type: string
+        pattern: '^[^"$\\;{}\x00-\x1f\x7f]*$'
+        not: { pattern: "(^| )['#]" }

@@ -1,22 +1,24 @@
 /**
- * Follows docs/guides/many-sites.md with 300 enrolled routers. The first is the guide's agent, with a real `nginx -t`, and the
- * others are clients in this process. Only paths, the bake time, and the reload and health commands differ.
+ * Follows docs/guides/many-sites.md with 300 enrolled routers, beside the router `first` of the deployment guide. Three run
+ * the guide's agent with a real nginx, and the others are clients in this process. Only paths and the bake time differ.
  */
 import { spawnSync } from 'node:child_process';
 import { appendFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
+import * as fc from 'fast-check';
+import { parse } from 'yaml';
 import { connectRouter } from '../../../messaging/index.js';
 import { blocksOf } from '../../project/hosts/manual.js';
-import { checkoutRoot, findTool, toolPath } from '../../support/checkout.js';
-import { runProcess, startQuorate } from '../../support/process.js';
+import { checkoutRoot } from '../../support/checkout.js';
+import { runProcess } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { eventually } from '../../support/wait.js';
+import { drawn } from '../../support/texts.js';
 import { enrol } from '../security/operator-world.js';
 import { auth, startRegisterWorld } from '../security/register-world.js';
+import { hasNginx, localConf, startShop as startNginxShop } from './support/nginx-shop.js';
 
-const hasTools =
-  findTool('nginx') !== undefined && ['python3', 'jq'].every((name) => spawnSync(name, ['--version']).status === 0);
+const hasTools = hasNginx && ['python3', 'jq'].every((name) => spawnSync(name, ['--version']).status === 0);
 const timeoutMs = 300_000;
 const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
 
@@ -34,16 +36,7 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
       .map((id) => `${id},east,9 to 18\n`)
       .join(''),
   );
-  const temporary = ['client_body', 'proxy', 'fastcgi', 'scgi', 'uwsgi']
-    .map((name) => `${name}_temp_path temp;`)
-    .join('');
-  writeFileSync(
-    at('fleet/nginx.conf'),
-    read('fleet/nginx.conf')
-      .replace('/run/nginx.pid;', 'nginx.pid; error_log stderr;')
-      .replace('8080', 'unix:web.sock')
-      .replace('access_log', `${temporary}$&`),
-  );
+  writeFileSync(at('fleet/nginx.conf'), localConf('sites'));
   writeFileSync(at('quorate'), `#!/bin/sh\nexec ${process.execPath} ${checkoutRoot}/dist/packed/quorate.js "$@"`, {
     mode: 0o755,
   });
@@ -58,7 +51,7 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
       QUORATE_TLS_CA: store.authorityFile,
       QUORATE_CREDS_FILE: store.credsFile({
         role: 'operator',
-        name: line.startsWith('./pipeline') ? pipelineKey : 'admin',
+        name: line === './pipeline --dry-run' ? 'review' : line.startsWith('./pipeline') ? pipelineKey : 'admin',
       }),
     };
     return runProcess('sh', ['-c', line.replace('--bake 1m', '--bake 1s')], { cwd, env, timeoutMs });
@@ -79,41 +72,41 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
     const credentials = { credsFile: creds, tls: { caFile: store.authorityFile } };
     const router = await connectRouter({ cluster: 'demo', id, servers: urls, credentials, dataDirectory: directory });
     t.teardown(() => router.close());
-    router.onConfig('template.v1', { apply() {} });
-    router.onConfig('shop.v1', { apply: (data) => void hours.set(id, data?.['hours']) });
+    router.onConfig('template.v2', { apply() {} });
+    router.onConfig('shop.v2', { apply: (data) => void hours.set(id, data?.['hours']) });
     await router.whenLive(timeoutMs);
     t.is(router.model.list('config').length, 2);
   };
 
+  await enrol((await auth(store, 'enrol router first --scope own')).stdout.trim());
   await followNext();
+  t.regex(read('.gitignore'), /^tokens\/$/m);
   // Most tokens are issued in this process, which spares as many starts of Node.
   mkdirSync(at('tokens'));
   for (const id of ids.slice(3))
     writeFileSync(at(`tokens/${id}`), (await auth(store, `enrol router ${id} --scope own`)).stdout);
   await followNext();
-  for (const id of ids.slice(1)) await startShop(id);
-  const { config } = await enrol(read('tokens/shop-1').trim());
-  const rules = read('agent.yaml')
-    .replace('/etc/nginx', cwd)
-    .replace('nginx -t', `${toolPath('nginx')} -p ${cwd} -t`)
-    .replaceAll(/(reload|health): .*/g, '$1: "true"');
-  writeFileSync(
-    config,
-    readFileSync(config, 'utf8').replace(/^router:\n/m, () => rules),
-  );
-  const agent = await startQuorate(['router', '--config', config], { cwd });
-  await eventually(() => read('nginx.conf').includes('shop-1 is open from 9 to 18'), {
-    what: 'the first file',
-    show: agent.logs,
-  });
+  const nginxIds = ['shop-1', 'shop-4', 'shop-5'];
+  const shops: Awaited<ReturnType<typeof startNginxShop>>[] = [];
+  for (const id of ids.filter((each) => !nginxIds.includes(each))) await startShop(id);
+  for (const id of nginxIds) {
+    const { config } = await enrol(read(`tokens/${id}`).trim());
+    shops.push(await startNginxShop(t, 'sites', readFileSync(config, 'utf8')));
+    await shops.at(-1)?.serves(`${id} is open from 9 to 18`);
+  }
+  t.like(await run('./enrol-sites first shop-1'), { code: 0, stderr: '' });
 
   await followNext();
   pipelineKey = 'ci';
   const longer = `7 to 22${'.'.repeat(2_000)}`;
   writeFileSync(at('sites.csv'), read('sites.csv').replaceAll('9 to 18', longer));
   t.regex(await followNext(), /298 changes in 2 parts is complete/);
-  t.is([...hours.values()].filter((each) => each === longer).length, 297);
-  t.true(read('nginx.conf').includes(longer));
+  t.is([...hours.values()].filter((each) => each === longer).length, 295);
+  for (const shop of shops) await shop.serves(longer);
+
+  await followNext();
+  await shops[0]?.serves('Outlet shop-1');
+  await shops[1]?.serves('shop-4 is open');
 
   for (const id of ['shop-new', 'shop-2']) {
     await followNext();
@@ -145,3 +138,43 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
   t.regex(make(clean, 'latin1').stderr, /^The file is not in UTF-8/);
   t.regex(make('Shop,Region\n').stderr, /^The first line needs one column 'Name'/);
 });
+
+(hasTools ? test : test.skip)(
+  'each place is filled with its own column, or make-sites and the rule both refuse it',
+  async (t) => {
+    const cwd = temporaryDirectory('places');
+    cpSync(path.join(checkoutRoot, 'deploy/sites'), cwd, { recursive: true });
+    const { render } = parse(readFileSync(path.join(cwd, 'agent.yaml'), 'utf8')).router.apply.shop;
+    const env = { ...process.env, QUORATE_REVISION: 'r' };
+    const fill = (text: string, shop: unknown) =>
+      spawnSync('sh', ['-c', render], {
+        env,
+        encoding: 'utf8',
+        input: JSON.stringify({ 'template.v2': { text }, 'shop.v2': shop }),
+      });
+    writeFileSync(path.join(cwd, 'sites.csv'), 'Name,Region,Backend IP,Port 2,Empty\na,süd,10.0.0.1,80,\n');
+    const values: Record<string, string> = { name: 'a', region: 'süd', backend_ip: '10.0.0.1', port_2: '80' };
+    const keys = fc.constantFrom(
+      ...Object.keys(values),
+      ...Object.keys(values),
+      'empty',
+      'other',
+      'Backend IP',
+      'backend-ip',
+      '',
+    );
+    const places = fc.array(fc.tuple(keys, fc.constantFrom('', ' ')), { minLength: 1, maxLength: 3 });
+    const property = fc.property(places, (chosen) => {
+      const text = `{{revision}} ${chosen.map(([key, gap]) => `{{${gap}${key}${gap}}}`).join('é')}`;
+      writeFileSync(path.join(cwd, 'fleet/nginx.conf'), text);
+      const { status, stdout, stderr } = spawnSync('./make-sites', ['sites.csv'], { cwd, encoding: 'utf8' });
+      const isKnown = chosen.every(([key]) => key in values);
+      t.is(status === 0, isKnown, stderr);
+      t.notRegex(stderr, /Traceback/);
+      if (!isKnown) t.not(fill(text, values).status, 0);
+      else
+        t.is(fill(text, JSON.parse(stdout)[1].spec.data).stdout, `r ${chosen.map(([key]) => values[key]).join('é')}`);
+    });
+    await fc.assert(property, drawn(30));
+  },
+);

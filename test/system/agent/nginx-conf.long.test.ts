@@ -1,65 +1,19 @@
 /** Follows the beginning of docs/guides/agent.md with two real nginx. Only paths and the way to signal nginx differ. */
-import { execSync, spawnSync } from 'node:child_process';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { execSync } from 'node:child_process';
+import { cpSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import test, { type ExecutionContext } from 'ava';
+import test from 'ava';
 import { blocksOf } from '../../project/hosts/manual.js';
-import { checkoutRoot, findTool, toolPath } from '../../support/checkout.js';
+import { checkoutRoot } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
-import { startProcess, startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { eventually } from '../../support/wait.js';
-import { guideFile } from '../rollouts/nginx-edge.js';
+import { hasNginx, localConf, startShop } from './support/nginx-shop.js';
 
-const withNginx = findTool('nginx') !== undefined && spawnSync('curl', ['--version']).status === 0 ? test : test.skip;
+const withNginx = hasNginx ? test : test.skip;
 const example = path.join(checkoutRoot, 'deploy', 'nginx-conf');
 const timeoutMs = 120_000;
-
-/** All paths are relative, so that both shops can run the same file. */
-const conf = guideFile(
-  'fleet/nginx.conf',
-  {
-    '/run/nginx.pid;': 'nginx.pid;\nerror_log stderr notice;',
-    8080: 'unix:web.sock',
-    'access_log off;': `access_log off; ${['client_body', 'proxy', 'fastcgi', 'scgi', 'uwsgi'].map((name) => `${name}_temp_path temp;`).join(' ')}`,
-  },
-  example,
-);
-
-async function startShop(t: ExecutionContext, id: string, target: readonly string[]) {
-  const cwd = temporaryDirectory('shop');
-  const file = path.join(cwd, 'nginx.conf');
-  writeFileSync(file, conf.replace('Open from', 'Hand-written'));
-  const nginx = await startProcess(toolPath('nginx'), ['-p', cwd, '-c', file, '-g', 'daemon off;'], {
-    name: 'nginx',
-    cwd,
-  });
-  t.teardown(async () => void (await nginx.stop()));
-  await nginx.waitForLog('start worker process', timeoutMs);
-  const curl = "curl --noproxy '*' --unix-socket web.sock";
-  const rules = guideFile(
-    'agent.yaml',
-    {
-      '/etc/nginx/nginx.conf': file,
-      'nginx -t': `cat "$QUORATE_FILE" >>checked; ${toolPath('nginx')} -p ${cwd} -t`,
-      'systemctl reload nginx': `kill -HUP ${nginx.pid}`,
-      curl,
-    },
-    example,
-  );
-  writeFileSync(path.join(cwd, 'agent.yaml'), rules);
-  const agent = await startQuorate(['router', '--id', id, '--config', 'agent.yaml', '--data-dir', 'data', ...target], {
-    cwd,
-  });
-  t.teardown(async () => void (await agent.stop()));
-  const answer = () => execSync(`${curl} -s http://shop/`, { cwd, encoding: 'utf8' });
-  return {
-    read: (name: string) => readFileSync(path.join(cwd, name), 'utf8'),
-    serves: (text: string) =>
-      eventually(() => answer().includes(text), { what: text, timeoutMs, show: () => agent.logs() }),
-  };
-}
+const conf = localConf('nginx-conf');
 
 withNginx('an nginx.conf reaches the shops unchanged, and a typing error stops at the canary', async (t) => {
   t.timeout(3 * timeoutMs);
@@ -77,7 +31,8 @@ withNginx('an nginx.conf reaches the shops unchanged, and a typing error stops a
     return quorate(apply);
   };
   t.like(await quorate(setUp?.[0]), { code: 0 });
-  const shops = [await startShop(t, 'shop-1', target), await startShop(t, 'shop-2', target)];
+  const start = (id: string) => startShop(t, 'nginx-conf', 'router:\n', ['--id', id, '--data-dir', 'data', ...target]);
+  const shops = [await start('shop-1'), await start('shop-2')];
   for (const shop of shops) await shop.serves('Open from 9');
   t.like(await quorate('quorate apply -f fleet/ --wait'), { code: 0 });
 
