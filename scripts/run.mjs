@@ -20,6 +20,7 @@ const programs = {
     'fan-out': { file: 'dist/test/bench/fan-out.js' },
     wait: { file: 'dist/test/bench/wait.js' },
     rollout: { file: 'dist/test/bench/rollout.js' },
+    configs: { file: 'dist/test/bench/configs.js' },
     failover: { file: 'dist/test/bench/failover.js', tool: 'etcd' },
     revocation: { file: 'dist/test/bench/revocation.js' },
     import: { file: 'dist/test/bench/import.js' },

@@ -38,8 +38,12 @@ export function undoPartsText(total: number): string {
  * several entities.
  */
 export function changeText(change: PastChange): string {
-  return `${change.overridesPolicy === true ? '[policy overridden] ' : ''}${effectText(change)}`;
+  return `${change.overridesPolicy === true ? '[policy overridden] ' : ''}${messageText(change)}${effectText(change)}`;
 }
+
+/** The message of a change in quotes, followed by a space. Empty if it has none. */
+export const messageText = ({ message }: { readonly message?: string | undefined }): string =>
+  message === undefined ? '' : `"${visibleLine(message)}" `;
 
 /** Says why a change lacks the previous version of its entity, as the end of a sentence about that version. */
 export function whyNoBefore({ tooLarge }: PastChange): string {

@@ -49,18 +49,21 @@ export async function withSession<T>(
   given: ClientSettings & {
     readonly requestId?: string | undefined;
     readonly overridePolicy?: string | undefined;
+    readonly message?: string | undefined;
     readonly speaksAs?: 'controller';
   },
   work: (session: Session) => Promise<T>,
 ): Promise<T> {
   refuseWrongName(given.overridePolicy, given.cluster);
   // Loaded on demand, so that `--help` and completion start faster.
-  const [{ openPastLeafNodes }, { sessionClientOf }, { withRequestIds }, { withPatience }] = await Promise.all([
-    import('../../messaging/nats/search/past-leaf-nodes.js'),
-    import('../leader-search/session-client.js'),
-    import('./request-ids.js'),
-    import('./patience.js'),
-  ]);
+  const [{ openPastLeafNodes }, { sessionClientOf }, { withRequestIds }, { withPatience }, { withMessage }] =
+    await Promise.all([
+      import('../../messaging/nats/search/past-leaf-nodes.js'),
+      import('../leader-search/session-client.js'),
+      import('./request-ids.js'),
+      import('./patience.js'),
+      import('./message.js'),
+    ]);
   boundNameLookups(given.timeoutMs);
   const options: ConnectionOptions = {
     ...connectionOptions(given),
@@ -85,10 +88,8 @@ export async function withSession<T>(
       origin: originOf(),
       timeoutMs: given.timeoutMs,
     });
-    return await work({
-      client: withRequestIds(withPatience(client, given.timeoutMs), given.requestId, given.overridePolicy),
-      connection,
-    });
+    const noted = withMessage(withPatience(client, given.timeoutMs), given.message, (text) => context.out.warn(text));
+    return await work({ client: withRequestIds(noted, given.requestId, given.overridePolicy), connection });
   } catch (error) {
     // NATS does not say why it refuses a request, so the advice would be to check credentials that are correct.
     if (error instanceof QuorateError && error.code === 'nats-refused' && natsFailureOf(error) === 'not-permitted')

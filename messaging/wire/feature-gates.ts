@@ -110,6 +110,10 @@ export const featureGates = {
     since: 12,
     summary: 'Lets `quorate apply` replace a rollout that has stalled.',
   },
+  'change-messages': {
+    since: 13,
+    summary: 'The journal stores the `--message` of a change.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

@@ -274,6 +274,7 @@ class Batch {
       by: command.by,
       at: command.at,
       ...(command.partOf === undefined ? {} : { partOf: command.partOf }),
+      ...(command.message === undefined ? {} : { message: command.message }),
       ...(replaced !== undefined && this.isReplacedKept() ? { replaced } : {}),
     };
     const bytesBefore = this.store.largeChanges().bytes;

@@ -54,6 +54,8 @@ export interface Stamp {
    */
   readonly fleet?: { readonly limit: number; readonly offline: readonly string[] };
   readonly overridesPolicy?: true;
+  /** The operator's line for the history. Needs the gate `change-messages`. */
+  readonly message?: string | undefined;
 }
 
 /** The entity that an update or a deletion expects to find. */
@@ -250,16 +252,17 @@ export function encodeCommand(command: Command): Uint8Array {
  * encoding.
  */
 export function encodeCommandAsJson(command: EntityCommand): Uint8Array {
-  const { partOf, schemaSha256, rollout, leadership, fleet, overridesPolicy } = command;
+  const { partOf, schemaSha256, rollout, leadership, fleet, overridesPolicy, message } = command;
   const createdAt = 'createdAt' in command ? command.createdAt : undefined;
   const fields = layOut(command);
   const plain = partOf === undefined && createdAt === undefined ? 'json-commands' : 'lasting-journal';
   const ofContents = rollout !== undefined ? 'staged-rollouts' : isAboutConfigs(command) ? 'typed-config' : plain;
   const ofHistory = leadership === undefined ? ofContents : 'history-ids';
-  const gate = (fleet ?? overridesPolicy) === undefined ? ofHistory : 'rollout-policy';
+  const ofPolicy = (fleet ?? overridesPolicy) === undefined ? ofHistory : 'rollout-policy';
+  const gate = message === undefined ? ofPolicy : 'change-messages';
   fields[0] = featureGates[gate].since;
   if (gate !== 'json-commands')
-    fields.push({ partOf, createdAt, schemaSha256, rollout, leadership, fleet, overridesPolicy });
+    fields.push({ partOf, createdAt, schemaSha256, rollout, leadership, fleet, overridesPolicy, message });
   return Buffer.from(JSON.stringify(fields));
 }
 

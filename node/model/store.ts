@@ -141,6 +141,8 @@ export interface ChangeRow {
    */
   readonly by: string;
   readonly at: number;
+  /** See `Stamp.message`. */
+  readonly message?: string;
   /**
    * For an update, the inverse patch, which holds the previous values of the fields that the update set. Absent for
    * updates made before the gate `model-undo` was raised.

@@ -75,6 +75,14 @@ export const overrideSetting = understoodSetting(
   'In an emergency, override the rollout policy of this cluster, and abort a rollout that is in the way; the history records that',
 );
 
+export const messageSetting = setting({
+  flag: 'message',
+  env: 'QUORATE_MESSAGE',
+  placeholder: 'TEXT',
+  describe: 'One line that the history keeps with this change, such as a commit and its subject; cut at 200 bytes',
+  schema: z.preprocess((given) => (typeof given === 'number' ? String(given) : given), z.string()).optional(),
+});
+
 export const stageSettings = {
   stages: setting({
     flag: 'stages',
@@ -111,6 +119,7 @@ export const stageSettings = {
     describe: 'Repeat a change that has failed or was aborted, under a rollout policy with `--retry manual`',
   }),
   overridePolicy: overrideSetting,
+  message: messageSetting,
   ...driveSettings,
   ...stageDefaults,
 } as const satisfies SettingTable;

@@ -18,6 +18,7 @@ import {
   type StagedRollout,
 } from '../../../messaging/wire/schemas/stages.js';
 import { plural } from '../../presentation/format.js';
+import { messageText } from '../../presentation/past-changes.js';
 import {
   bakeText,
   causeText,
@@ -139,7 +140,8 @@ export async function unfinished(client: ApiClient): Promise<UnfinishedRollout> 
 export function statusLines(context: CommandContext, view: RolloutView): readonly string[] {
   const [head = '', ...rest] = rolloutLines(context, view);
   const parts = view.rollout === null ? [] : partLines(context, view.rollout, view.completedParts);
-  return [head, ...parts.map((line) => `  ${line}`), ...rest];
+  const message = view.rollout?.message === undefined ? [] : [`  Message: ${messageText(view.rollout).trimEnd()}`];
+  return [head, ...message, ...parts.map((line) => `  ${line}`), ...rest];
 }
 
 function rolloutLines(context: CommandContext, { rollout, driven, progress, details }: RolloutView): readonly string[] {

@@ -20,12 +20,19 @@ import {
 import type { EventRow } from '../../presentation/event-row.js';
 import { formatAge, formatBytes, formatCount, formatTime, positionPhrase } from '../../presentation/format.js';
 import { retryInShell } from '../../presentation/rejections.js';
+import {
+  runningChange,
+  runningName,
+  runningRouters,
+  runningState,
+  sortedRunning,
+} from '../../presentation/running-configs.js';
 import { glyphs } from '../../presentation/tones.js';
 import { textLines, yamlLines } from '../../presentation/yaml.js';
 import { commandHint } from '../key-bindings.js';
 import { type SnapshotRow, snapshotRows } from '../state/data/snapshots.js';
 import { findProcess } from '../state/processes.js';
-import type { EntityData, Facts, RouterData, SnapshotData } from '../state/state.js';
+import type { EntityData, Facts, RouterData, RunningData, SnapshotData } from '../state/state.js';
 import { unheardText } from '../state/unknown.js';
 import { headingSpans } from './components/heading.js';
 import { dim, type Spans } from './components/line.js';
@@ -47,21 +54,28 @@ export function errorLines(error: WireError | null, width: number): readonly Spa
 interface RouterProps {
   readonly facts: Facts;
   readonly routers: RouterData;
+  readonly running: RunningData;
   readonly router: string;
 }
 
-export function Router({ facts, routers, router }: RouterProps) {
+export function Router({ facts, routers, running, router }: RouterProps) {
   const viewport = useViewport();
   const view = routers.views.find((each) => each.id === router);
   const gone = `Router ${viewport.routerName(router)} is no longer in the list of routers.`;
   const lines =
     view === undefined
       ? sentenceLines(glyphs.warn, gone, viewport.width, 'warn')
-      : routerLines(viewport, facts, routers, view);
+      : routerLines(viewport, facts, routers, view, runningLines(running, viewport.width));
   return <TextScreen lines={lines} />;
 }
 
-export function routerLines(viewport: Viewport, facts: Facts, routers: RouterData, view: RouterView): readonly Spans[] {
+export function routerLines(
+  viewport: Viewport,
+  facts: Facts,
+  routers: RouterData,
+  view: RouterView,
+  running: readonly Spans[] = [],
+): readonly Spans[] {
   const { width } = viewport;
   const { readAt, error } = routers;
   const { text, tone } = routerState(view);
@@ -76,12 +90,27 @@ export function routerLines(viewport: Viewport, facts: Facts, routers: RouterDat
     ...errorLines(view.refused, width),
     ...(view.refused === null ? troubleLines(viewport, facts, view) : []),
     ...rejectionLines(view, width),
+    ...running,
     ...id,
     ...fieldLines(routerFields(facts, routers, view), width),
     [],
     ...section('Controllers announced to routers', width, fieldLines(toldOf(facts), width)),
     ...section('Counters since its start', width, counterLines(view.counters, 'router', width)),
   ];
+}
+
+/** For a router, one field for each of its configs. For a config, one for each change that its routers run. */
+function runningLines({ of, rows, error }: RunningData, width: number): readonly Spans[] {
+  const title = of.config === undefined ? 'Configs that it runs' : 'Changes that its routers run';
+  if (error !== null) return section(title, width, sentenceLines(' ', `Unknown: ${error.message}`, width, 'dim'));
+  const fields = sortedRunning(rows).map(
+    (row): Field => ({
+      name: of.config === undefined ? runningName(row) : runningState(row),
+      value: `${of.config === undefined ? runningState(row) : runningRouters(row)}; ${runningChange(row)}`,
+      tone: row.state === 'current' || row.state === 'staged' ? undefined : 'warn',
+    }),
+  );
+  return fields.length === 0 ? [] : section(title, width, fieldLines(fields, width));
 }
 
 function rejectionLines({ id: router, applied }: RouterView, width: number): readonly Spans[] {
@@ -209,11 +238,13 @@ export function entityLines(viewport: Viewport, entity: Entity): readonly Spans[
 export function EntityScreen({
   facts,
   data,
+  running,
   kind,
   id,
 }: {
   readonly facts: Facts;
   readonly data: EntityData;
+  readonly running: RunningData;
   readonly kind: string;
   readonly id: string;
 }) {
@@ -230,7 +261,16 @@ export function EntityScreen({
     ...ageSpans(viewport, readAt ?? viewport.now, entityError?.message ?? null),
   ];
   const title = headingSpans({ title: `${kind} ${entity.entity.name}`, info, width });
-  return <TextScreen lines={[title, ...problem, ...textLines(entityYaml(withMaskedKeys(entity.entity)), width)]} />;
+  return (
+    <TextScreen
+      lines={[
+        title,
+        ...problem,
+        ...runningLines(running, width),
+        ...textLines(entityYaml(withMaskedKeys(entity.entity)), width),
+      ]}
+    />
+  );
 }
 
 export function EventScreen({ row }: { readonly row: EventRow }) {

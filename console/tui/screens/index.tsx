@@ -139,11 +139,19 @@ function Screen({ state }: { readonly state: State }) {
     case 'routers':
       return <Routers pane={paneOf(state, 'routers')} facts={factsOf(state)} routers={state.routers} />;
     case 'router':
-      return <Router facts={factsOf(state)} routers={state.routers} router={place.router} />;
+      return <Router facts={factsOf(state)} routers={state.routers} running={state.running} router={place.router} />;
     case 'model':
       return <Model pane={paneOf(state, 'model')} model={state.model} kinds={kindsOf(state)} />;
     case 'entity':
-      return <EntityScreen facts={factsOf(state)} data={state.entity} kind={place.kind} id={place.id} />;
+      return (
+        <EntityScreen
+          facts={factsOf(state)}
+          data={state.entity}
+          running={state.running}
+          kind={place.kind}
+          id={place.id}
+        />
+      );
     case 'changes':
       return <Changes pane={paneOf(state, 'changes')} changes={state.changes} />;
     case 'past-change':

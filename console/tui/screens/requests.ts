@@ -4,6 +4,7 @@ import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { planChanged } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Beginning } from '../../../messaging/wire/schemas/operations.js';
+import { allRunningConfigs } from '../../model-files/cluster/read-running.js';
 import { begin, planBeginning } from '../../operations/leaderless.js';
 import { recheckForOlderLeader, undoDifferences } from '../../session/recheck.js';
 import { checkUndo, type Planning } from '../../write/dialogs.js';
@@ -55,6 +56,12 @@ async function send({ request, timeoutMs, isRetry }: RequestEffect, planning: Pl
     if (isFirst) await recheckForOlderLeader(client, params, timeoutMs);
     return client.request(request.verb, params, options);
   }
+  if (request.verb === 'routers.list' && request.params.configs !== undefined)
+    return {
+      routers: [],
+      more: false,
+      configs: { rows: await allRunningConfigs(client, request.params.configs, options) },
+    };
   if (request.verb === 'model.plan-undo')
     return checkUndo(
       planning,

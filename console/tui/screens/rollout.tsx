@@ -16,6 +16,7 @@ import {
   type StagedRollout,
 } from '../../../messaging/wire/schemas/stages.js';
 import { formatCount, formatTime, plural } from '../../presentation/format.js';
+import { messageText } from '../../presentation/past-changes.js';
 import {
   causeText,
   pausedText,
@@ -65,7 +66,7 @@ export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo, pol
           ? of === null && ended === null && what === ''
             ? 'the newest change'
             : what
-          : `by ${running.startedBy}`,
+          : `${messageText(running)}by ${running.startedBy}`,
       tone: 'dim',
     },
     ...(readAt === null ? [] : ageSpans(viewport, readAt, error?.message ?? null)),

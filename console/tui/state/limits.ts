@@ -46,6 +46,7 @@ export const modelPollMs = 1_500;
 export const rolloutPollMs = 400;
 export const rolloutSettledPollMs = 1_000;
 export const rejectionsPollMs = 2_000;
+export const runningPollMs = 3_000;
 /**
  * Pause before the next poll for each entity that was read, because a selector makes the console read every entity of a
  * kind.

@@ -23,6 +23,7 @@ import { pollPastMetrics, takePastMetrics, withPastEvents } from './data/past.js
 import { pollRejections, pollRollout, takeRejections, takeRollout, takeStagedRollout } from './data/rollout.js';
 import { pollRouterEntities, takeRouterEntities } from './data/router-entities.js';
 import { pollRouters, takeRouters } from './data/routers.js';
+import { pollRunning, takeRunning } from './data/running-configs.js';
 import {
   onRestoreFileRead,
   pollPreparing,
@@ -138,7 +139,7 @@ function inOrder<T>(state: State, items: readonly T[], apply: (state: State, ite
 function answer(state: State, message: Answer): Step<State> {
   switch (message.verb) {
     case 'routers.list':
-      return takeRouters(state, message);
+      return message.request.params.configs ? [takeRunning(state, message), []] : takeRouters(state, message);
     case 'routers.rollout':
       return [takeRollout(state, message), []];
     case 'rollout.get':
@@ -215,6 +216,7 @@ const polls: readonly ((state: State) => Step<State>)[] = [
   pollRouterEntities,
   pollRollout,
   pollRejections,
+  pollRunning,
   pollHistory,
   pollPastMetrics,
   pollOperations,

@@ -17,6 +17,7 @@ import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js'
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import type { Rejections, ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
+import type { RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
 import type { RolloutView } from '../../../messaging/wire/schemas/stages.js';
 import type { EventRow } from '../../presentation/event-row.js';
 import type { Level } from '../../presentation/tones.js';
@@ -70,6 +71,12 @@ export interface StageDefaults {
 
 export interface RejectionData extends Poll {
   readonly entities: Rejections['entities'];
+}
+
+/** The changes that one router runs, or the routers of one config. */
+export interface RunningData extends Poll {
+  readonly of: { readonly router?: string | undefined; readonly config?: string | undefined };
+  readonly rows: readonly RunningConfig[];
 }
 
 export interface EventData {
@@ -352,6 +359,7 @@ export interface State extends Given {
   readonly routerEntities: RouterEntities;
   readonly rollout: RolloutData;
   readonly rejections: RejectionData;
+  readonly running: RunningData;
   readonly events: EventData;
   readonly history: HistoryData;
   readonly pastMetrics: PastMetrics;
@@ -399,6 +407,7 @@ export function initialState({
     routerEntities: { ...unread, isOutdated: true, entities: [], reading: null },
     rollout: { ...unread, of: null, value: null },
     rejections: { ...unread, entities: [] },
+    running: { ...unread, of: {}, rows: [] },
     events: { rows: [], heard: 0, duplicates: 0, paused: null },
     history: { ...unread, rare: [], frequent: [], keptSince: null, completeSince: 0, isPartial: false },
     pastMetrics: { ...unread, settled: [] },

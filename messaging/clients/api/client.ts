@@ -83,6 +83,8 @@ export interface RequestOptions {
   readonly partOf?: string;
   /** The name of the cluster, to make the change in spite of the rollout policy. The history records that. */
   readonly overridePolicy?: string;
+  /** For a change of the model: one line that its history keeps, of up to 200 bytes. */
+  readonly message?: string;
   /** Aborting stops further attempts; an attempt under way still finishes. */
   readonly signal?: AbortSignal;
   /** Called before each attempt. */
@@ -192,7 +194,7 @@ export function createApiClient(
     // `v` is the protocol version that introduced the verb, not the newest one, so that older controllers accept the
     // message.
     const requestId = given.requestId ?? newRequestId();
-    const { partOf, overridePolicy } = given;
+    const { partOf, overridePolicy, message } = given;
     const patienceMs = takesLong(verb) ? longTimeoutMs : Math.min(given.attemptMs ?? attemptTimeoutMs, totalMs);
     const timeoutMs = apiVerbs[verb].changes || !Number.isFinite(patienceMs) ? undefined : patienceMs;
     const body = JSON.stringify({
@@ -200,6 +202,7 @@ export function createApiClient(
       requestId,
       partOf,
       overridePolicy,
+      message,
       origin: options.origin,
       timeoutMs,
       params,

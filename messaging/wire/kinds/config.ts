@@ -1,5 +1,7 @@
 /** Typed configuration: a `config` holds data that fits the JSON Schema of its `configType`. */
+import { hash } from 'node:crypto';
 import * as z from 'zod';
+import { canonicalJson } from '../model/entity-hash.js';
 import { type Entity, entityIdSchema } from '../schemas/model.js';
 import { document, isJsonMap, type JsonMap, schemaDocument } from './document.js';
 import { defineKind, distinct, type EntityReference, type Spec, withoutField } from './kind.js';
@@ -67,6 +69,9 @@ export function dataOfConfig(config: { readonly spec: Spec }, router: string): u
   const next = nextOfConfig(config);
   return next?.routers.includes(router) ? next.data : config.spec['data'];
 }
+
+/** Identifies the data of a config in a router's report. */
+export const dataHashOf = (data: unknown): string => hash('sha256', canonicalJson(data)).slice(0, 16);
 
 export function withoutStagedData(entity: Entity): Entity {
   const isStaged = entity.kind === 'config' && Object.hasOwn(entity.spec, 'next');

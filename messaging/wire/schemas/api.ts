@@ -42,6 +42,7 @@ import {
 } from './rollout.js';
 import { policyViewSchema, rolloutPolicySchema } from './rollout-policy.js';
 import { routerViewSchema } from './router.js';
+import { runningConfigSchema } from './running-configs.js';
 import {
   driveSchema,
   plannedWriteSchema,
@@ -160,8 +161,15 @@ export const apiVerbs = {
       limit: z.int().min(1).max(1000).default(500),
       /** Also lists the enabled routers of the model that are missing. Controllers before 0.7.0 ignore it. */
       missing: z.boolean().optional(),
+      /**
+       * Asks for the changes that these routers run, in place of the routers. It can name the id of one router or of one
+       * config. Controllers before 0.11.0 ignore it.
+       */
+      configs: z.object({ router: z.string().min(1).max(64).optional(), config: z.string().optional() }).optional(),
     }),
     result: z.object({
+      /** `last` is the `after` of the next page. Rows of several pages may differ only in their routers. */
+      configs: z.object({ rows: z.array(runningConfigSchema), last: z.string().optional() }).optional(),
       routers: z.array(routerViewSchema),
       more: z.boolean(),
       /** True while the leader, which has just started or reconnected, is finding out about routers of the model. */
@@ -858,6 +866,8 @@ export const apiRequestSchema = z.object({
   partOf: requestIdSchema.optional(),
   /** The name of the cluster, to make the change in spite of the rollout policy. The history records that. */
   overridePolicy: z.string().max(256).optional(),
+  /** For a change of the model: a line for its history, cut at 200 bytes. Ignored without the gate `change-messages`. */
+  message: z.string().optional(),
   /** User and machine that sent the request. It is stored in the record of an operation. */
   origin: originSchema.optional(),
   /** Time for which the client waits for the answer to this message. After it, the controller may drop a read. */

@@ -23,6 +23,8 @@ export const pastChangeSchema = z.object({
   requestId: z.string(),
   /** Name of the operator. It is taken from the subject of the request, so NATS permissions enforce it. */
   by: z.string(),
+  /** The operator's `--message`. */
+  message: z.string().optional(),
   /** Set if the operator overrode the rollout policy. */
   overridesPolicy: z.boolean().optional(),
   /** Time of the change, in milliseconds since 1970, by the clock of the leader that accepted the request. */

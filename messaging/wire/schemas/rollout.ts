@@ -96,6 +96,11 @@ export const appliedSchema = z.object({
   notServing: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /** The types whose newest data an agent has rendered to the same files as the data before it. */
   unchanged: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
+  /**
+   * Only beside a rejection: for each type of a handler that rejects something, what the program runs. The value is `none`,
+   * `unknown`, or the first 16 hexadecimal digits of the SHA-256 of the data as canonical JSON. Absent before 0.11.0.
+   */
+  runs: z.record(entityIdSchema, z.string().max(16)).optional(),
   /** Up to four files of an agent that somebody else has changed or deleted. A `retry` message writes them again. */
   drift: z.array(z.string().max(reasonCharactersMax)).max(driftReportedMax).optional(),
   /** With `drift`: the folders into which the agent copies edited files before it replaces them. */

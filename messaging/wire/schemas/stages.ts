@@ -107,6 +107,8 @@ export type FailedChange = z.infer<typeof failedChangeSchema>;
 export const stagedRolloutSchema = z.object({
   id: z.string(),
   title: z.string(),
+  /** The operator's `--message`, which each write of the stages gets. */
+  message: z.string().optional(),
   input: z.string(),
   bakeMs: z.number(),
   tolerate: z.string().optional(),

@@ -10,6 +10,7 @@ export interface RequestContext {
   readonly partOf?: string | undefined;
   /** The name of the cluster, if the sender overrides the rollout policy. */
   readonly overridePolicy?: string | undefined;
+  readonly message?: string | undefined;
   /** Name of the sender, which the NATS permissions bind to the subject. */
   readonly from: string;
   /** Whether the subject is one for keys with the access `deploy`. */

@@ -49,6 +49,7 @@ export function dispatch(
     requestId,
     partOf,
     overridePolicy,
+    message,
     origin = null,
     params,
   } = validate(compiled(apiRequestSchema), body, 'invalid-request', 'the request');
@@ -70,6 +71,7 @@ export function dispatch(
     requestId,
     partOf,
     overridePolicy,
+    message,
     origin,
     from,
     isDeployKey,

@@ -40,7 +40,7 @@ export function createHandlers(
     ...readVerbs(context, serving, writer),
     ...writeVerbs(serving, writer),
     ...undoVerbs(context, serving, writer, repeats, deps.history),
-    ...routerVerbs(serving, counter),
+    ...routerVerbs(context, serving, counter),
     ...rollouts.verbs,
     ...keyVerbs(context, serving, deps),
     ...snapshotVerbs(context, serving, repeats, deps),

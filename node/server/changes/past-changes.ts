@@ -116,6 +116,7 @@ export function pastChange(
     position: positionOfRow(requireMeta(journal), index),
     requestId,
     by,
+    ...(row.message === undefined ? {} : { message: row.message }),
     ...(journal.record('policyOverride', commandIdOf(row)) && { overridesPolicy: true }),
     at,
     type,

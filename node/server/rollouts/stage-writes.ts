@@ -290,6 +290,7 @@ export class StageWrites {
     const rollout = writerOf(this.#rollout);
     const isAutomatic = this.#rollout.state === 'undoing' && this.#rollout.reason !== undefined;
     const requestId = nthRequestId(isAutomatic ? automaticIdOf(rollout) : rollout, number);
-    return { ...this.#author, requestId, partOf: partOfStamp(requestId, rollout), rollout };
+    const message = this.#rollout.state === 'undoing' ? undefined : this.#rollout.message;
+    return { ...this.#author, requestId, partOf: partOfStamp(requestId, rollout), rollout, message };
   }
 }

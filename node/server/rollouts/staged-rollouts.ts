@@ -116,7 +116,7 @@ export class StagedRollouts {
 
   start(
     leading: LeaderContext,
-    { plan, retry, replaces, ...given }: ApiParsedParams<'rollout.start'>,
+    { plan, retry, replaces, ...given }: ApiParsedParams<'rollout.start'> & Pick<StagedRollout, 'message'>,
   ): Promise<StagedRollout> {
     return this.#inTurn(leading, async () => {
       if (this.#storage.model.record('gate', 'staged-rollouts') === undefined)

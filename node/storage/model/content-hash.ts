@@ -30,13 +30,13 @@ export function hashContents(database: Connection): string {
     for (const row of database.prepare<[], unknown[]>(query).raw().iterate()) rows.add(row);
     rows.flush();
   }
-  // `part_of` is an added column. Hash only its non-null values, so that a file without any has the same checksum in
+  // These are added columns. Hash only their non-null values, so that a file without any has the same checksum in
   // every version.
-  if (hasColumn(database, 'journal', 'part_of')) {
-    const parts = database.prepare<[], unknown[]>(
-      'SELECT idx, part_of FROM journal WHERE part_of IS NOT NULL ORDER BY idx',
+  for (const column of ['part_of', 'message'].filter((each) => hasColumn(database, 'journal', each))) {
+    const values = database.prepare<[], unknown[]>(
+      `SELECT idx, ${column} FROM journal WHERE ${column} IS NOT NULL ORDER BY idx`,
     );
-    for (const row of parts.raw().iterate()) rows.add(row);
+    for (const row of values.raw().iterate()) rows.add(row);
     rows.flush();
   }
   return hash.digest('hex');

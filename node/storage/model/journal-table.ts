@@ -18,6 +18,7 @@ interface JournalColumns {
   readonly asked_at: number | null;
   readonly refusal: string | null;
   readonly part_of: string | null;
+  readonly message: string | null;
 }
 
 export class JournalTable {
@@ -45,7 +46,18 @@ export class JournalTable {
     this.#requests.add(row.requestId, row.index);
     if (row.type === 'refused') {
       const refusal = JSON.stringify({ code: row.code, message: row.message });
-      this.#statements.appendJournal.run(row.index, row.requestId, row.type, null, null, null, null, refusal, null);
+      this.#statements.appendJournal.run(
+        row.index,
+        row.requestId,
+        row.type,
+        null,
+        null,
+        null,
+        null,
+        refusal,
+        null,
+        null,
+      );
     } else {
       this.#large.add(row, this.#insertChange(row), row.trimmed !== undefined);
     }
@@ -61,13 +73,25 @@ export class JournalTable {
     by,
     at,
     partOf,
+    message,
     replaced,
     trimmed,
   }: ChangeRow): number {
     const body = this.#bodyOf(entity);
     const detail = trimmed === undefined ? replaced : { trimmed };
     const text = detail === undefined ? null : JSON.stringify(detail);
-    this.#statements.appendJournal.run(index, requestId, type, previousIndex, body, by, at, text, partOf ?? null);
+    this.#statements.appendJournal.run(
+      index,
+      requestId,
+      type,
+      previousIndex,
+      body,
+      by,
+      at,
+      text,
+      partOf ?? null,
+      message ?? null,
+    );
     return Buffer.byteLength(body) + Buffer.byteLength(text ?? '');
   }
 
@@ -136,6 +160,7 @@ function toJournalRow(row: JournalColumns): JournalRow {
     by: row.asked_by ?? '',
     at: row.asked_at ?? 0,
     ...(row.part_of === null ? {} : { partOf: row.part_of }),
+    ...(row.message === null ? {} : { message: row.message }),
     ...(row.refusal === null ? {} : detailOf(row.refusal)),
   };
 }
@@ -148,14 +173,14 @@ function detailOf(text: string): Pick<ChangeRow, 'replaced' | 'trimmed'> {
 }
 
 function prepare(database: Connection) {
-  const journal = 'idx, request_id, type, previous_index, entity, asked_by, asked_at, refusal, part_of';
+  const journal = 'idx, request_id, type, previous_index, entity, asked_by, asked_at, refusal, part_of, message';
   // `octet_length` does not read the value, so neither expression reads large values.
   const bytes = 'octet_length(entity) + ifnull(octet_length(refusal), 0)';
   const isTrimmed = `CASE WHEN octet_length(refusal) < 100 THEN instr(refusal, '${trimmedPrefix}') = 1 ELSE 0 END`;
   return {
     requests: database.prepare<[], [string, number]>('SELECT request_id, idx FROM journal ORDER BY idx').raw(),
     appendJournal: database.prepare<(string | number | null)[]>(
-      `INSERT INTO journal (${journal}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      `INSERT INTO journal (${journal}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
     ),
     changesAfter: database.prepare<[number, number], JournalColumns>(
       `SELECT ${journal} FROM journal WHERE idx > ? AND entity IS NOT NULL ORDER BY idx LIMIT ?`,

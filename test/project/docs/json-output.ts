@@ -16,6 +16,7 @@ import { operationPlanSchema, operationViewSchema } from '../../../messaging/wir
 import { rolloutSchema } from '../../../messaging/wire/schemas/rollout.js';
 import { policyViewSchema } from '../../../messaging/wire/schemas/rollout-policy.js';
 import { routerViewSchema } from '../../../messaging/wire/schemas/router.js';
+import { runningConfigSchema } from '../../../messaging/wire/schemas/running-configs.js';
 import { rolloutViewSchema, stagedRolloutSchema } from '../../../messaging/wire/schemas/stages.js';
 import { nodeStatusSchema } from '../../../messaging/wire/schemas/status.js';
 import * as local from './json-output-local.js';
@@ -469,6 +470,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   },
   router: { schema: routerDryRunSchema, source: 'routerDryRunSchema', note: 'Only `--dry-run` prints a result.' },
   'router rotate': { schema: local.routerRotateSchema, source: 'routerRotateSchema' },
+  'routers configs': { schema: z.object({ configs: z.array(runningConfigSchema) }), source: 'runningConfigSchema' },
   'routers retry': { schema: routersRetrySchema, source: 'routersRetrySchema' },
   'routers retire': { schema: local.routersRetireSchema, source: 'routersRetireSchema', withFlag: keyChecks },
   'auth list': { schema: local.authListSchema, source: 'authListSchema' },

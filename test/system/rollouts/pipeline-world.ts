@@ -1,6 +1,7 @@
 /** Real controllers and routers, each router with a large config of its own, and a pipeline that applies files to them. */
 
 import { allOfKind } from '../../../console/model-files/cluster/read-routers.js';
+import { allRunningConfigs } from '../../../console/model-files/cluster/read-running.js';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import { temporaryDirectory } from '../../../messaging/testing/temporary-directory.js';
 import { eventually } from '../../../messaging/testing/wait.js';
@@ -17,9 +18,12 @@ export const newSites = (count: number): string[] => Array.from({ length: count 
 export const withVersion = (ids: readonly string[], version: number): Sites =>
   Object.fromEntries(ids.map((id) => [id, version]));
 
+/** Says which version the files give each live site. */
+const messageOf = (sites: Sites): string => liveSites.map((id) => sites[id]).join();
+
 /** Eight sites fit into one rollout. */
 export const applyLine = (sites: Sites, set = 'fleet'): string =>
-  `apply --applyset ${set} --prune --yes -f ${fileOf(
+  `apply --message ${messageOf(sites)} --applyset ${set} --prune --yes -f ${fileOf(
     ...Object.entries(sites).flatMap(([id, version]) => [
       `{kind: config, name: ${id}, spec: {type: site.v1, data: {version: ${version}, text: "${'x'.repeat(55_000)}"}}}`,
       `{kind: router, id: ${id}, name: ${id}, spec: {configs: [${id}]}}`,
@@ -96,8 +100,30 @@ export async function startPipelineWorld(controllers: number) {
     return Object.fromEntries(configs.map(({ name, spec }) => [name, (spec['data'] as { version: number }).version]));
   }
 
+  /** Resolves when `routers configs` says of each live site what its program runs. */
+  async function tellsTruth(): Promise<void> {
+    let lie = '';
+    const isTrue = async () => {
+      const wanted = await stored();
+      const rows = await allRunningConfigs(api, {});
+      const lies = liveSites.flatMap((id, at) => {
+        const { change, state, reportedMsAgo } = rows.find(({ routers }) => routers.includes(id)) ?? {};
+        // An undo has no message.
+        const isNamed =
+          typeof change === 'object' &&
+          (change.message?.split(',')[at] ?? `${running.get(id)}`) === `${running.get(id)}`;
+        const isCurrent = state === 'current' || state === 'staged';
+        const isRight = isNamed && isCurrent === (running.get(id) === wanted[id]) && !reportedMsAgo === online.has(id);
+        return isRight ? [] : `${id} runs ${running.get(id)} for ${wanted[id]}: ${state} ${JSON.stringify(change)}`;
+      });
+      lie = lies.join('\n');
+      return lies.length === 0;
+    };
+    await eventually(isTrue, { what: 'a true list of changes', show: () => lie });
+  }
+
   await eventually(
-    async () => (await api.request('status.get', {}, { node: 'leader' })).gates.includes('rollout-replacement'),
+    async () => (await api.request('status.get', {}, { node: 'leader' })).gates.includes('change-messages'),
     { what: 'the gates' },
   );
   await succeed(`apply -f ${fileOf('{kind: configType, name: site.v1, spec: {schema: {}}}')}`);
@@ -105,5 +131,5 @@ export async function startPipelineWorld(controllers: number) {
   await setOnline(liveSites);
   await succeed('rollout policy set --stages 1,100% --bake 100ms');
   const end = () => Promise.all([...online.values()].map((router) => router.close())).then(() => cluster.end());
-  return { cluster, online, running, refused, run, succeed, setOnline, interrupt, stored, end };
+  return { cluster, online, running, refused, run, succeed, setOnline, interrupt, stored, tellsTruth, end };
 }

@@ -4,6 +4,7 @@
  * 2. An undo restores exactly what its change replaced.
  * 3. After a failure, the output names every router that keeps a part of the change.
  * 4. Following the printed remedy makes progress, without an override.
+ * After each job, `routers configs` must also name the change that each site really runs.
  */
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
@@ -37,7 +38,10 @@ type Job = fc.AsyncCommand<Model, PipelineWorld>;
 
 const job = (name: string, run: Job['run'], check: Job['check'] = () => true): Job => ({
   check,
-  run,
+  async run(model, world) {
+    await run(model, world);
+    await world.tellsTruth();
+  },
   toString: () => name,
 });
 let newestVersion = 0;

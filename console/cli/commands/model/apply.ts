@@ -14,7 +14,7 @@ import {
 } from '../../config/common.js';
 import { anyText, path, repeated, type SettingTable, text } from '../../config/setting.js';
 import { kindSetting } from '../../flags/model.js';
-import { stageSettings, waitSettings } from '../../flags/rollout.js';
+import { messageSetting, stageSettings, waitSettings } from '../../flags/rollout.js';
 import { always, argument, defineCommand } from '../../framework/command.js';
 
 const inputSettings = {
@@ -108,6 +108,7 @@ export const importCommand = defineCommand({
     kind: kindSetting('Kind of all rows of a table that has no column `kind`'),
     dryRun: dryRunSetting(),
     yes: yesSetting,
+    message: messageSetting,
     understood: understoodSetting(
       'NAME',
       'Give without-posture-checks to accept that policies from OpenZiti lose their posture checks; needed with --yes. Or give the name of the cluster to override its rollout policy',

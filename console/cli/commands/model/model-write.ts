@@ -6,7 +6,7 @@ import { replanning } from '../../../terminal/confirm.js';
 import { clientSettings, fileSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { anyText, integer, repeated, type SettingTable, text } from '../../config/setting.js';
 import { kindArgument, optionalKindArgument, optionalRefArgument, refArgument } from '../../flags/model.js';
-import { overrideSetting, stageSettings, waitSettings } from '../../flags/rollout.js';
+import { messageSetting, overrideSetting, stageSettings, waitSettings } from '../../flags/rollout.js';
 import { always, defineCommand, defineSessionCommand } from '../../framework/command.js';
 
 const optionalKind = { ...optionalKindArgument, describe: 'Kind of entity; if omitted, the one in the file' };
@@ -62,6 +62,7 @@ const modelCreateCommand = defineCommand({
     }),
     requestId: requestIdSetting,
     overridePolicy: overrideSetting,
+    message: messageSetting,
     ...waitSettings,
     ...clientSettings,
     yes: yesSetting,
@@ -124,6 +125,7 @@ const modelDeleteCommand = defineSessionCommand({
     version: versionSetting,
     requestId: requestIdSetting,
     overridePolicy: overrideSetting,
+    message: messageSetting,
     ...waitSettings,
     ...clientSettings,
   },

@@ -3,6 +3,7 @@
 import { parseSelector } from '../../../../messaging/rules/model/selector.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
+import { showRunningConfigs } from '../../../inspect/running-configs.js';
 import { allOfKind, allRouters, pageLimit } from '../../../model-files/cluster/read-routers.js';
 import { retireRouter } from '../../../operations/retire-router.js';
 import { retryRouters } from '../../../operations/retry-routers.js';
@@ -39,7 +40,7 @@ import {
   watchSetting,
   yesSetting,
 } from '../../config/common.js';
-import { text } from '../../config/setting.js';
+import { anyText, text } from '../../config/setting.js';
 import { acceptUntestedSetting, folderSetting } from '../../flags/deployment.js';
 import { selectorSetting, tagColumnsOf, tagColumnsSetting } from '../../flags/model.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';
@@ -178,6 +179,27 @@ function columns(out: Output, tags: readonly string[], showsHealth: boolean): re
   );
 }
 
+const routersConfigsCommand = defineSessionCommand({
+  path: ['routers', 'configs'],
+  summary: 'Show which change each router runs',
+  description:
+    'Has one row for each shared config, or type of site config, and each change that routers run. The state is current, staged, not yet received, gone back or unknown. An offline router shows what it last reported. JSON has the names of all routers.',
+  args: {
+    ref: argument({
+      placeholder: 'ROUTER',
+      required: false,
+      describe: 'Name or id of a router, to list only its configs',
+      schema: anyText.optional(),
+    }),
+  },
+  settings: clientSettings,
+  examples: {
+    'The whole fleet': 'quorate routers configs',
+    'One site': 'quorate routers configs edge-7',
+  },
+  run: showRunningConfigs,
+});
+
 const routersRetireCommand = defineFolderCommand({
   path: ['routers', 'retire'],
   summary: 'Remove a router permanently: its key, its entity, and its presence',
@@ -244,4 +266,10 @@ const routersAdoptCommand = defineCommand({
   run: (context, given) => runOperation(context, given, { workflow: 'adopt', clusterIds: [], epoch: null }),
 });
 
-export const routersCommands = [routersCommand, routersAdoptCommand, routersRetireCommand, routersRetryCommand];
+export const routersCommands = [
+  routersCommand,
+  routersAdoptCommand,
+  routersConfigsCommand,
+  routersRetireCommand,
+  routersRetryCommand,
+];

@@ -180,6 +180,13 @@ function refusalOfTarget(
       : [`No process is named ${id}.`, 'Type the command without a name to list the processes.'];
   const standalone = standaloneIn(state)?.id ?? id;
   if (verb === 'migrate' && standalone !== id) return [`The standalone controller is ${standalone}, not ${id}.`, ''];
+  const [first] = id.split(/\s+/u);
+  const isOutsider = membersOf(state).some((each) => each.id === first && each.membership === 'none');
+  if ((verb === 'remove' || verb === 'replace') && isOutsider && configurationOf(state) !== null)
+    return [
+      `${first} is not a member.`,
+      verb === 'replace' ? 'Name the member first, and then the blank controller.' : '',
+    ];
   const row = membersOf(state).find((each) => each.id === id);
   if (row === undefined)
     return verb === 'recover' || verb === 'rollback'
@@ -208,7 +215,7 @@ const controllerVerbs = [
   'snapshot',
 ];
 
-/** A sentence about operands that name nothing or the wrong thing, followed by a space. Empty if there is none. */
+/** A sentence about the operand that names nothing, followed by a space. Empty if there is none. */
 function unknownIn(state: State, verb: string, operands: string): string {
   if (operands === '') return '';
   if (verb === 'edit' || verb === 'delete') return `${operands} is not selected. `;
@@ -216,8 +223,7 @@ function unknownIn(state: State, verb: string, operands: string): string {
   if (verb === 'restore' || verb === 'verify') return `No controller lists ${operands}. `;
   const known = membersOf(state).map(({ id }) => id);
   const unknown = operands.split(/\s+/u).find((word) => !known.includes(word));
-  if (!controllerVerbs.includes(verb)) return '';
-  return unknown === undefined ? `Cannot ${verb} ${operands}. ` : `${unknown} is unknown. `;
+  return unknown !== undefined && controllerVerbs.includes(verb) ? `${unknown} is unknown. ` : '';
 }
 
 function explanation(verb: string, { title, needs, remedy, screen }: Prerequisite, unknown = ''): Command {

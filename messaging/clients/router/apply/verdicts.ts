@@ -162,6 +162,7 @@ function mergeTwo(one: Applied, other: Applied): Applied {
       other.completeAfter && { completeAfter: [one.completeAfter, other.completeAfter, ...dropped].reduce(later) }),
     ...(one.idle && { idle: one.idle }),
     ...(one.notServing && { notServing: one.notServing }),
+    ...(one.runs && { runs: one.runs }),
     ...(one.configTypes && { configTypes: one.configTypes }),
     ...((one.health ?? other.health) && { health: health ?? other.health }),
   };

@@ -35,6 +35,7 @@ export class ConfigGuard {
   readonly #random: number;
   #state: GuardState;
   #drift: readonly string[] = [];
+  #ran: Content | null = null;
 
   constructor(options: ConfigGuardOptions) {
     this.#options = options;
@@ -51,6 +52,11 @@ export class ConfigGuard {
     const { restore, running, health, wanted, demand } = this.#state;
     if (wanted?.data === null && demand !== 'kept') return true;
     return restore.error === undefined && (running ? running.data === null : health === undefined);
+  }
+
+  /** The data that the program ran at the end of the last attempt; null if that is unknown. */
+  get ran(): Content | null {
+    return this.#ran;
   }
 
   get drift(): readonly string[] {
@@ -98,6 +104,7 @@ export class ConfigGuard {
 
   #enter(state: GuardState): void {
     this.#state = state;
+    if (state.phase.name === 'idle') this.#ran = state.running;
     const latest = state.resumed ?? state.probation.at(-1)?.content ?? null;
     Object.assign(this.#options.record, state.record, { latest });
   }

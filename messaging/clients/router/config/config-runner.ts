@@ -18,6 +18,7 @@ import { ConfigGuard } from './config-guard.js';
 import { type ConfigHandler, HandlerCalls } from './config-handler.js';
 import { ConfigStore, type ConfigStoreOptions } from './config-store.js';
 import { ConfigVersions } from './config-versions.js';
+import { hashesByType } from './data-by-type.js';
 import type { ConfigTypes } from './effective-config.js';
 import { healthOfRules, namingRule } from './rule-health.js';
 
@@ -112,6 +113,9 @@ export class ConfigRunner {
     const editsKeptIn = shortened(drifted.flatMap(({ calls }) => calls.rendering?.editsFolder ?? []));
     const unchanged = all.flatMap(([, { calls }]) => calls.rendering?.unchanged ?? []);
     const notServing = all.flatMap(([types, { guard }]) => (guard?.hasLostConfig === true ? types : []));
+    const runs = all.flatMap(([types, { guard, versions }]) =>
+      versions.report().rejectedCount > 0 ? hashesByType(types, guard?.ran ?? null) : [],
+    );
     const isAgent = all.some(([, { calls }]) => calls.rendering);
     const checked = healthOfRules(
       all.map(([types, { guard }]) => ({
@@ -128,6 +132,7 @@ export class ConfigRunner {
       ...(isAgent && { ignoresOtherTypes: true }),
       ...(isAgent && checked.health?.healthy === false && { retries: this.#retries.done }),
       ...(unchanged.length > 0 && { unchanged }),
+      ...(runs.length > 0 && { runs: Object.fromEntries(runs) }),
       ...(drift.length > 0 && { drift }),
       ...(editsKeptIn.length > 0 && { editsKeptIn }),
       ...(notServing.length > 0 && { notServing }),

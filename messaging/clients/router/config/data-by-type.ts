@@ -1,6 +1,8 @@
 /** Takes the data of a handler apart into that of each config type. Pure. */
+
+import { dataHashOf } from '../../../wire/kinds/config.js';
 import { isJsonMap } from '../../../wire/kinds/document.js';
-import { contentOf } from './config-store.js';
+import { type Content, contentOf } from './config-store.js';
 import type { ConfigTypes } from './effective-config.js';
 
 /** Null if the data has no config of this type. */
@@ -24,4 +26,12 @@ export function keysByType(types: ConfigTypes, data: unknown): readonly string[]
 export function changedKeysByType(types: ConfigTypes, data: unknown, previous: unknown): readonly string[] {
   const known = keysByType(types, previous);
   return keysByType(types, data).filter((key) => !known.includes(key));
+}
+
+/** The entries of `runs` in a report. */
+export function hashesByType(types: ConfigTypes, content: Content | null): (readonly [string, string])[] {
+  return [types].flat().map((type) => {
+    const data = content && dataOfType(types, content.data, type);
+    return [type, content === null ? 'unknown' : data === null ? 'none' : dataHashOf(data)];
+  });
 }

@@ -1,19 +1,37 @@
 /** Verbs about routers and rollouts. */
 
 import { parsePartId } from '../../../../messaging/wire/identifiers.js';
+import type { ApiParsedParams } from '../../../../messaging/wire/schemas/api.js';
 import { type RequestContext, readBarrier } from '../../../member/callers/requests.js';
+import { changesBack, firstOf } from '../../changes/past-changes.js';
 import type { Context } from '../../context/index.js';
 import { CompletedPartsReader } from '../../rollouts/completed-parts.js';
+import { ConfigHistory } from '../../rollouts/config-history.js';
 import type { ReportCounter } from '../../rollouts/report-counter.js';
 import { RolloutTimer } from '../../rollouts/rollout-timer.js';
+import { runningConfigs } from '../../rollouts/running-configs.js';
 import type { LeaderContext, StagedRollouts } from '../../rollouts/staged-rollouts.js';
 import type { ApiHandlers } from '../dispatch.js';
 import type { Serving } from './serving.js';
 import type { Writer } from './writer.js';
 
-export function routerVerbs({ replica, routerService }: Serving, counter: ReportCounter) {
+export function routerVerbs({ storage }: Context, { replica, routerService }: Serving, counter: ReportCounter) {
+  const history = new ConfigHistory(storage);
+
+  async function listConfigs({ after, limit, configs = {} }: ApiParsedParams<'routers.list'>) {
+    await readBarrier(replica());
+    await history.catchUp();
+    const { router } = configs;
+    const views = routerService().routers(router === undefined ? after : idBefore(router), limit + 1, true);
+    const page = router === undefined ? views.slice(0, limit) : views.slice(0, 1).filter(({ id }) => id === router);
+    const { rows, last } = runningConfigs(history, page, configs);
+    const more = router === undefined && last !== views.at(-1)?.id;
+    return { routers: [], more, configs: { rows, last } };
+  }
+
   return {
     'routers.list': (params) => {
+      if (params.configs !== undefined) return listConfigs(params);
       const service = routerService();
       const { after, limit } = params;
       return () => {
@@ -31,11 +49,15 @@ export function routerVerbs({ replica, routerService }: Serving, counter: Report
   } satisfies Partial<ApiHandlers>;
 }
 
+/** A text that sorts just before this id, with no id in between. */
+const idBefore = (id: string): string =>
+  `${id.slice(0, -1)}${String.fromCharCode(id.charCodeAt(id.length - 1) - 1)}\x7f`;
+
 /** The timer acts for the leader as these verbs do for a client. */
 export function rolloutVerbs(
   context: Context,
   { replica, routerService }: Serving,
-  { gates, policy, schemas, deployGuard, currentGuard, write }: Writer,
+  { gates, policy, schemas, deployGuard, currentGuard, messageOf, write }: Writer,
   counter: ReportCounter,
   stagedRollouts: StagedRollouts,
 ) {
@@ -53,10 +75,17 @@ export function rolloutVerbs(
   const rolloutTimer = new RolloutTimer(context, () => stagedRollouts.attend((from) => leading({ from })));
 
   const completedParts = new CompletedPartsReader(context.storage);
+  /** A later run continues a change in parts, and may have another message. */
+  async function messageOfSeries(id: string): Promise<string | undefined> {
+    const series = parsePartId(id)?.series;
+    return series && (await firstOf(changesBack(context.storage.model, { requestText: series })))?.message;
+  }
+
   const verbs = {
     'rollout.start': async (params, context) => {
       const plan = context.isDeployKey ? (await currentGuard()).plan(params.plan) : params.plan;
-      return stagedRollouts.start(leading(context), { ...params, plan });
+      const message = (await messageOfSeries(params.id)) ?? messageOf(context);
+      return stagedRollouts.start(leading(context), { ...params, plan, ...(message !== undefined && { message }) });
     },
     'rollout.advance': async (params, context) => {
       if (context.isDeployKey) (await currentGuard()).checkDriving(stagedRollouts.plannedWrites(), false);

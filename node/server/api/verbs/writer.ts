@@ -2,6 +2,7 @@
 
 import { patched } from '../../../../messaging/rules/model/patch.js';
 import { grantsAccess } from '../../../../messaging/rules/registers/key-register.js';
+import { storedMessage } from '../../../../messaging/wire/change-message.js';
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type RequestContext, readBarrier, refusalOf } from '../../../member/callers/requests.js';
 import {
@@ -74,13 +75,28 @@ export function createWriter(context: Context, { replica, routerService, meta }:
     return deployGuard;
   }
 
+  const messageOf = ({ message }: Pick<RequestContext, 'message'>): string | undefined =>
+    message !== undefined && gates.isRaised('change-messages') ? storedMessage(message) : undefined;
+
   const stamp = (context: RequestContext): Stamp => ({
     requestId: context.requestId,
     at: clock.now(),
     by: context.from,
     partOf: partOfStamp(context.requestId, context.partOf),
+    message: messageOf(context),
     ...(policy.isOverridden(context) && { overridesPolicy: true }),
   });
 
-  return { gates, policy, schemas: writes.schemas, deployGuard, currentGuard, stamp, propose, write, resultOf };
+  return {
+    gates,
+    policy,
+    schemas: writes.schemas,
+    deployGuard,
+    currentGuard,
+    messageOf,
+    stamp,
+    propose,
+    write,
+    resultOf,
+  };
 }

@@ -1,0 +1,67 @@
+/** `quorate routers configs`: says which change each router runs. */
+
+import { visibleLine } from '../../messaging/util/escapes.js';
+import { ignoring, QuorateError } from '../../messaging/wire/errors.js';
+import type { RunningConfig } from '../../messaging/wire/schemas/running-configs.js';
+import { getEntity } from '../model/read.js';
+import { allRouters } from '../model-files/cluster/read-routers.js';
+import { allRunningConfigs } from '../model-files/cluster/read-running.js';
+import { formatTime } from '../presentation/format.js';
+import {
+  runningName,
+  runningPosition,
+  runningRouters,
+  runningState,
+  sortedRunning,
+} from '../presentation/running-configs.js';
+import type { Session } from '../session/session.js';
+import type { CommandContext } from '../terminal/context.js';
+import { type Column, tableLines } from '../terminal/table.js';
+import { printList } from '../terminal/watch.js';
+
+const ofChange =
+  (value: (change: Exclude<RunningConfig['change'], string>) => string) =>
+  ({ change }: RunningConfig): string =>
+    typeof change === 'string' ? '-' : value(change);
+
+const columns: readonly Column<RunningConfig>[] = [
+  { title: 'CONFIG', value: runningName, widthMin: 14 },
+  { title: 'CHANGE', value: runningPosition },
+  { title: 'WHEN', value: ofChange(({ at }) => formatTime(at)), dropOrder: 1 },
+  { title: 'WHO', value: ofChange(({ by }) => by), dropOrder: 2 },
+  {
+    title: 'MESSAGE',
+    value: (row) =>
+      row.reason === undefined ? ofChange(({ message = '-' }) => visibleLine(message))(row) : `(${row.reason})`,
+    widthMin: 12,
+  },
+  { title: 'STATE', value: runningState },
+  { title: 'ROUTERS', value: runningRouters, widthMin: 12 },
+];
+
+export function showRunningConfigs(
+  context: CommandContext,
+  { ref }: { readonly ref: string | undefined },
+  { client }: Session,
+): Promise<void> {
+  const idOf = async (wanted: string): Promise<string> => {
+    const found = await getEntity(client, 'router', wanted).catch(ignoring('not-found'));
+    if (found !== undefined) return found.entity.id;
+    if ((await allRouters(client)).some(({ id }) => id === wanted)) return wanted;
+    throw new QuorateError('not-found', `there is no router ${wanted}`, 'List the routers: `quorate routers`.');
+  };
+  return printList(context, { watch: false }, async () => {
+    const router = ref === undefined ? undefined : await idOf(ref);
+    const configs = sortedRunning(await allRunningConfigs(client, { router }));
+    if (configs.length > 0)
+      return {
+        json: { configs },
+        lines: tableLines(context.out, configs, ref === undefined ? columns : columns.slice(0, -1)),
+      };
+    return {
+      json: { configs },
+      lines: [],
+      notes: [ref === undefined ? 'No enabled router has a config.' : `${ref} has no config, or is disabled.`],
+    };
+  });
+}

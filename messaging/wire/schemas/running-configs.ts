@@ -1,0 +1,51 @@
+/** Which change of their configs the routers run. */
+import * as z from 'zod';
+import { positionSchema } from '../position.js';
+
+/** The command that has written the data of a config. */
+export const configChangeSchema = z.object({
+  /** The id of the command. */
+  id: z.string(),
+  /** The position of its last write, as in the history. */
+  position: positionSchema,
+  /** Milliseconds since 1970. */
+  at: z.number(),
+  by: z.string(),
+  message: z.string().optional(),
+});
+export type ConfigChange = z.infer<typeof configChangeSchema>;
+
+export const runningStates = ['current', 'staged', 'not-received', 'gone-back', 'unknown'] as const;
+
+export const runningConfigSchema = z.object({
+  type: z.string(),
+  /** The name of the config. Null for the site configs of this type, each of which has one router. */
+  config: z.string().nullable(),
+  /** What the routers run: `none` if they have no config of this type, and `unknown` if nothing proves the change. */
+  change: z.union([configChangeSchema, z.enum(['none', 'unknown'])]),
+  /**
+   * `current`: the data that the model has for them. `staged`: that of an unfinished rollout. `not-received`: they have
+   * not applied the model's data yet. `gone-back`: they have rejected it, and run other data.
+   */
+  state: z.enum(runningStates),
+  /** Why the state or the change is unknown. */
+  reason: z.string().optional(),
+  routers: z.array(z.string()),
+  /** Present if these routers are offline: for each, the milliseconds since the report on which the row rests. */
+  reportedMsAgo: z.array(z.number()).optional(),
+});
+export type RunningConfig = z.infer<typeof runningConfigSchema>;
+
+/** Rows with the same key differ only in their routers. */
+export const runningKeyOf = ({ type, config, change, state, reason, reportedMsAgo }: RunningConfig): string =>
+  JSON.stringify([type, config, typeof change === 'string' ? change : change.id, state, reason, !reportedMsAgo]);
+
+export function mergedRows(rows: Iterable<RunningConfig>): RunningConfig[] {
+  return [...Map.groupBy(rows, runningKeyOf).values()].flatMap((same) =>
+    same.slice(-1).map((row) => ({
+      ...row,
+      routers: same.flatMap(({ routers }) => routers),
+      ...(row.reportedMsAgo && { reportedMsAgo: same.flatMap(({ reportedMsAgo }) => reportedMsAgo ?? []) }),
+    })),
+  );
+}
