@@ -4,6 +4,7 @@
 import { mkdirSync, rmSync, statSync } from 'node:fs';
 import module from 'node:module';
 import path from 'node:path';
+import { bundleOf } from './local/bundles.js';
 import { restartWithHeapOptions } from './local/heap-options.js';
 import { isSupported } from './local/runtime.js';
 import { userFolder } from './local/user-folders.js';
@@ -30,8 +31,17 @@ function keepCompiledCode(): void {
 if (isSupported(process.versions.node)) {
   if (process.argv[2] === 'node' || importsLargeExport(process.argv.slice(2))) restartWithHeapOptions();
   keepCompiledCode();
-  const { main } = await import('./cli/index.js');
-  await main(process.argv.slice(2));
+  const args = process.argv.slice(2);
+  // In the packed program, each bundle is a copy of that module with its own commands.
+  const isPacked = path.basename(import.meta.dirname) === 'packed';
+  const file = isPacked ? `./${bundleOf(args)}.js` : './cli/index.js';
+  const program = (): Promise<typeof import('./cli/index.js')> => import(file);
+  // A question about the program is answered by a small bundle of its own.
+  if (args.some((word) => ['__complete', 'help', '--help', '-h', '--version'].includes(word))) {
+    const { answerAndExit } = await import('./cli/questions.js');
+    await answerAndExit(args, async (failure, io) => (await program()).reportFailure(failure, args, io));
+  }
+  await (await program()).main(args);
 } else {
   console.error(
     `quorate needs Node 22.20 or later, or 24 or later, but this is Node ${process.versions.node}: start it with a newer one. If this Node installed quorate, npm has left out SQLite, so install quorate again with the newer one.`,

@@ -62,15 +62,7 @@ export { type ApplyState, applyStateOf, hasReached, rolloutText } from './rules/
 /** @internal */
 export { softwareVersion } from './version.js';
 /** @internal */
-export {
-  errorCodes,
-  errorTable,
-  isErrorCode,
-  toQuorateError,
-  validate,
-  type WireError,
-  wireErrorSchema,
-} from './wire/errors.js';
+export { errorCodes, errorTable, isErrorCode, toQuorateError, validate, type WireError } from './wire/errors.js';
 /** @internal */
 export {
   type FeatureGate,
@@ -186,6 +178,7 @@ export {
   undoPlanSchema,
   undoStepSchema,
 } from './wire/schemas/changes.js';
+export { wireErrorSchema } from './wire/schemas/error.js';
 /** @internal */
 export {
   type AlertEvent,

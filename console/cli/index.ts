@@ -4,54 +4,56 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { keptFiles } from '../../messaging/files/keep-aside.js';
-import { tryOr } from '../../messaging/util/try-or.js';
-import { softwareVersion } from '../../messaging/version.js';
-import { toQuorateError } from '../../messaging/wire/errors.js';
+import { QuorateError, toQuorateError, type WireError } from '../../messaging/wire/errors.js';
 import { aborted, type ExitCode, usageError } from '../terminal/context.js';
 import { type Io, Output, type OutputOptions } from '../terminal/output.js';
-import { outputFailure, processIo } from '../terminal/process-streams.js';
+import { exitAfterFlush, outputFailure, processIo } from '../terminal/process-streams.js';
+import { catalogue, type Entry } from './catalogue.js';
+import { loaders } from './commands/table.js';
+import { aimOf } from './config/aim.js';
 import { outputSettings } from './config/common.js';
 import { resolveSettings } from './config/resolve.js';
 import { asksControllers, sourcesOf } from './config/sources.js';
 import { chooseTarget, targetOf } from './config/target.js';
-import { configKeysOf, defineGroup } from './framework/command.js';
-import { findCommand, type ParsedLine, parseLine } from './framework/parse.js';
-import { type Completion, completeWords, type Question } from './help/completion.js';
-import { renderHelp } from './help/help.js';
+import { type Completion, completeWords, type Question } from './description/completion.js';
+import { configKeysOf } from './description/described.js';
+import { type ParsedLine, parseLine } from './description/parse.js';
+import { type Command, defineGroup } from './framework/command.js';
+import { answerTo, completionText, isQuestion } from './questions.js';
 
 const stopGraceMs = 300;
-/** Maximum time to wait at exit for the last error or log lines to be read. */
-const lastLinesMaxMs = 1_000;
 const exitOnSignal = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 type StopSignal = keyof typeof exitOnSignal;
-/** Maximum line width of the help, because longer lines are hard to read. */
-const helpWidthMax = 100;
-
-/** Loaded on demand, because controllers should start fast, and do not need the other commands. */
-const allCommands = () => import('./commands/index.js');
-const knownKeys = async () => configKeysOf((await allCommands()).commands);
-type Tree = Pick<Awaited<ReturnType<typeof allCommands>>, 'commands' | 'root'>;
+const { root, commands } = catalogue;
+const knownKeys = async () => configKeysOf(commands);
 
 export async function main(args: readonly string[]): Promise<void> {
   const io = processIo();
-  const code = await runCli(args, io);
-  await Promise.race([io.flush?.(), sleep(lastLinesMaxMs)]);
-  // Exit without waiting for open handles, such as a socket that closes slowly.
-  process.exit(code);
+  await exitAfterFlush(io, await runCli(args, io));
+}
+
+/** Until the settings are resolved, the format of errors is taken from the raw arguments. */
+const firstOutput = (args: readonly string[], io: Io): Output =>
+  new Output(io, { json: args.includes('--json'), quiet: false, noColor: (io.env['NO_COLOR'] ?? '') !== '' });
+
+export function reportFailure(error: WireError, args: readonly string[], io: Io): void {
+  firstOutput(args, io).error(QuorateError.fromWire(error));
 }
 
 /** Runs a command line, and returns its exit code. Never throws: errors are printed to stderr. */
 export async function runCli(args: readonly string[], io: Io): Promise<ExitCode> {
-  if (args[0] === '__complete') return printCompletions(args.slice(1), io, await allCommands());
-  // Until the settings are resolved, the format of errors is taken from the raw arguments.
-  let out = new Output(io, { json: args.includes('--json'), quiet: false, noColor: (io.env['NO_COLOR'] ?? '') !== '' });
+  if (args[0] === '__complete') return printCompletions(args.slice(1), io);
+  let out = firstOutput(args, io);
   let isDaemon = false;
   try {
-    const line = (await readAlone(args)) ?? (await readLine(args));
-    const isQuestion = line.wantsVersion || line.wantsHelp || line.command.path[0] === 'help';
-    if (!isQuestion) out = new Output(io, outputOptionsOf(line, io));
-    isDaemon = !isQuestion && line.command.runsUntilStopped === true;
-    const code = isQuestion ? await answerQuestion(line, out) : await runCommand(line, out, args);
+    const line = parseLine(args, root, commands);
+    let code: ExitCode = 0;
+    if (isQuestion(line)) answerTo(line)(out);
+    else {
+      out = new Output(io, outputOptionsOf(line, io));
+      isDaemon = line.command.runsUntilStopped === true;
+      code = await runCommand(line, out, args);
+    }
     // A daemon prints only its log, and a failure to write the log must not affect the exit code.
     const failure = isDaemon || code > 128 ? null : await outputFailure(io);
     if (failure === null) return code;
@@ -71,36 +73,16 @@ function outputOptionsOf({ command, flags }: ParsedLine, { env }: Io): OutputOpt
   return resolveSettings(outputSettings, { flags: isFile ? others : flags, env, file: null });
 }
 
-/** Prints the version or the help. */
-async function answerQuestion(line: ParsedLine, out: Output): Promise<ExitCode> {
-  if (line.wantsVersion) out.print(`quorate ${softwareVersion}`);
-  else showHelp(line, out, await allCommands());
-  return 0;
+/** Loads the file of this command alone. */
+async function load({ path, loader }: Entry): Promise<Command> {
+  const loaded = await loaders[loader]?.(() => catalogue);
+  return loaded?.find((each) => each.path.join() === path.join()) ?? defineGroup({ path, summary: '', examples: {} });
 }
 
-async function readLine(args: readonly string[]): Promise<ParsedLine> {
-  const { root, commands } = await allCommands();
-  return parseLine(args, root, commands);
-}
-
-const emptyRoot = defineGroup({ path: [], summary: '', examples: {} });
-
-/**
- * Parses the command line of `node` without loading the other commands. Returns null for any other
- * command, and for help and errors, which need all commands.
- */
-async function readAlone(args: readonly string[]): Promise<ParsedLine | null> {
-  if (args[0] !== 'node') return null;
-  const { nodeCommand } = await import('./commands/controller/node.js');
-  return tryOr(() => {
-    const line = parseLine(args, emptyRoot, [nodeCommand]);
-    return line.wantsHelp || line.wantsVersion ? null : line;
-  }, null);
-}
-
-async function runCommand(line: ParsedLine, out: Output, args: readonly string[]): Promise<ExitCode> {
-  const { command, flags, words } = line;
-  if (command.execute === undefined) return refuseGroup(line, out, await allCommands());
+async function runCommand(line: ParsedLine<Entry>, out: Output, args: readonly string[]): Promise<ExitCode> {
+  const { flags, words } = line;
+  const command = await load(line.command);
+  if (command.execute === undefined) return refuseGroup(line, out);
   const { env } = out.io;
   const stop = new AbortController();
   let signalled: StopSignal | undefined;
@@ -136,7 +118,6 @@ async function runCommand(line: ParsedLine, out: Output, args: readonly string[]
     const target = asksControllers(command) ? targetOf(sources) : null;
     // A controller prints only its log.
     if (command.path[0] !== 'node') {
-      const [{ aimOf }, { commands }] = await Promise.all([import('./config/aim.js'), allCommands()]);
       const { warning, ...aim } = await aimOf(command, sources, commands);
       out.aim = aim;
       if (warning !== undefined) out.warn(warning);
@@ -167,21 +148,13 @@ function exitCodeOf(error: unknown): ExitCode {
   return code === 'usage' || code === 'invalid-config' ? 2 : 1;
 }
 
-function showHelp({ command, words }: ParsedLine, out: Output, { root, commands }: Tree): void {
-  const shown = command.path[0] === 'help' ? findCommand(words, root, commands).command : command;
-  const bold = (text: string): string => out.style('bold', text);
-  out.print(
-    renderHelp(shown, commands, { width: Math.min(helpWidthMax, out.columns ?? helpWidthMax), bold }).trimEnd(),
-  );
-}
-
 /** `quorate` alone shows help; a group without a command is an error. */
-function refuseGroup(line: ParsedLine, out: Output, tree: Tree): ExitCode {
-  if (line.command === tree.root) {
-    showHelp(line, out, tree);
+function refuseGroup(line: ParsedLine, out: Output): ExitCode {
+  if (line.command === root) {
+    answerTo(line)(out);
     return 0;
   }
-  const names = tree.commands
+  const names = commands
     .filter((each) => each.path.length > 1 && each.path[0] === line.command.path[0])
     .map((each) => each.path.at(-1));
   throw usageError(
@@ -190,20 +163,24 @@ function refuseGroup(line: ParsedLine, out: Output, tree: Tree): ExitCode {
   );
 }
 
-async function printCompletions(words: readonly string[], io: Io, tree: Tree): Promise<ExitCode> {
-  const found = completeWords(words, tree.root, tree.commands);
-  const answer = found.type === 'question' ? await askFor(found.question, io, tree) : found;
-  const names = answer.type === 'words' ? answer.words : [];
-  io.stdout.write(names.map((each) => `${each}\n`).join(''));
+async function printCompletions(words: readonly string[], io: Io): Promise<ExitCode> {
+  const found = completeWords(words, root, commands);
+  const answer = found.type === 'question' ? await askFor(found.question, io) : found;
+  io.stdout.write(completionText(answer.type === 'words' ? answer.words : []));
   return 0;
 }
 
 /** Looks up shell completions in the contexts or the cluster, using the settings of the command that is being typed. */
-async function askFor(question: Question, io: Io, { root, commands }: Tree): Promise<Completion> {
+async function askFor(question: Question, io: Io): Promise<Completion> {
   try {
-    const { completeByAsking } = await import('./help/complete-values.js');
-    const { flags, words } = parseLine(question.words, root, commands);
-    return await completeByAsking(question, await sourcesOf(question.command, flags, io.env, { knownKeys }), words, io);
+    const { completeByAsking } = await import('./framework/complete-values.js');
+    const { command, flags, words } = parseLine(question.words, root, commands);
+    return await completeByAsking(
+      question,
+      await sourcesOf(await load(command), flags, io.env, { knownKeys }),
+      words,
+      io,
+    );
   } catch {
     // The words typed so far are invalid, or the config file is broken. The command will report that; completion stays silent.
     return { type: 'words', words: [] };

@@ -48,14 +48,14 @@ export async function readFiles(
   const files = [...found.values()].flat();
   const [read, empty]: [EntityFile[], string[]] = [[], []];
   const values = new ValueFiles(paths);
-  for (const file of withoutValueFiles([...new Set(files)])) {
+  for (const { file, tree } of withoutValueFiles([...new Set(files)])) {
     const where = nameOfGiven(file);
     const content = await readTextOrSnapshot(file, {
       remedy: 'Correct the path given with --file, or its permissions.',
     });
     const each =
       typeof content === 'string'
-        ? readEntityFile(content, where, kind, values.readerFor(file))
+        ? readEntityFile(content, where, kind, { readFile: values.readerFor(file), tree })
         : fromSnapshot(content, where);
     const sentence = `${where} contains no entities`;
     if (typeof content === 'string' && content.trim() === '') refuseEmpty(sentence);

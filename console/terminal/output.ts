@@ -2,50 +2,24 @@
  * Output of commands: results go to stdout, progress and notes to stderr. Colours appear only on terminals. With --json, stdout
  * contains nothing but JSON.
  */
-import { stripVTControlCharacters, styleText } from 'node:util';
+import { stripVTControlCharacters } from 'node:util';
 import type { Destination } from '../../messaging/files/destination.js';
-import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/connection.js';
 import { mapTexts } from '../../messaging/util/private-keys.js';
 import { withoutKeys } from '../../messaging/util/secret-shapes.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { toJson, toYaml } from '../model-files/formats/serialize.js';
 import { type Aim, aimedText, shellLines } from '../presentation/aimed-commands.js';
 import type { Emphasis } from '../presentation/operation.js';
-import { cells, clean, cut, harmless, harmlessLines } from '../presentation/text.js';
+import { cells, clean, cut, harmless } from '../presentation/text.js';
+import { type Io, PlainOutput, type Stream, type Style } from './plain-output.js';
 
-export interface Stream {
-  write(text: string): unknown;
-  readonly isTTY?: boolean;
-  readonly columns?: number;
-  readonly rows?: number;
-}
-
-export interface Io {
-  readonly stdin: NodeJS.ReadStream;
-  readonly stdout: Stream;
-  readonly stderr: Stream;
-  readonly env: NodeJS.ProcessEnv;
-  /** Aborted, with the error as its reason, once stdout cannot be written. */
-  readonly stdoutLost?: AbortSignal;
-  /** Waits until everything that was written has left the process. */
-  readonly flush?: () => Promise<void>;
-  /** Opens the connection of a session, in place of the NATS client. */
-  readonly connect?: (options: ConnectionOptions) => Promise<NatsConnection>;
-}
-
-export type Style = 'good' | 'warn' | 'bad' | 'dim' | 'bold' | 'accent';
+export type { Io, Stream, Style };
 
 const styles: Readonly<Record<Emphasis, Style>> = { ok: 'good', info: 'accent', warn: 'warn', bad: 'bad', dim: 'dim' };
 
 export function styleOf(emphasis: Emphasis): Style {
   return styles[emphasis];
 }
-
-const formats = { good: 'green', warn: 'yellow', bad: 'red', dim: 'dim', bold: 'bold', accent: 'cyan' } as const;
-
-/** Line breaks, tabs, and the escape sequences of `formats`. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern is about escape sequences
-const layoutAndStyles = /([\n\t]|\u001b\[(?:1|2|22|3[12369])m)/;
 
 /** `text`: tables and sentences. `wide`: the same, without cutting. `name`: only the names from a table. */
 export type OutputFormat = 'text' | 'json' | 'yaml' | 'wide' | 'name';
@@ -62,22 +36,19 @@ const progressAfterMs = 1000;
 const messageLengthMax = 2_000;
 const spinner = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'];
 
-export class Output {
+export class Output extends PlainOutput {
   /** Whether the output is for a program: JSON or YAML. */
   readonly json: boolean;
   readonly format: OutputFormat;
   readonly quiet: boolean;
-  readonly io: Io;
   /** Where suggested commands must lead. It is set as soon as the command's settings are known. */
   aim: Aim | undefined;
-  readonly #noColor: boolean;
 
   constructor(io: Io, options: OutputOptions) {
-    this.io = io;
+    super(io, options.noColor);
     this.format = options.json ? 'json' : (options.format ?? 'text');
     this.json = this.format === 'json' || this.format === 'yaml';
     this.quiet = options.quiet;
-    this.#noColor = options.noColor;
   }
 
   /** The output for the summary of a written file. Beside data that goes through a descriptor, that is standard error. */
@@ -87,14 +58,9 @@ export class Output {
       format: this.format === 'text' ? undefined : this.format,
       json: false,
       quiet: this.quiet,
-      noColor: this.#noColor,
+      noColor: this.noColor,
     };
     return Object.assign(new Output({ ...this.io, stdout: this.io.stderr }, options), { aim: this.aim });
-  }
-
-  /** Width of the terminal; null if stdout is not a terminal, so that nothing is cut. */
-  get columns(): number | null {
-    return this.io.stdout.isTTY === true ? (this.io.stdout.columns ?? 80) : null;
   }
 
   /** Width at which text is wrapped; very large without a terminal, so that lines stay whole. */
@@ -120,33 +86,12 @@ export class Output {
     return stdoutLost === undefined ? signal : AbortSignal.any([signal, stdoutLost]);
   }
 
-  style(style: Style, text: string, stream: Stream = this.io.stdout): string {
-    if (!this.#hasColors(stream)) return text;
-    return styleText(formats[style], text, { validateStream: false });
-  }
-
-  #hasColors(stream: Stream): boolean {
-    return !this.#noColor && stream.isTTY === true && this.io.env['TERM'] !== 'dumb';
-  }
-
-  /**
-   * Makes control characters harmless, except for layout and styles. The text may come from a file or from the network,
-   * and must not be able to control the terminal.
-   */
-  asText(text: string, stream: Stream): string {
-    return harmlessLines(text, this.#hasColors(stream) ? layoutAndStyles : undefined);
-  }
-
   /**
    * Aims the commands in a hint at this command's cluster. Notes, warnings, findings and remedies are aimed without
    * this call. JSON is not, because programs compare its remedies, and know their own target.
    */
   aimed(text: string): string {
     return this.json ? text : aimedText(text, this.aim);
-  }
-
-  print(text: string): void {
-    this.io.stdout.write(`${this.asText(text, this.io.stdout)}\n`);
   }
 
   /** Replaces the previous lines. Each line is cleared only after its new text, which avoids flicker. */

@@ -4,7 +4,7 @@
  */
 import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { Io, Stream } from './output.js';
@@ -61,4 +61,13 @@ export async function outputFailure({ stdoutLost, flush }: Io): Promise<QuorateE
     remedy: 'The output is incomplete, but any changes were made. Free space, or send the output to another file.',
     cause,
   });
+}
+
+/** Maximum time to wait at exit for the last error or log lines to be read. */
+const lastLinesMaxMs = 1_000;
+
+/** Exits without waiting for open handles, such as a socket that closes slowly. */
+export async function exitAfterFlush(io: Io, code: number): Promise<never> {
+  await Promise.race([io.flush?.(), sleep(lastLinesMaxMs)]);
+  process.exit(code);
 }

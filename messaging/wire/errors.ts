@@ -2,9 +2,10 @@
  * All error codes, each with its meaning and remedy. Errors between processes, and those shown to operators, use only codes
  * from this table; docs/reference/errors.md is generated from it.
  */
-import * as z from 'zod';
+import type * as z from 'zod';
 import { plainWords } from '../util/schema-problem.js';
 import { systemFailureOf } from '../util/system-errors.js';
+import type { wireErrorSchema } from './schemas/error.js';
 
 interface ErrorEntry {
   readonly meaning: string;
@@ -329,13 +330,6 @@ export type ErrorCode = keyof typeof errorTable;
 
 export const errorCodes = Object.keys(errorTable) as readonly ErrorCode[];
 
-/** An error as it is sent in messages. `code` is any string, so that codes of newer versions are preserved. */
-export const wireErrorSchema = z.object({
-  code: z.string().max(64),
-  message: z.string().max(4096),
-  remedy: z.string().max(4096),
-  details: z.record(z.string(), z.unknown()).optional(),
-});
 export type WireError = z.infer<typeof wireErrorSchema>;
 
 export class QuorateError extends Error {

@@ -1,7 +1,9 @@
-// Bundles the program into a few modules in dist/packed/, because resolving and reading six hundred files would take
-// half of the start-up time.
+// Bundles the program into dist/packed/, because resolving and reading its six hundred modules would take most of the
+// start-up time. Each bundle is one file, in which a module that is imported dynamically runs only when it is needed.
 import { chmodSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import path from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 import { hostScriptOf } from './host-script.mjs';
 import { noticesOf } from './notices.mjs';
@@ -28,28 +30,94 @@ const unusedPartsOfYargs = {
     })),
 };
 
-rmSync(outdir, { recursive: true, force: true });
-const { metafile } = await build({
-  entryPoints: [{ in: path.join(root, 'dist', 'console', 'main.js'), out: 'quorate' }, ...threads],
-  outdir,
-  chunkNames: 'part-[hash]',
-  bundle: true,
-  splitting: true,
-  platform: 'node',
-  format: 'esm',
-  target: 'node22',
-  // Not bundled: a native module, and Ink's developer tools.
-  external: ['better-sqlite3', 'react-devtools-core'],
-  define: { 'process.env.NODE_ENV': '"production"' },
-  // CommonJS packages load Node's own modules with `require`, which does not exist in an ES module.
-  banner: {
-    js: "import { createRequire as requireOf } from 'node:module'; const require = requireOf(import.meta.url);",
+const compiled = (file) => path.join(root, 'dist', 'console', file);
+const imported = (file) => import(pathToFileURL(compiled(file)));
+const { catalogue } = await imported('cli/catalogue.js');
+const { loaders } = await imported('cli/commands/table.js');
+const { smallBundles } = await imported('local/bundles.js');
+
+const separateQuestions = {
+  name: 'separate-questions',
+  setup: (bundler) =>
+    bundler.onResolve({ filter: /^\.\/cli\/questions\.js$/ }, () => ({ path: './questions.js', external: true })),
+};
+
+/** Leaves out the files of all commands but those that begin with one of `words`. */
+function onlyCommands(words) {
+  const needed = catalogue.commands.filter((each) => words.includes(each.path[0])).map((each) => loaders[each.loader]);
+  const isLeftOut = ({ importer, kind, path: file }) =>
+    importer === compiled('cli/commands/table.js') && kind === 'dynamic-import' && !needed.join().includes(`'${file}'`);
+  return {
+    name: 'only-commands',
+    setup: (bundler) =>
+      bundler.onResolve({ filter: /^\./ }, (found) => (isLeftOut(found) ? { external: true } : undefined)),
+  };
+}
+
+/** Replaces the catalogue of commands with its value. Equal settings are written once. */
+const evaluatedCatalogue = {
+  name: 'evaluated-catalogue',
+  setup: (bundler) =>
+    bundler.onLoad({ filter: /[\\/]cli[\\/]catalogue\.js$/ }, () => {
+      const all = catalogue.commands.flatMap(({ settings }) => Object.values(settings));
+      const texts = [...new Set(all.map((each) => JSON.stringify(each)))];
+      const numbered = (key, value) =>
+        key === 'settings'
+          ? Object.entries(value).map(([name, each]) => [name, texts.indexOf(JSON.stringify(each))])
+          : value;
+      const contents = `const all = JSON.parse(${JSON.stringify(`[${texts}]`)});
+        export const catalogue = JSON.parse(${JSON.stringify(JSON.stringify(catalogue, numbered))});
+        for (const each of [catalogue.root, ...catalogue.commands])
+          each.settings = Object.fromEntries(each.settings.map(([name, at]) => [name, all[at]]));`;
+      return { contents };
+    }),
+};
+
+/**
+ * An import of something outside the bundle would move to its top, so that every command would load SQLite and all of Node's
+ * modules. A `require` stays with the module that needs it. Ink imports its developer tools only on request.
+ */
+const externalsOnDemand = {
+  name: 'externals-on-demand',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^[^./]/ }, ({ path: name, kind }) => {
+      if (!isBuiltin(name) && !['better-sqlite3', 'react-devtools-core'].includes(name)) return undefined;
+      return kind === 'require-call' ? { external: true } : { path: name, namespace: 'external' };
+    });
+    bundler.onLoad({ filter: /./, namespace: 'external' }, ({ path: name }) => ({
+      contents: `module.exports = require(${JSON.stringify(name)});`,
+    }));
   },
-  plugins: [unusedPartsOfYargs],
-  legalComments: 'eof',
-  logLevel: 'silent',
-  metafile: true,
-}).catch((error) => fail(error instanceof Error ? error.message : String(error)));
+};
+
+const bundle = (entryPoints, ...plugins) =>
+  build({
+    entryPoints,
+    outdir,
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    target: 'node22',
+    define: { 'process.env.NODE_ENV': '"production"' },
+    // `require` does not exist in an ES module.
+    banner: {
+      js: "import { createRequire as requireOf } from 'node:module'; const require = requireOf(import.meta.url);",
+    },
+    plugins: [...plugins, unusedPartsOfYargs, evaluatedCatalogue, externalsOnDemand],
+    legalComments: 'eof',
+    logLevel: 'silent',
+    metafile: true,
+  }).catch((error) => fail(error instanceof Error ? error.message : String(error)));
+
+rmSync(outdir, { recursive: true, force: true });
+const entry = (file, out) => ({ in: compiled(file), out });
+const [{ metafile }] = await Promise.all([
+  bundle(
+    [entry('main.js', 'quorate'), entry('cli/questions.js', 'questions'), entry('cli/index.js', 'program'), ...threads],
+    separateQuestions,
+  ),
+  ...Object.entries(smallBundles).map(([name, words]) => bundle([entry('cli/index.js', name)], onlyCommands(words))),
+]);
 chmodSync(path.join(outdir, 'quorate.js'), 0o755);
 writeFileSync(path.join(outdir, 'THIRD-PARTY-NOTICES.txt'), noticesOf(Object.keys(metafile.inputs)));
 

@@ -1,7 +1,7 @@
 /** Compares the `--json` output of every command that tests run with the schemas behind docs/reference/json.md. */
 import { isDeepStrictEqual } from 'node:util';
 import { commands, root } from '../../console/cli/commands/index.js';
-import { parseLine } from '../../console/cli/framework/parse.js';
+import { parseLine } from '../../console/cli/description/parse.js';
 import { jsonOutputs } from '../project/docs/json-output.js';
 
 /** Throws if the command's output does not match its documented schema. */

@@ -3,9 +3,10 @@
 import { softwareVersion } from '../../../messaging/version.js';
 import { supportedVersions } from '../../../messaging/wire/protocol.js';
 import { choice } from '../config/setting.js';
+import { scripts, shells } from '../description/completion.js';
+import type { Tree } from '../description/described.js';
+import { renderMan } from '../description/man.js';
 import { argument, type Command, defineCommand } from '../framework/command.js';
-import { scripts, shells } from '../help/completion.js';
-import { renderMan } from '../help/man.js';
 
 export const versionCommand = defineCommand({
   path: ['version'],
@@ -55,7 +56,7 @@ export const completionCommand = defineCommand({
 });
 
 /** The manual covers all commands, including this one, so the list is passed as a function and read when printing. */
-export function manCommand(all: () => { readonly root: Command; readonly commands: readonly Command[] }): Command {
+export function manCommand(all: () => Tree): Command {
   return defineCommand({
     path: ['man'],
     summary: 'Print the manual page, in the format that `man` reads',

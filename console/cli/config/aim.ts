@@ -13,8 +13,12 @@ interface Doubt {
   readonly warning?: string;
 }
 
-export async function aimOf(command: Command, sources: Sources, table: readonly Command[]): Promise<Aim & Doubt> {
-  return { ...(await selectionOf(command, sources)), commands: table.map(knownCommand) };
+export async function aimOf(
+  command: Command,
+  sources: Sources,
+  commands: readonly KnownCommand[],
+): Promise<Aim & Doubt> {
+  return { ...(await selectionOf(command, sources)), commands };
 }
 
 export function knownCommand(command: Command): KnownCommand {

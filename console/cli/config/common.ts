@@ -6,6 +6,7 @@ import { logLevels } from '../../../messaging/util/log-line.js';
 import { identifierSchema, nodeIdSchema, requestIdSchema } from '../../../messaging/wire/identifiers.js';
 import { loginName } from '../../local/user.js';
 import { contextNameSchema } from '../../session/contexts.js';
+import { commonFlags, outputFormats } from '../description/common-flags.js';
 import {
   anyText,
   type Completes,
@@ -59,41 +60,14 @@ export function directorySetting(definition: PathDefinition): Setting<string | u
 /** Any non-empty value of NO_COLOR counts, as its convention demands. */
 const anythingGiven = z.unknown().transform((raw) => raw !== undefined && raw !== false);
 
-export const outputSettings = inGroup('Output', {
-  json: switchSetting({
-    flag: 'json',
-    env: 'QUORATE_JSON',
-    describe: 'Print JSON, for scripts',
-  }),
-  format: setting({
-    flag: 'output',
-    alias: 'o',
-    placeholder: 'FORMAT',
-    describe: 'json, yaml, wide (a table with every column, nothing cut) or name (only the names)',
-    defaultText: 'a table; into a pipe, with tabs between its values',
-    ...choiceValue(['json', 'yaml', 'wide', 'name']),
-  }),
-  quiet: switchSetting({
-    flag: 'quiet',
-    alias: 'q',
-    describe: 'Print results and errors only, no progress and no notes',
-  }),
-  noColor: setting({
-    flag: 'no-color',
-    env: 'NO_COLOR',
-    describe: 'Use no colours, even on a terminal',
-    schema: anythingGiven,
-  }),
-});
+export const outputSettings = {
+  json: switchSetting(commonFlags.json),
+  format: setting({ ...commonFlags.format, schema: choice(outputFormats).optional() }),
+  quiet: switchSetting(commonFlags.quiet),
+  noColor: setting({ ...commonFlags.noColor, schema: anythingGiven }),
+};
 
-export const configSetting = fileSetting({
-  flag: 'config',
-  alias: 'c',
-  env: 'QUORATE_CONFIG',
-  group: 'Output',
-  describe: 'Read settings from this YAML file',
-  defaultText: './quorate.yaml, else ~/.config/quorate/config.yaml',
-});
+export const configSetting = fileSetting(commonFlags.config);
 
 export const defaultCluster = 'default';
 export const defaultServer = 'nats://127.0.0.1:4222';

@@ -9,59 +9,15 @@ import { shellOption } from '../../../messaging/util/shell-word.js';
 import { exactDuration } from '../../../messaging/util/words.js';
 import { homeFolder } from '../../local/user-folders.js';
 import { parseDuration } from '../../presentation/duration.js';
+import { booleanOf } from '../description/booleans.js';
+import type { SettingText } from '../description/described.js';
 
-export interface Setting<T> {
-  /** Name of the flag without dashes. A secret has no flag, because every user of the machine can read command lines. */
-  readonly flag?: string;
-  readonly alias?: string;
-  readonly env?: string;
-  /** Dotted path in the config file. */
-  readonly key?: string;
-  /** Name of the value in the help. A setting without a placeholder is a boolean switch. */
-  readonly placeholder?: string;
-  /** Further values that turn a boolean flag on, in lower case. */
-  readonly alsoTrue?: readonly string[];
-  readonly repeatable?: boolean;
-  /** Set if the flag carries the user's own text, whose final newline belongs to it. */
-  readonly keepsNewline?: boolean;
-  /** One sentence without a full stop. */
-  readonly describe: string;
-  readonly group: SettingGroup;
-  /** Description of the default in help. */
-  readonly defaultText?: string;
-  readonly required?: boolean;
-  /** Suggested values for completion; the schema decides which are valid. */
-  readonly choices?: readonly string[];
-  readonly completes?: Completes;
-  /** The value is never shown, not even in an error. */
-  readonly secret?: boolean;
-  /** Hidden from help and docs. */
-  readonly hidden?: boolean;
+export interface Setting<T> extends SettingText {
   /** Parses a string (flag, environment), a value from YAML, or undefined if the setting is not given. */
   readonly schema: z.ZodType<T>;
 }
 
-/** Source of the completions for a value: local files, contexts, or the running cluster. */
-export type Completes = 'file' | 'directory' | Asked;
-/**
- * The kinds of values that are completed from the contexts or the cluster. A `snapshot` is a local file, unless --node
- * names the controller that has it. An `entity` is completed for the kind that precedes it on the command line.
- */
-export type Asked =
-  | 'context'
-  | 'controller'
-  | 'blank'
-  | 'member'
-  | 'voter'
-  | 'learner'
-  | 'operation'
-  | 'running-operation'
-  | 'failed-operation'
-  | 'snapshot'
-  | 'router'
-  | 'entity';
-
-export type SettingGroup = 'Options' | 'Connection' | 'Output';
+export type { Asked, Completes, SettingGroup } from '../description/described.js';
 
 export type SettingTable = Readonly<Record<string, Setting<unknown>>>;
 export type SettingValues<Table extends SettingTable> = {
@@ -144,15 +100,6 @@ export function pastTime(): z.ZodType<number> {
     context.addIssue({ code: 'custom', message: 'must be a time, such as 2h (two hours ago) or 2026-12-20T09:30' });
     return z.NEVER;
   });
-}
-
-const truths = new Set(['1', 'true', 't', 'yes', 'y', 'on']);
-const falsehoods = new Set(['0', 'false', 'f', 'no', 'n', 'off']);
-
-/** Reads the usual spellings of true and false. Undefined for any other text. */
-export function booleanOf(given: string): boolean | undefined {
-  const word = given.trim().toLowerCase();
-  return truths.has(word) ? true : falsehoods.has(word) ? false : undefined;
 }
 
 /** A switch; off by default. */

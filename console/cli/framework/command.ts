@@ -11,36 +11,19 @@ import { type CommandContext, type ExitCode, usageError } from '../../terminal/c
 import type { clientSettings } from '../config/common.js';
 import { resolveSettings, type Sources } from '../config/resolve.js';
 import type { Completes, Setting, SettingTable, SettingValues } from '../config/setting.js';
+import { type ArgumentText, commandLine, type Described } from '../description/described.js';
 
 /** A repeatable argument takes all remaining words, and its schema parses an array. */
-export interface Argument<T>
-  extends Pick<Setting<T>, 'describe' | 'required' | 'repeatable' | 'choices' | 'completes' | 'schema'> {
-  /** Name of the argument in help, e.g. `ID`. */
-  readonly placeholder: string;
-  /** Replaces the generated word in the usage line, which must stay the same once it is released. */
-  readonly usage?: string;
-}
+export interface Argument<T> extends ArgumentText, Pick<Setting<T>, 'schema'> {}
 
 export type ArgumentTable = Readonly<Record<string, Argument<unknown>>>;
 export type ArgumentValues<Table extends ArgumentTable> = {
   readonly [Name in keyof Table]: Table[Name] extends Argument<infer Value> ? Value : never;
 };
 
-interface CommandText {
-  /** Words after `quorate`. */
-  readonly path: readonly string[];
-  /** One line without a full stop, for lists of commands. */
-  readonly summary: string;
-  /** The longer description in the help, with one paragraph per line. */
-  readonly description?: string;
-  /** Command lines for the help, each under the comment that introduces it. */
-  readonly examples: Readonly<Record<string, string>>;
+interface CommandText extends Omit<Described, 'settings' | 'args'> {
   /** Whether the command changes the cluster with these words and flags. If so, the choice of the cluster must be unambiguous. */
   readonly changes?: (words: readonly string[], flags: Sources['flags']) => boolean;
-  /** True if the command runs until it is stopped. SIGINT is then its normal end, with exit code 0. */
-  readonly runsUntilStopped?: boolean;
-  /** Without a config file, a context or --nats, the command reads the config file of the service on this host. */
-  readonly readsHostConfig?: boolean;
 }
 
 export interface CommandDefinition<
@@ -90,7 +73,7 @@ export function defineCommand<
 export const always = (_words: readonly string[], flags: Sources['flags']): boolean => flags['dry-run'] !== true;
 
 export function defineGroup(text: CommandText): Command {
-  return { ...text, settings: {}, args: {} };
+  return { ...text, isGroup: true, settings: {}, args: {} };
 }
 
 /** Declares an argument, keeping the type of its value. */
@@ -106,10 +89,6 @@ export function requiredArgument<T>(
   completes?: Completes,
 ): Argument<T> {
   return { placeholder, required: true, describe, schema, completes };
-}
-
-export function commandLine(path: readonly string[]): string {
-  return ['quorate', ...path].join(' ');
 }
 
 function resolveArguments(
@@ -136,11 +115,6 @@ function resolveArguments(
   const surplus = words[next];
   if (surplus !== undefined) throw usageError(`unexpected argument "${surplus}"`, help);
   return values;
-}
-
-/** All commands share one config file, so it may hold the keys of any of them. */
-export function configKeysOf(commands: readonly Command[]): ReadonlySet<string> {
-  return new Set(commands.flatMap((each) => Object.values(each.settings)).flatMap(({ key }) => key ?? []));
 }
 
 /** Defines a command that does all its work in one session. */

@@ -12,8 +12,7 @@ import { type ExportFile, exportFormat, exportKeys } from '../formats/export-fil
 import { linesOfText, streamExport } from '../formats/export-stream.js';
 import { readTable } from '../formats/table.js';
 import { looksLikeTable } from '../import/read-source.js';
-import type { FileReader } from '../yaml/file-tag.js';
-import { type YamlDocument, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
+import { type YamlDocument, type YamlOptions, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
 
 export type PlacedDocument = EntityDocument & {
   /** `FILE:LINE` of the entity, or of a field such as `data.listen`. */
@@ -81,6 +80,8 @@ function examined<Result>(path: string, look: () => Result): Result {
   }
 }
 
+type TagOptions = Pick<YamlOptions, 'readFile' | 'tree'>;
+
 /**
  * @param kind the kind of the rows of a table that has no such column
  * @throws QuorateError `invalid-config` | `import-invalid` with the file, the line and the cause
@@ -89,14 +90,14 @@ export function readEntityFile(
   text: string,
   where: string,
   kind: string | undefined,
-  readFile?: FileReader,
+  tags: TagOptions = {},
 ): EntityFile {
   const isYaml =
     /\.(?:ya?ml|json)$/i.test(where) || (!/\.[ct]sv$/i.test(where) && /^ *(?:- )?(?:kind|name):\s/m.test(text));
   const isOnlyComments = !/^[ \t]*[^#\s]/m.test(text);
   return !isYaml && !isOnlyComments && looksLikeTable(text, where)
     ? fromTable(text, where, kind)
-    : fromDocuments(text, where, readFile);
+    : fromDocuments(text, where, tags);
 }
 
 export function fromSnapshot({ entities }: ExportFile, where: string): EntityFile {
@@ -114,7 +115,7 @@ function fromTable(text: string, where: string, given: string | undefined): Enti
   };
 }
 
-function fromDocuments(text: string, where: string, readFile: FileReader | undefined): EntityFile {
+function fromDocuments(text: string, where: string, tags: TagOptions): EntityFile {
   const notes: string[] = [];
   let wholeModel: EntityFile['wholeModel'];
   const documentsOf = (document: YamlDocument): readonly PlacedDocument[] => {
@@ -132,7 +133,7 @@ function fromDocuments(text: string, where: string, readFile: FileReader | undef
     });
   if (isStreamed) return { documents: streamed, notes, wholeModel };
   try {
-    const documents = Array.from(yamlDocuments(text, { hasRoles: true, readFile }), (document) => {
+    const documents = Array.from(yamlDocuments(text, { hasRoles: true, ...tags }), (document) => {
       for (const { line, message } of document.warnings ?? []) notes.push(`${where}:${line}: ${message}`);
       return documentsOf(document);
     });

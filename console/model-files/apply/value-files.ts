@@ -6,7 +6,8 @@ import { readTextFile, reasonOf } from '../../../messaging/files/text-file.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { documentBytesMax } from '../../../messaging/wire/kinds/document.js';
-import { type FileReader, taggedPaths } from '../yaml/file-tag.js';
+import { type FileReader, fileTag, taggedPaths } from '../yaml/file-tag.js';
+import { type YamlTree, yamlTree } from '../yaml/typed-yaml.js';
 
 const realPath = (path: string): string => tryOr(() => realpathSync.native(path), resolve(path));
 
@@ -19,13 +20,25 @@ function isInFolder(file: string): boolean {
   return !isDescriptor && tryOr(() => statSync(file).isFile(), false);
 }
 
+export interface FileWithEntities {
+  readonly file: string;
+  /** Present if the file had to be parsed to find its tags. */
+  readonly tree?: YamlTree | undefined;
+}
+
+function treeWithTags(file: string): YamlTree | undefined {
+  const text = readTextFile(file);
+  return text.includes(fileTag) ? yamlTree(text) : undefined;
+}
+
 /**
  * Returns the files that hold entities: all but those that one of them takes as a value. A file with a mistyped path comes
  * first, because the file that it meant would otherwise be refused as entities before it.
  */
-export function withoutValueFiles(files: readonly string[]): readonly string[] {
-  let open = files.filter(isInFolder).map((file) => {
-    const paths = tryOr(() => taggedPaths(readTextFile(file)), []);
+export function withoutValueFiles(files: readonly string[]): readonly FileWithEntities[] {
+  const trees = new Map(files.filter(isInFolder).map((file) => [file, tryOr(() => treeWithTags(file), undefined)]));
+  let open = [...trees].map(([file, tree]) => {
+    const paths = tryOr(() => taggedPaths(tree?.documents ?? []), []);
     return { file, real: realPath(file), takes: paths.map((path) => realPath(beside(file, path))) };
   });
   const mistyped = open.filter(({ takes }) => !takes.every((path) => existsSync(path))).map(({ file }) => file);
@@ -35,7 +48,9 @@ export function withoutValueFiles(files: readonly string[]): readonly string[] {
     const taken = new Set(open.flatMap(({ takes }) => takes));
     const certain = open.filter(({ real }) => !taken.has(real));
     if (certain.length === 0)
-      return [...new Set([...mistyped, ...files])].filter((file) => !values.has(realPath(file)));
+      return [...new Set([...mistyped, ...files])]
+        .filter((file) => !values.has(realPath(file)))
+        .map((file) => ({ file, tree: trees.get(file) }));
     for (const path of certain.flatMap(({ takes }) => takes)) values.add(path);
     open = open.filter(({ real }) => taken.has(real) && !values.has(real));
   }

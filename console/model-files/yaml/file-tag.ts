@@ -1,6 +1,5 @@
 /** The tag `!file PATH`, which stands for the text of a file within the data of a config. */
-import { type Document, isScalar, parseAllDocuments, visit } from 'yaml';
-import { tryOr } from '../../../messaging/util/try-or.js';
+import { type Document, isScalar, visit } from 'yaml';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { YamlProblem } from './yaml-checks.js';
 import { keyOf } from './yaml-data.js';
@@ -10,11 +9,10 @@ export const fileTag = '!file';
 /** Returns the text for a path as it was written. @throws QuorateError */
 export type FileReader = (path: string) => string;
 
-/** The paths that a text names with the tag, even if the text has errors. */
-export function taggedPaths(text: string): readonly string[] {
+/** The paths that documents name with the tag, even if they have errors. */
+export function taggedPaths(documents: readonly Document.Parsed[]): readonly string[] {
   const paths: string[] = [];
-  const parse = () => parseAllDocuments(text, { schema: 'failsafe', uniqueKeys: false });
-  for (const document of text.includes(fileTag) ? tryOr(parse, []) : [])
+  for (const document of documents)
     visit(document, { Scalar: (_key, { tag, value }) => void (tag === fileTag && paths.push(String(value))) });
   return paths;
 }

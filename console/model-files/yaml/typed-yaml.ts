@@ -9,6 +9,7 @@
  */
 import {
   Composer,
+  type Document,
   type DocumentOptions,
   LineCounter,
   type ParseOptions,
@@ -42,7 +43,8 @@ const exactScalars: ScalarTag[] = [
 
 const options: ParseOptions & DocumentOptions & SchemaOptions = {
   schema: 'failsafe',
-  customTags: exactScalars,
+  // For a tag that it does not know, the library would build an error each time.
+  customTags: [...exactScalars, { tag: fileTag, resolve: (path: string) => path }],
   merge: true,
   // The library's check compares each key with all others, which takes a minute for 30,000 keys. `checkDocument`
   // finds duplicate keys with a set instead.
@@ -71,21 +73,39 @@ export interface YamlOptions {
   readonly within?: string | undefined;
   /** Without it, the tag `!file` is refused. */
   readonly readFile?: FileReader | undefined;
+  /** The tree of the text, if it was parsed already. Reading changes the tree, so it serves once. */
+  readonly tree?: YamlTree | undefined;
+}
+
+export interface YamlTree {
+  readonly text: string;
+  readonly lines: LineCounter;
+  readonly documents: readonly Document.Parsed[];
+}
+
+const compose = (text: string, lines: LineCounter) =>
+  new Composer(options).compose(new Parser(lines.addNewLine).parse(text));
+
+/** Parses a whole text, and checks nothing. */
+export function yamlTree(text: string): YamlTree {
+  const lines = new LineCounter();
+  return { text, lines, documents: [...compose(text, lines)] };
 }
 
 /** Reads one document after the other, so that a large file is never held as a tree. @throws YamlProblem */
 export function* yamlDocuments(
   text: string,
-  { texts = false, hasRoles = false, within, readFile }: YamlOptions = {},
+  { texts = false, hasRoles = false, within, readFile, tree }: YamlOptions = {},
 ): Generator<YamlDocument> {
-  const lines = new LineCounter();
+  const parsed = tree?.text === text ? tree : undefined;
+  const lines = parsed?.lines ?? new LineCounter();
   const lineAt = (offset = 0): number => Math.max(1, lines.linePos(offset).line);
   const reviver = texts ? numbersAsText : undefined;
   const mayHaveData = /data|schema/.test(text);
   const mayHaveFiles = text.includes(fileTag);
   let offset = 0;
   try {
-    for (const document of new Composer(options).compose(new Parser(lines.addNewLine).parse(text))) {
+    for (const document of parsed?.documents ?? compose(text, lines)) {
       offset = document.contents?.range[0] ?? document.range[0];
       const [error] = document.errors;
       if (error !== undefined) {

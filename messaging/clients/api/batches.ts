@@ -3,9 +3,10 @@
  * the NATS server and the leader more than handling a write inside it. A write is never delayed to fill a batch, and
  * requests are sent in the order in which they were made.
  */
-import { isRetryable, QuorateError, validate, wireErrorSchema } from '../../wire/errors.js';
+import { isRetryable, QuorateError, validate } from '../../wire/errors.js';
 import { protocolVersion } from '../../wire/protocol.js';
 import { type ApiBatchResult, type ApiVerb, batchRequestsMax, isBatched } from '../../wire/schemas/api.js';
+import { wireErrorSchema } from '../../wire/schemas/error.js';
 import { isUncertain } from './may-be-done.js';
 
 /** One attempt at a request. */

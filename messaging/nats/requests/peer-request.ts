@@ -1,7 +1,8 @@
 /** A request to a controller, made with the key of a controller. */
 
 import { parseOrUndefined } from '../../util/try-or.js';
-import { QuorateError, validate, wireErrorSchema } from '../../wire/errors.js';
+import { QuorateError, validate } from '../../wire/errors.js';
+import { wireErrorSchema } from '../../wire/schemas/error.js';
 import { asRequestError, type NatsConnection } from '../connection.js';
 import { requestAnswer } from './request.js';
 

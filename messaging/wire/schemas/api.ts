@@ -5,11 +5,12 @@
 
 import * as z from 'zod';
 import { logLevels } from '../../util/log-line.js';
-import { type WireError, wireErrorSchema } from '../errors.js';
+import type { WireError } from '../errors.js';
 import { nodeIdSchema, requestIdSchema } from '../identifiers.js';
 import { positionSchema } from '../position.js';
 import { messageVersionSchema } from '../protocol.js';
 import { changeCountSchema, changeNameSchema, pastChangeSchema, undoPlanSchema } from './changes.js';
+import { wireErrorSchema } from './error.js';
 import { historyPageSchema, historyParamsSchema, journalCutSchema } from './history.js';
 import { hostRegisterSchema } from './hosts.js';
 import { keyEntrySchema, keyHolderSchema, keyPageMax } from './keys.js';

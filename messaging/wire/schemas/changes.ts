@@ -1,7 +1,7 @@
 /** Past changes of the model, and plans for undoing them. */
 import * as z from 'zod';
-import { wireErrorSchema } from '../errors.js';
 import { positionSchema } from '../position.js';
+import { wireErrorSchema } from './error.js';
 import { entityIdSchema, entityKindSchema, entitySchema } from './model.js';
 
 /** The fields of an entity that an operator sets. */

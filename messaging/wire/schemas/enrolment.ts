@@ -3,8 +3,8 @@
  * registrar answers. In NATS operator mode the leader answers, and a router also uses this request to replace its key.
  */
 import * as z from 'zod';
-import { wireErrorSchema } from '../errors.js';
 import { messageVersionSchema } from '../protocol.js';
+import { wireErrorSchema } from './error.js';
 
 export const enrolmentRequestSchema = z.object({
   v: messageVersionSchema,

@@ -2,8 +2,8 @@
  * Schemas for operations. An operation is one run of a workflow, and its record is stored in the model and published.
  */
 import * as z from 'zod';
-import { wireErrorSchema } from '../errors.js';
 import { identifierSchema, nodeIdSchema } from '../identifiers.js';
+import { wireErrorSchema } from './error.js';
 import { newerNameSchema, orNewer } from './newer.js';
 
 /** SHA-256 of a file, in hexadecimal. */

@@ -1,10 +1,10 @@
 /** Messages between routers and controllers. Each is JSON and carries the protocol version `v`. */
 import * as z from 'zod';
-import { wireErrorSchema } from '../errors.js';
 import { historyMarkSchema, keptModelSchema, keptReportedMax } from '../history-mark.js';
 import { identifierSchema } from '../identifiers.js';
 import { indexTypeSchema, positionSchema } from '../position.js';
 import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
+import { wireErrorSchema } from './error.js';
 import { entityIdSchema, entitySchema, modelChangeSchema } from './model.js';
 import { appliedSchema, configTypesReportedMax } from './rollout.js';
 

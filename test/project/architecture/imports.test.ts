@@ -1,5 +1,6 @@
 import { globSync, readFileSync } from 'node:fs';
 import test from 'ava';
+import { build } from 'esbuild';
 import { importsOf, violationsIn } from './imports.js';
 import { checkCheckout } from './main.js';
 
@@ -11,7 +12,32 @@ test('no file in the checkout violates the import rules', (t) => {
 
 test('every file among the commands defines a command, except for their table', (t) => {
   const definesNone = (file: string) => !/define\w*Command/u.test(readFileSync(file, 'utf8'));
-  t.deepEqual(globSync('console/cli/commands/**/*.ts').filter(definesNone), ['console/cli/commands/index.ts']);
+  t.deepEqual(globSync('console/cli/commands/**/*.ts').filter(definesNone).sort(), [
+    'console/cli/commands/index.ts',
+    'console/cli/commands/table.ts',
+  ]);
+});
+
+test('what describes the commands loads no schema, no client and no command', async (t) => {
+  const { metafile } = await build({
+    entryPoints: ['console/cli/questions.ts', ...globSync('console/cli/description/*.ts')],
+    // The bundler replaces the catalogue with its value.
+    external: ['*/catalogue.js'],
+    packages: 'external',
+    platform: 'node',
+    format: 'esm',
+    bundle: true,
+    outdir: 'unused',
+    write: false,
+    metafile: true,
+  });
+  const imports = Object.values(metafile.inputs).flatMap((file) => file.imports.map(({ path }) => path));
+  const packages = imports.filter((path) => !/^(node:|\.|console\/|messaging\/)/.test(path));
+  t.deepEqual([...new Set(packages)].sort(), ['get-east-asian-width', 'lru-cache', 'yargs/helpers']);
+  t.deepEqual(
+    imports.filter((path) => /\/(commands|schemas|clients|nats)\//.test(path)),
+    [],
+  );
 });
 
 const refused: readonly (readonly [file: string, source: string])[] = [

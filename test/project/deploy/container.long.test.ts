@@ -5,7 +5,7 @@ import path from 'node:path';
 import test from 'ava';
 import * as z from 'zod';
 import { commands } from '../../../console/cli/commands/index.js';
-import { allSettings } from '../../../console/cli/help/help.js';
+import { allSettings } from '../../../console/cli/description/help.js';
 import { isSupported } from '../../../console/local/runtime.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { runProcess } from '../../support/process.js';

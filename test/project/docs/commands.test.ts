@@ -8,8 +8,8 @@ import { commands, root } from '../../../console/cli/commands/index.js';
 import { loadConfigFile } from '../../../console/cli/config/file.js';
 import { resolveSettings, type Sources } from '../../../console/cli/config/resolve.js';
 import type { SettingTable } from '../../../console/cli/config/setting.js';
-import { parseLine } from '../../../console/cli/framework/parse.js';
-import { allSettings } from '../../../console/cli/help/help.js';
+import { allSettings } from '../../../console/cli/description/help.js';
+import { parseLine } from '../../../console/cli/description/parse.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { documents } from './links.js';
 

@@ -5,11 +5,11 @@
 
 import * as z from 'zod';
 import { contextSchema } from '../../../console/session/contexts.js';
-import { wireErrorSchema } from '../../../messaging/wire/errors.js';
 import { positionSchema } from '../../../messaging/wire/position.js';
 import { versionRangeSchema } from '../../../messaging/wire/protocol.js';
 import { apiVerbs } from '../../../messaging/wire/schemas/api.js';
 import { pastChangeSchema, undoPlanSchema } from '../../../messaging/wire/schemas/changes.js';
+import { wireErrorSchema } from '../../../messaging/wire/schemas/error.js';
 import { eventSchema } from '../../../messaging/wire/schemas/events.js';
 import { entitySchema } from '../../../messaging/wire/schemas/model.js';
 import { operationPlanSchema, operationViewSchema } from '../../../messaging/wire/schemas/operations.js';

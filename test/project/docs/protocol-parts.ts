@@ -1,7 +1,6 @@
 /** The tables of docs/reference/protocol.md, made from the schemas. */
 import * as z from 'zod';
 import { type Principal, permissionsOf, readOnlyVerbs } from '../../../messaging/nats/credentials/permissions.js';
-import { wireErrorSchema } from '../../../messaging/wire/errors.js';
 import { identifierPattern } from '../../../messaging/wire/identifiers.js';
 import { kinds } from '../../../messaging/wire/kinds/index.js';
 import { positionSchema, timelineSchema } from '../../../messaging/wire/position.js';
@@ -20,6 +19,7 @@ import {
   partMessageSchema,
   partReplySchema,
 } from '../../../messaging/wire/schemas/directed.js';
+import { wireErrorSchema } from '../../../messaging/wire/schemas/error.js';
 import {
   alertEventSchema,
   clusterEventSchema,

@@ -3,7 +3,7 @@
 import { statusCommand } from '../../../console/cli/commands/cluster/status.js';
 import { nodeCommand } from '../../../console/cli/commands/controller/node.js';
 import { commands } from '../../../console/cli/commands/index.js';
-import { allSettings } from '../../../console/cli/help/help.js';
+import { allSettings } from '../../../console/cli/description/help.js';
 import { bindings, contexts, keyLabel } from '../../../console/tui/key-bindings.js';
 import { uncertainErrors } from '../../../messaging/clients/api/may-be-done.js';
 import { routerLogCodes } from '../../../messaging/clients/router/log-codes.js';

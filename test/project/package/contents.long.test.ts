@@ -14,12 +14,8 @@ const read = (file: string): string => readFileSync(path.join(checkoutRoot, file
 const matching = (pattern: string): readonly string[] => globSync(pattern, { cwd: checkoutRoot });
 const extract = (archive: string, file: string) => succeed('tar', ['-xzOf', archive, `package/${file}`]);
 
-/** The names in an archive, without the hashes of the bundle's parts, which uncommitted edits change. */
 async function namesIn(archive: string): Promise<readonly string[]> {
-  return (await succeed('tar', ['-tzf', archive]))
-    .replace(/part-\w+\.js/g, 'part.js')
-    .split('\n')
-    .sort();
+  return (await succeed('tar', ['-tzf', archive])).split('\n').sort();
 }
 
 async function componentsIn(archive: string): Promise<readonly string[]> {

@@ -1,9 +1,9 @@
 /** No boolean flag of any command is taken for its opposite. */
 import test from 'ava';
 import { commands, root } from '../../../console/cli/commands/index.js';
+import { outputSettings } from '../../../console/cli/config/common.js';
 import { resolveSettings } from '../../../console/cli/config/resolve.js';
-import { parseLine } from '../../../console/cli/framework/parse.js';
-import { allSettings } from '../../../console/cli/help/help.js';
+import { parseLine } from '../../../console/cli/description/parse.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 
 const read = (line: string) => parseLine(line.split(' '), root, commands);
@@ -25,7 +25,8 @@ const meanings = [
 test('every boolean flag and variable of every command takes the usual spellings, and refuses other values', (t) => {
   for (const command of commands) {
     const family = commands.filter(({ path }) => path.every((word, at) => command.path[at] === word));
-    for (const setting of allSettings(command).filter((each) => each.flag && each.placeholder === undefined)) {
+    const settings = [...Object.values(command.settings), ...Object.values(outputSettings)];
+    for (const setting of settings.filter((each) => each.flag && each.placeholder === undefined)) {
       const { flag, alias, env } = setting;
       const resolved = (flags = {}, variables = {}) =>
         resolveSettings({ setting }, { flags, env: variables, file: null }).setting;

@@ -8,7 +8,7 @@ import test from 'ava';
 import { writePlan } from '../../../console/auth/plan-file.js';
 import { commands, root } from '../../../console/cli/commands/index.js';
 import { withContext } from '../../../console/cli/config/target.js';
-import { renderMan } from '../../../console/cli/help/man.js';
+import { renderMan } from '../../../console/cli/description/man.js';
 import { firstPlan } from '../../../console/deploy/plan.js';
 import { withoutSecrets } from '../../../console/inspect/support-bundle.js';
 import { tarOf } from '../../../console/inspect/tar.js';

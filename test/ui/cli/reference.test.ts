@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { commands } from '../../../console/cli/commands/index.js';
-import { allSettings } from '../../../console/cli/help/help.js';
+import { allSettings } from '../../../console/cli/description/help.js';
 import { isDangerous, type WorkflowName } from '../../../messaging/wire/schemas/operations.js';
 import { byCodeUnit } from '../../../node/model/index.js';
 import { jsonOutputs } from '../../project/docs/json-output.js';

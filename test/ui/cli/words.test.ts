@@ -1,9 +1,9 @@
 /** Reading the words of the command line, and completing them. */
 import test from 'ava';
 import { commands, root } from '../../../console/cli/commands/index.js';
-import { parseLine } from '../../../console/cli/framework/parse.js';
-import { completeWords } from '../../../console/cli/help/completion.js';
-import { byTopic, childrenOf } from '../../../console/cli/help/help.js';
+import { completeWords } from '../../../console/cli/description/completion.js';
+import { byTopic, childrenOf } from '../../../console/cli/description/help.js';
+import { parseLine } from '../../../console/cli/description/parse.js';
 
 const read = (line: string) => parseLine(line.split(' '), root, commands);
 const complete = (...words: string[]) => {

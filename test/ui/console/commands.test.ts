@@ -1,7 +1,7 @@
 /** Every action of the console's palette also exists on the command line. */
 import test from 'ava';
 import { commands, root } from '../../../console/cli/commands/index.js';
-import { parseLine } from '../../../console/cli/framework/parse.js';
+import { parseLine } from '../../../console/cli/description/parse.js';
 import { commandsOf } from '../../../console/tui/state/commands/index.js';
 import { size } from './fixtures.js';
 import { frameOf } from './frame.js';

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { commands, root } from '../../../console/cli/commands/index.js';
-import { parseLine } from '../../../console/cli/framework/parse.js';
+import { parseLine } from '../../../console/cli/description/parse.js';
 import { aimedText } from '../../../console/presentation/aimed-commands.js';
 import { suggestedCommands } from '../../../console/presentation/suggested-commands.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';

@@ -16,9 +16,10 @@ import { parseConfigFile } from '../../config/file.js';
 import { asHostController } from '../../config/host.js';
 import { resolveSettings } from '../../config/resolve.js';
 import { durationMs, path } from '../../config/setting.js';
+import { configKeysOf, type Described } from '../../description/described.js';
 import { acceptDowntimeSetting, reachSetting } from '../../flags/deployment.js';
 import { agentToInstall, givenToken, tokenSettings } from '../../flags/router.js';
-import { type Command, configKeysOf, defineCommand, requiredArgument } from '../../framework/command.js';
+import { type Command, defineCommand, requiredArgument } from '../../framework/command.js';
 import { nodeSettings, refuseUnusable } from '../controller/node.js';
 
 const loadInstall = () => import('../../../deploy/flows/install.js');
@@ -37,7 +38,7 @@ const installSettings = {
 } as const;
 
 /** `allCommands` gives the settings that the config file of the host may hold. */
-export const deployInstallCommand = (allCommands: () => readonly Command[]): Command =>
+export const deployInstallCommand = (allCommands: () => readonly Described[]): Command =>
   defineCommand({
     path: ['deploy', 'install'],
     summary: 'Install a bundle on this host: its NATS server and its controller, as services',

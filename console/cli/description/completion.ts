@@ -3,10 +3,9 @@
  * definitions.
  */
 
-import type { Asked, Setting } from '../config/setting.js';
-import type { Argument, Command } from '../framework/command.js';
-import { isCalled, splitLine } from '../framework/parse.js';
+import type { ArgumentText, Asked, Described, SettingText } from './described.js';
 import { allSettings, childrenOf } from './help.js';
+import { isCalled, splitLine } from './parse.js';
 
 export const shells = ['bash', 'zsh', 'fish'] as const;
 
@@ -61,7 +60,7 @@ export interface Question {
   readonly asked: Asked;
   /** The beginning of the value, as typed so far. */
   readonly typed: string;
-  readonly command: Command;
+  readonly command: Described;
   /** The words before the value, without the option that it belongs to. */
   readonly words: readonly string[];
 }
@@ -71,7 +70,7 @@ export type Completion =
   | { readonly type: 'question'; readonly question: Question };
 
 /** Completions for the last of the words. */
-export function completeWords(words: readonly string[], root: Command, commands: readonly Command[]): Completion {
+export function completeWords(words: readonly string[], root: Described, commands: readonly Described[]): Completion {
   const typed = words.at(-1) ?? '';
   const before = words.slice(0, -1);
   const { command, count } = placeOf(before, root, commands);
@@ -97,9 +96,9 @@ export function listed(words: readonly string[], typed: string): Completion {
 /** Finds the command that the words name, and counts the arguments after it. */
 function placeOf(
   words: readonly string[],
-  root: Command,
-  commands: readonly Command[],
-): { command: Command; count: number } {
+  root: Described,
+  commands: readonly Described[],
+): { command: Described; count: number } {
   let command = root;
   let count = 0;
   for (const word of splitLine(words, commands).argv._) {
@@ -110,14 +109,11 @@ function placeOf(
   return { command, count };
 }
 
-function namesOf(setting: Setting<unknown>): readonly string[] {
+function namesOf(setting: SettingText): readonly string[] {
   return [`--${setting.flag}`, ...(setting.alias === undefined ? [] : [`-${setting.alias}`])];
 }
 
-function valuesOf(
-  { choices, completes }: Setting<unknown> | Argument<unknown>,
-  place: Omit<Question, 'asked'>,
-): Completion {
+function valuesOf({ choices, completes }: SettingText | ArgumentText, place: Omit<Question, 'asked'>): Completion {
   if (choices !== undefined) return listed(choices, place.typed);
   switch (completes) {
     case undefined:

@@ -1,12 +1,11 @@
 /** The manual page, which is generated from the command definitions. */
 
 import { softwareVersion } from '../../../messaging/version.js';
-import type { Setting } from '../config/setting.js';
-import { type Command, commandLine } from '../framework/command.js';
+import { commandLine, type Described, type SettingText } from './described.js';
 import { allSettings, describeSetting, flagText, usageLines, visibleSettings } from './help.js';
 
-export function renderMan(root: Command, commands: readonly Command[]): string {
-  const shown = commands.filter((each) => each.path[0] !== 'help' && each.execute !== undefined);
+export function renderMan(root: Described, commands: readonly Described[]): string {
+  const shown = commands.filter((each) => each.path[0] !== 'help' && each.isGroup !== true);
   const example = commands.find((each) => each.path[0] === 'status') ?? root;
   const common = allSettings(example).filter((each) => each.group !== 'Options' && each.flag !== undefined);
   return [
@@ -52,7 +51,7 @@ const files = [
   ['~/.config/quorate/keys.yaml', 'Key bindings of the console.'],
 ] as const;
 
-function commandLines(command: Command, commands: readonly Command[]): readonly string[] {
+function commandLines(command: Described, commands: readonly Described[]): readonly string[] {
   const options = visibleSettings(command, 'Options');
   return [
     `.SS ${escaped(commandLine(command.path))}`,
@@ -78,7 +77,7 @@ function commandLines(command: Command, commands: readonly Command[]): readonly 
   ];
 }
 
-function settingLines(setting: Setting<unknown>): readonly string[] {
+function settingLines(setting: SettingText): readonly string[] {
   return ['.TP', `.B ${escaped(flagText(setting).trim())}`, escaped(describeSetting(setting))];
 }
 

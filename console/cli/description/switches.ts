@@ -4,9 +4,10 @@
  */
 
 import { usageError } from '../../terminal/context.js';
-import { booleanOf, type Setting } from '../config/setting.js';
+import { booleanOf } from './booleans.js';
+import type { SettingText } from './described.js';
 
-export type Switch = Pick<Setting<unknown>, 'flag' | 'alias' | 'alsoTrue'>;
+export type Switch = Pick<SettingText, 'flag' | 'alias' | 'alsoTrue'>;
 
 /** `--name=VALUE`, or a group of short flags whose last one has a value, as in `-qy=VALUE` and `-y1`. */
 const withValue = /^(--([^=]+))=(.*)$|^(-[a-z]*([a-z]))(?:=|(?=[^a-z]))(.*)$/is;

@@ -1,14 +1,14 @@
 /** Parses the command line into a command, flags and words. Unknown words and flags are refused, never guessed. */
+
 import { Parser } from 'yargs/helpers';
 import { didYouMean, nearest } from '../../presentation/suggest.js';
 import { usageError } from '../../terminal/context.js';
-import type { Setting } from '../config/setting.js';
-import { allSettings, childrenOf } from '../help/help.js';
-import { type Command, commandLine } from './command.js';
+import { commandLine, type Described, type SettingText } from './described.js';
+import { allSettings, childrenOf } from './help.js';
 import { negationRemedy, type Switch, withPlainBooleans } from './switches.js';
 
-export interface ParsedLine {
-  readonly command: Command;
+export interface ParsedLine<C extends Described = Described> {
+  readonly command: C;
   /** Values by flag name: a string, a list of strings, or a boolean. */
   readonly flags: Readonly<Record<string, unknown>>;
   /** The words after the command's own words. */
@@ -29,7 +29,7 @@ const synonyms: ReadonlyMap<string, string> = new Map([
 /** Commands that print a list, and therefore also accept a following `list`. */
 const lists: ReadonlySet<string> = new Set(['members', 'routers']);
 
-function switchesOf(commands: readonly Command[]): readonly Switch[] {
+function switchesOf(commands: readonly Described[]): readonly Switch[] {
   return [...commands.flatMap(allSettings).filter((each) => each.placeholder === undefined), ...questions];
 }
 
@@ -38,11 +38,11 @@ function switchesOf(commands: readonly Command[]): readonly Switch[] {
  * all commands. A repeated flag becomes a list. `parseLine` then rejects flags that the command does not have, and
  * repeated flags that are not repeatable.
  */
-export function splitLine(args: readonly string[], commands: readonly Command[]) {
-  const known = new Map<string, Setting<unknown>>();
+export function splitLine(args: readonly string[], commands: readonly Described[]) {
+  const known = new Map<string, SettingText>();
   for (const each of commands.flatMap(allSettings)) if (each.flag !== undefined) known.set(each.flag, each);
   const settings = [...known.values()];
-  const flagsOf = (wanted: (each: Setting<unknown>) => boolean): string[] =>
+  const flagsOf = (wanted: (each: SettingText) => boolean): string[] =>
     settings.filter(wanted).map((each) => each.flag ?? '');
   const valued = flagsOf((each) => each.placeholder !== undefined);
   return Parser.detailed(withDashValues(args, valued), {
@@ -74,7 +74,11 @@ function withDashValues(args: readonly string[], valued: readonly string[]): str
   return args.flatMap((word, place) => (takesDash(place - 1) ? [] : takesDash(place) ? `${word}=-` : word));
 }
 
-export function parseLine(args: readonly string[], root: Command, commands: readonly Command[]): ParsedLine {
+export function parseLine<C extends Described>(
+  args: readonly string[],
+  root: C,
+  commands: readonly C[],
+): ParsedLine<C> {
   const { argv, error } = splitLine(withPlainBooleans(args, switchesOf(commands)), commands);
   if (error !== null) throw usageError(error.message, '`quorate --help` lists the commands.');
   const { _: words, help, version, ...given } = argv;
@@ -85,11 +89,11 @@ export function parseLine(args: readonly string[], root: Command, commands: read
 }
 
 /** Finds the longest path of words that names a command. Below a group, an unknown word is an error. */
-export function findCommand(
+export function findCommand<C extends Described>(
   words: readonly string[],
-  root: Command,
-  commands: readonly Command[],
-): { command: Command; rest: readonly string[] } {
+  root: C,
+  commands: readonly C[],
+): { command: C; rest: readonly string[] } {
   let command = root;
   let rest = words;
   for (;;) {
@@ -113,11 +117,11 @@ export function findCommand(
   }
 }
 
-export function isCalled({ path }: Command, word: string): boolean {
+export function isCalled({ path }: Described, word: string): boolean {
   return path.at(-1) === (synonyms.get(word) ?? word);
 }
 
-function listsItself({ path }: Command, word: string): boolean {
+function listsItself({ path }: Described, word: string): boolean {
   return (synonyms.get(word) ?? word) === 'list' && lists.has(path.join(' '));
 }
 
@@ -125,8 +129,8 @@ function listsItself({ path }: Command, word: string): boolean {
  * Finds the full path when the group was left out, as in `quorate join`, or was confused with its singular or plural,
  * as in `quorate router list`.
  */
-function homeOf(word: string, group: Command, commands: readonly Command[]): string | undefined {
-  const singular = ({ path }: Command): string | undefined => path[0]?.replace(/s$/, '');
+function homeOf(word: string, group: Described, commands: readonly Described[]): string | undefined {
+  const singular = ({ path }: Described): string | undefined => path[0]?.replace(/s$/, '');
   const homes = commands
     .filter((each) => group.path.length === 0 || singular(each) === singular(group))
     .filter((each) => (each.path.length > 1 && isCalled(each, word)) || listsItself(each, word));
@@ -134,8 +138,8 @@ function homeOf(word: string, group: Command, commands: readonly Command[]): str
   return `Did you mean ${homes.map((each) => `\`${commandLine(each.path)}\``).join(' or ')}?`;
 }
 
-function refuseUnknownFlags(given: Readonly<Record<string, unknown>>, command: Command): void {
-  const taken = new Map<string, Setting<unknown>>();
+function refuseUnknownFlags(given: Readonly<Record<string, unknown>>, command: Described): void {
+  const taken = new Map<string, SettingText>();
   for (const each of allSettings(command)) if (each.flag !== undefined) taken.set(each.flag, each);
   const line = commandLine(command.path);
   for (const [name, value] of Object.entries(given)) {

@@ -1,9 +1,8 @@
 /** Generates the help text from the command definitions. */
 
 import { cells, fitted, wrap } from '../../presentation/text.js';
-import { configSetting, outputSettings } from '../config/common.js';
-import type { Setting, SettingGroup, SettingTable } from '../config/setting.js';
-import { type Command, commandLine } from '../framework/command.js';
+import { commonFlags } from './common-flags.js';
+import { commandLine, type Described, type SettingGroup, type SettingText } from './described.js';
 
 export interface HelpOptions {
   readonly width: number;
@@ -16,14 +15,13 @@ const indent = 2;
 const groups: readonly SettingGroup[] = ['Options', 'Connection', 'Output'];
 
 /** Every setting of a command, including the common ones. */
-export function allSettings(command: Command): readonly Setting<unknown>[] {
+export function allSettings(command: Described): readonly SettingText[] {
   const own = Object.values(command.settings);
-  const common: SettingTable = { ...outputSettings, config: configSetting };
   // A command's own setting replaces a common one with the same flag.
-  return [...own, ...Object.values(common).filter((each) => own.every(({ flag }) => flag !== each.flag))];
+  return [...own, ...Object.values(commonFlags).filter((each) => own.every(({ flag }) => flag !== each.flag))];
 }
 
-export function renderHelp(command: Command, commands: readonly Command[], options: HelpOptions): string {
+export function renderHelp(command: Described, commands: readonly Described[], options: HelpOptions): string {
   const sections = [
     [command.summary.concat('.')],
     command.description === undefined
@@ -49,9 +47,13 @@ export function renderHelp(command: Command, commands: readonly Command[], optio
     .join('\n\n')}\n`;
 }
 
-function commandSections(command: Command, commands: readonly Command[], options: HelpOptions): (readonly string[])[] {
+function commandSections(
+  command: Described,
+  commands: readonly Described[],
+  options: HelpOptions,
+): (readonly string[])[] {
   const children = childrenOf(command, commands);
-  const nameOf = ({ path }: Command): string => path.at(-1) ?? '';
+  const nameOf = ({ path }: Described): string => path.at(-1) ?? '';
   // The summaries of all topics begin in the same column.
   const left = Math.max(0, ...children.map((each) => nameOf(each).length));
   const topics = command.path.length === 0 ? byTopic(children) : [['Commands', children] as const];
@@ -61,25 +63,25 @@ function commandSections(command: Command, commands: readonly Command[], options
   });
 }
 
-export function childrenOf(command: Command, commands: readonly Command[]): readonly Command[] {
+export function childrenOf<C extends Described>(command: Described, commands: readonly C[]): readonly C[] {
   const depth = command.path.length + 1;
   return commands.filter(
     (each) => each.path.length === depth && command.path.every((word, index) => each.path[index] === word),
   );
 }
 
-export function usageLines(command: Command, commands: readonly Command[]): readonly string[] {
+export function usageLines(command: Described, commands: readonly Described[]): readonly string[] {
   const line = commandLine(command.path);
   const words = Object.values(command.args).map((each) => {
     const name = each.usage ?? (each.repeatable === true ? `${each.placeholder}...` : each.placeholder);
     return each.required === true ? name : `[${name}]`;
   });
-  const lines = command.execute === undefined ? [] : [[line, ...words, '[options]'].join(' ')];
+  const lines = command.isGroup === true ? [] : [[line, ...words, '[options]'].join(' ')];
   if (childrenOf(command, commands).length > 0) lines.push(`${line} COMMAND`);
   return lines;
 }
 
-export function describeSetting(setting: Setting<unknown>): string {
+export function describeSetting(setting: SettingText): string {
   const more: string[] = [];
   if (setting.required === true) more.push('required');
   if (setting.defaultText !== undefined) more.push(`default: ${setting.defaultText}`);
@@ -87,17 +89,17 @@ export function describeSetting(setting: Setting<unknown>): string {
   return more.length === 0 ? setting.describe : `${setting.describe} [${more.join('; ')}]`;
 }
 
-export function flagText(setting: Setting<unknown>): string {
+export function flagText(setting: SettingText): string {
   const short = setting.alias === undefined ? '    ' : `-${setting.alias}, `;
   return `${short}--${setting.flag}${setting.placeholder === undefined ? '' : ` ${setting.placeholder}`}`;
 }
 
-export function visibleSettings(command: Command, group: SettingGroup): readonly Setting<unknown>[] {
+export function visibleSettings(command: Described, group: SettingGroup): readonly SettingText[] {
   return allSettings(command).filter((each) => each.group === group && each.hidden !== true && each.flag !== undefined);
 }
 
-function settingRows(command: Command, group: SettingGroup, width: number): readonly string[] {
-  if (command.execute === undefined && group !== 'Output') return [];
+function settingRows(command: Described, group: SettingGroup, width: number): readonly string[] {
+  if (command.isGroup === true && group !== 'Output') return [];
   const found: [string, string][] = visibleSettings(command, group).map((each) => [
     flagText(each),
     describeSetting(each),
@@ -106,14 +108,14 @@ function settingRows(command: Command, group: SettingGroup, width: number): read
   return rows(found, width);
 }
 
-function exampleLines(command: Command): readonly string[] {
+function exampleLines(command: Described): readonly string[] {
   return Object.entries(command.examples).flatMap(([comment, line]) => [
     `${' '.repeat(indent)}# ${comment}`,
     `${' '.repeat(indent)}${line}`,
   ]);
 }
 
-function footer(command: Command, commands: readonly Command[], options: HelpOptions): readonly string[] {
+function footer(command: Described, commands: readonly Described[], options: HelpOptions): readonly string[] {
   if (command.path.length > 0 && childrenOf(command, commands).length === 0) return [];
   return wrap(`\`${commandLine(command.path)} COMMAND --help\` says more about a command.`, options.width);
 }
@@ -149,8 +151,8 @@ const topics: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The commands under the title of each topic. Those that belong to no topic come last. */
-export function byTopic(commands: readonly Command[]): readonly (readonly [string, readonly Command[]])[] {
-  const named = (name: string): readonly Command[] => commands.filter(({ path }) => path[0] === name);
+export function byTopic<C extends Described>(commands: readonly C[]): readonly (readonly [string, readonly C[]])[] {
+  const named = (name: string): readonly C[] => commands.filter(({ path }) => path[0] === name);
   const grouped = Object.entries(topics).map(([title, names]) => [title, names.flatMap(named)] as const);
   const others = commands.filter((command) => grouped.every(([, members]) => !members.includes(command)));
   return [...grouped, ['Other commands', others]];

@@ -12,7 +12,7 @@ import { withSession } from '../../session/session.js';
 import { type Io, Output } from '../../terminal/output.js';
 import { clientSettings, textFlag } from '../config/common.js';
 import { resolveSettings, type Sources } from '../config/resolve.js';
-import { type Completion, filesMark, listed, type Question } from './completion.js';
+import { type Completion, filesMark, listed, type Question } from '../description/completion.js';
 
 /** Longest wait after the user pressed the completion key. */
 const askMaxMs = 1_500;
