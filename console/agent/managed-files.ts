@@ -83,6 +83,10 @@ export class ManagedFiles {
     return this.#inTurn(async () => undefined);
   }
 
+  runningKey(): Promise<string | undefined> {
+    return this.#inTurn(async () => this.#record.loaded ?? undefined).catch(() => undefined);
+  }
+
   apply(data: unknown, call: Call): Promise<void> {
     return this.#inTurn(async () => {
       call.signal.throwIfAborted();

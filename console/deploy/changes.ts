@@ -12,9 +12,11 @@ import { reasonOf } from '../../messaging/files/text-file.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { withSettings } from '../model-files/formats/config-edit.js';
 import { keepingEdits } from './edited-files.js';
+import { units } from './layout.js';
 import { runsReplacedProgram } from './programs.js';
 import type { HostFile, Ownership, Service } from './services.js';
 import { idOf, nameOf, outputOf, run, stopped, unitState } from './system.js';
+import { runsAsOtherUser } from './unit-user.js';
 
 export interface Change {
   /** Identifies the change, so that it is made only once. */
@@ -156,6 +158,7 @@ function unitChanges({ unit, files, inputs = [] }: Service, isChanged: boolean):
   const isOutdated =
     files.some(isNewer) ||
     runsReplacedProgram(pid, program) ||
+    (unit === units.router && runsAsOtherUser(unit)) ||
     inputs.some((path) => statSync(path).ctimeMs > startedAt);
   const enable = { key: `enable:${unit}`, title: `enable ${unit}`, apply: () => run('systemctl', 'enable', unit) };
   const start = {

@@ -1,7 +1,7 @@
 /** A host can hold several unpacked archives, and an installation makes its service run the one that performs it. */
 
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { tryOr } from '../../messaging/util/try-or.js';
@@ -47,7 +47,7 @@ const versionIn = (folder: string): string | undefined =>
 /** The copy that the router's unit runs, unless it is this one. */
 export function otherRouterCopy(): Copy | undefined {
   const folder = /^(.*)\/dist\//.exec(unitState(units.router).script)?.[1];
-  if (folder === undefined || tryOr(() => realpathSync(folder), folder) === packageRoot) return undefined;
+  if (folder === undefined || tryOr(() => realpathSync(folder), folder) === resolve(packageRoot)) return undefined;
   return { folder, version: versionIn(folder) };
 }
 

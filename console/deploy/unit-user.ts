@@ -68,3 +68,11 @@ export function unreadableFindings(
       ),
     );
 }
+
+/** Whether the unit's process began before the unit got its present user. */
+export function runsAsOtherUser(unit: string): boolean {
+  const status = tryOr(() => readFileSync(`/proc/${shown(unit, 'MainPID')}/status`, 'utf8'), '');
+  const running = /^Uid:\s+(\d+)/m.exec(status)?.[1];
+  const wanted = presentUser(unit)?.account?.uid;
+  return running !== undefined && wanted !== undefined && Number(running) !== wanted;
+}

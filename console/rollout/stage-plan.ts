@@ -3,10 +3,12 @@
  *
  * - New data of a config that several routers refer to is *shared*: routers get it in their stage, through `spec.next`.
  * - A change of a router, or of a config that only one router refers to, is written in that router's stage.
- * - New configs and config types concern nobody until something refers to them, so they are written first.
+ * - New configs and config types concern nobody until something refers to them, so they are written first. So is
+ *   a rename that frees a name for one of them.
  * - Everything else reaches all routers at once, and is written with the last stage.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import { ownValue, patchBetween } from '../../messaging/rules/model/patch.js';
 import {
   handlesType,
@@ -245,6 +247,12 @@ export function placeSteps({
     router.kind === 'router' ? configIdsOf(router).map((id) => ({ id, router: router.id })) : [],
   );
   const holders = Map.groupBy(references, ({ id }) => id);
+  const claimed = new Set(steps.flatMap(({ type, entity }) => (type === 'deleted' ? [] : nameKey(entity))));
+  const onlyFreesName = ({ before, entity }: Step): boolean =>
+    before !== null &&
+    before.name !== entity.name &&
+    claimed.has(nameKey(before)) &&
+    isDeepStrictEqual(before.spec, entity.spec);
   return steps.map((step) => {
     const { type, kind, entity } = step;
     const concerned = new Set([
@@ -255,6 +263,7 @@ export function placeSteps({
     if (type === 'deleted') return place({ type: 'last' });
     if (kind === 'router') return place({ type: 'own', router: entity.id });
     if (type === 'created') return place({ type: kind === 'config' || kind === 'configType' ? 'first' : 'last' });
+    if ((kind === 'config' || kind === 'configType') && onlyFreesName(step)) return place({ type: 'first' });
     const routers = kind === 'config' ? (holders.get(entity.id)?.map(({ router }) => router) ?? []) : [];
     const [router] = routers;
     if (router !== undefined && concerned.size === 1) return place({ type: 'own', router });

@@ -42,6 +42,6 @@ export function settingsAccess(found: FileAccess, reader: Account, isFolder = fa
 export function keyAccess(earlier: FileAccess | undefined, folder: Pick<FileAccess, 'uid' | 'gid'>): FileAccess {
   const isShared = earlier !== undefined && (earlier.mode & (groupMayRead | othersMayRead)) !== 0;
   return earlier === undefined || (earlier.uid === 0 && !isShared)
-    ? { uid: folder.uid, gid: folder.gid, mode: 0o600 }
+    ? { uid: folder.uid, gid: folder.gid, mode: ((earlier?.mode ?? 0o600) & 0o600) | ownerMayRead }
     : { uid: earlier.uid, gid: earlier.gid, mode: (earlier.mode & 0o644) | ownerMayRead };
 }

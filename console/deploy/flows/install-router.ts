@@ -20,7 +20,7 @@ import { otherRouterCopy, routerCopyFinding } from '../program-change.js';
 import { programFindings } from '../programs.js';
 import { routerService, routerUser } from '../services.js';
 import { awaitRouter } from '../started.js';
-import { presentUser } from '../unit-user.js';
+import { presentUser, runsAsOtherUser } from '../unit-user.js';
 import { Report } from './install-report.js';
 
 export interface RouterInstallOptions extends CheckFlags {
@@ -58,7 +58,7 @@ export async function installRouter({ out, signal }: CommandContext, given: Rout
   }
   // If the unit is new or gets another user, systemd hands the folder over at the start (`StateDirectory=`).
   const user = presentUser(at.units.router);
-  if (user !== undefined) report.apply(handOverChanges(at.routerFolder, user));
+  if (user !== undefined && !runsAsOtherUser(at.units.router)) report.apply(handOverChanges(at.routerFolder, user));
   report.apply(changesFor([routerService(token, agent, given.servers)]));
   const patience = { timeoutMs: given.timeoutMs, signal };
   await report.end(() =>

@@ -48,6 +48,17 @@ step('a router without a rule says so, and so does a change of its config', asyn
   await takesChange();
 });
 
+step('a user that the unit has gained since its start causes a restart', async (t) => {
+  t.timeout(600_000);
+  await host.succeed(
+    `printf '[Service]\\nUser=nobody\\n' >/etc/systemd/system/quorate-router.service.d/override.conf; systemctl daemon-reload`,
+  );
+  const output = await deploy();
+  t.regex(output, /restart quorate-router/);
+  t.notRegex(output, /changes it to/);
+  t.is(await host.succeed('stat -c %U /proc/$(systemctl show --value -p MainPID quorate-router)'), 'nobody');
+});
+
 const edits: Readonly<Record<string, readonly [edit: string, proof: string, kept: RegExp]>> = {
   'another user': [
     `printf '[Service]\\nUser=app\\nGroup=app\\n' >/etc/systemd/system/quorate-router.service.d/override.conf

@@ -49,7 +49,7 @@ const examples: Readonly<Record<string, Example>> = {
       ],
       'a hostile value': [
         `sed -i 's/{{hours}}/{{notice}}/' fleet/nginx.conf; sed -i '1s/$/,Notice/; 2,$s/$/,x; } location y {/' sites.csv`,
-        /notice/,
+        /shop-1 has ';' in the column 'Notice'/,
       ],
       'a stopped program': ['sed -i s/9.to/7-to/ sites.csv', /reload failed/],
       none: ['sed -i s/18/20/ sites.csv', /1 applied/],

@@ -23,6 +23,7 @@ test('a new key is readable for all who could read the earlier one, and otherwis
   const property = fc.property(fc.option(file, { nil: undefined }), file, account, (earlier, folder, reader) => {
     const couldRead = reader.uid === 0 || (earlier !== undefined && mayRead(earlier, reader));
     const canRead = mayRead(keyAccess(earlier, folder), reader);
+    t.is(keyAccess(earlier, folder).mode & ~(earlier?.mode ?? 0o600), 0);
     if (couldRead || reader.uid !== folder.uid) t.is(canRead, couldRead);
     else if (earlier === undefined) t.true(canRead);
   });

@@ -63,6 +63,8 @@ export interface RenderingHandler extends ConfigHandler {
     fingerprint(data: JsonMap, signal: AbortSignal): Promise<string | undefined>;
     /** The files that somebody else has changed. */
     drift(): Promise<readonly string[]>;
+    /** The key of the data whose files the program has. */
+    runningKey?(): Promise<string | undefined>;
     /** Loads the files again if the next health check fails. */
     retry?(): void;
     /** Where drifted files are copied before they are replaced. */

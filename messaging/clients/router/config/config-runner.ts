@@ -72,7 +72,11 @@ export class ConfigRunner {
     const handled: Handled = { calls, versions: new ConfigVersions({ ...this.#options, types: type }) };
     this.#handled.set(type, handled);
     this.#loading ??= this.#store.load();
-    void this.#loading.then(() => this.#begin(type, handled));
+    void this.#loading.then(async () => {
+      const key = calls.rendering?.runningKey && (await calls.rendering.runningKey());
+      if (key !== undefined) this.#store.inherit(type, key, [...this.#handled.keys()].flat());
+      this.#begin(type, handled);
+    });
     this.#options.onProgress();
     return () => {
       if (this.#handled.get(type) !== handled) return;

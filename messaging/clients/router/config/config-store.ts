@@ -122,7 +122,7 @@ export class ConfigStore {
   /** The caller changes the record in place, and then calls {@link save}. */
   recordOf(types: ConfigTypes): ConfigRecord {
     const isList = typeof types !== 'string';
-    const type = isList ? types.map((each) => `${each} `).join('') : types;
+    const type = nameOf(types);
     // A list keeps its last good data when a type is added to it or dropped.
     const overlaps = (record: ConfigRecord): boolean =>
       isList &&
@@ -135,6 +135,24 @@ export class ConfigStore {
     const record = { type, good: null, latest: null, wanted: null, failures: [], suspect: null, deaths: [] };
     this.#records.push(record);
     return record;
+  }
+
+  /**
+   * Gives a handler whose types have all changed the record of the data that its program still runs.
+   * @param handled the types of all handlers, whose records stay their own
+   */
+  inherit(types: ConfigTypes, runningKey: string, handled: readonly string[]): void {
+    const names = (record: ConfigRecord, any: readonly string[]) =>
+      record.type.split(' ').some((each) => any.includes(each));
+    const isEmpty = ({ good, latest }: ConfigRecord) => good?.data == null && latest?.data == null;
+    const own = this.#records.filter((record) => names(record, [types].flat()));
+    const former = this.#records.find(
+      (record) =>
+        !names(record, handled) && [record.good, record.latest].some((each) => each?.data && each.key === runningKey),
+    );
+    if (former === undefined || !own.every(isEmpty)) return;
+    this.#records = this.#records.filter((record) => !own.includes(record));
+    former.type = nameOf(types);
   }
 
   /** Writes the file if anything has changed since the last successful write. Never rejects. */
@@ -174,4 +192,8 @@ export class ConfigStore {
 
 function sha256Of(value: unknown): string {
   return createHash('sha256').update(canonicalJson(value)).digest('hex');
+}
+
+function nameOf(types: ConfigTypes): string {
+  return typeof types === 'string' ? types : types.map((each) => `${each} `).join('');
 }
