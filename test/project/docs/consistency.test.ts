@@ -45,6 +45,10 @@ test('each procedure has a symptom, an effect, a warning, steps and a check, in 
     t.regex(procedure, /\n\*\*Symptom:.*\n\n\*\*Effect:.*\n\n\*\*Do not.*\n\n(\d\. .*\n)+\n\*\*Verify:/);
 });
 
+test('no step of a procedure is an alternative to another', (t) => {
+  t.notRegex(textOf('guides/operations.md'), /^\d\. (\*\*|Otherwise)/m);
+});
+
 test('each release says what an operator must do', (t) => {
   for (const release of textOf('CHANGELOG.md').split('\n## ').slice(1)) t.regex(release, /\*\*You must\*\*\n- /);
 });

@@ -109,7 +109,7 @@ test('the package contains only the program, docs, deployment files and an SBOM,
   t.true(files.includes('sbom.cdx.json'));
   t.true(files.includes('dist/packed/quorate.js'));
   const allowed =
-    /^(dist\/packed\/(.*\.js|package\.json|host\.sh|THIRD-PARTY-NOTICES\.txt)|dist\/messaging\/.*\.(js|d\.ts)|docs\/((guides|reference|design)\/)?[a-z-]+\.md|docs\/README\.md|docs\/pictures\/[a-z-]+\.svg|deploy\/.*|package\.json|sbom\.cdx\.json|README\.md|LICENSE|CHANGELOG\.md)$/;
+    /^(dist\/packed\/(.*\.js|package\.json|host\.sh|THIRD-PARTY-NOTICES\.txt)|dist\/messaging\/.*\.(js|d\.ts)|docs\/((guides|reference|design)\/)?[a-z-]+\.md|docs\/README\.md|docs\/schemas\/[a-z]+\.json|docs\/pictures\/[a-z-]+\.svg|deploy\/.*|package\.json|sbom\.cdx\.json|README\.md|LICENSE|CHANGELOG\.md)$/;
   t.deepEqual(
     files.filter((file) => !allowed.test(file) || /test(?!ing)|\.map$/.test(file)),
     ['deploy/tcp-router/router.test.js'],

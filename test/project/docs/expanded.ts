@@ -1,4 +1,4 @@
-/** `expanded.js json` or `expanded.js protocol` prints that page with all shared types written out, for the check of the released surface. */
+/** `expanded.js json` or `expanded.js protocol` prints that page with a table for every schema, for the check of the released surface. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';

@@ -6,7 +6,6 @@ import { checkoutRoot } from '../../support/checkout.js';
 import { madeDocuments, parts, refreshed } from './documents.js';
 import { examplesIn } from './examples.js';
 import { schemaNamed } from './protocol-parts.js';
-import { SharedTypes } from './shared-types.js';
 
 const protocol = readFileSync(path.join(checkoutRoot, 'docs', 'reference', 'protocol.md'), 'utf8');
 
@@ -85,42 +84,3 @@ test('docs/reference/protocol.md lists every verb that controllers send to each 
   const listed = [...section.matchAll(/^\| `([^`]+)` \|/gm)].map(([, verb]) => verb);
   t.deepEqual(new Set(listed), new Set(Object.keys(verbs)));
 });
-
-function shortened(tables: Readonly<Record<string, readonly string[]>>): string {
-  const sections = Object.entries(tables).map(
-    ([heading, rows]) => `\n## ${heading}\n${header}${rows.map((row) => `| ${row} |\n`).join('')}`,
-  );
-  return new SharedTypes().linked('page.md', `<!-- made from the code: all -->${sections.join('')}<!-- end -->`);
-}
-const header = '| field | type | description |\n| --- | --- | --- |\n';
-const nested = (name: string, fields = 'abcd') => [
-  `\`${name}\` | object`,
-  ...[...fields].map((field) => `\`${name}.${field}\` | any`),
-];
-
-for (const [what, rows, expected] of [
-  ['the same table is a link', nested('x'), 'The fields of [One](#one).\n'],
-  [
-    'the same nested type is a link',
-    nested('y'),
-    `${header}| \`y\` | object | Has the fields of \`x\` in [One](#one). |\n`,
-  ],
-  [
-    'an added field is listed',
-    [...nested('x'), '`z` | any'],
-    `The fields of [One](#one), and:\n\n${header}| \`z\` | any |\n`,
-  ],
-  [
-    'a type that lacks a field is listed',
-    nested('x', 'abce'),
-    `${header}| \`x\` | object |\n| \`x.a\`, \`x.b\`, \`x.c\`, \`x.e\` | any |\n`,
-  ],
-  [
-    'an optional field is marked',
-    ['`a` | any | may be left out', '`b` | any | Why (may be left out)'],
-    `${header}| \`a?\` | any |\n| \`b?\` | any | Why. |\n`,
-  ],
-] as const)
-  test(`after a table of fields, ${what}`, (t) => {
-    t.is(shortened({ One: nested('x'), Two: rows }).split('## Two\n')[1], `${expected}<!-- end -->`);
-  });

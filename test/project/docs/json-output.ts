@@ -369,7 +369,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   'operations cancel': operation,
   'operations resume': {
     ...planned,
-    note: 'Its plan also has the field `how`, as in [`operation.plan-resume`](protocol.md#operationplan-resume).',
+    note: 'Its plan also has the field `how`, as in [`operation.plan-resume`](protocol.md#verbs).',
   },
   routers: { schema: routersSchema, source: 'routersSchema', note: watched },
   'model list': {
@@ -393,7 +393,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
     schema: undoneSchema,
     source: 'undoneSchema',
     withFlag: { 'dry-run': undoPlanSchema.extend({ lostServices: lostServicesSchema.optional() }) },
-    note: 'With `--dry-run`, the command prints an [undo plan](protocol.md#undo-plan), with `lostServices` if there are any. Otherwise, the `failedBefore` of that plan is added to the result. An undo in stages also adds `rollout`.',
+    note: 'With `--dry-run`, the command prints an [undo plan](protocol.md#types), with `lostServices` if there are any. Otherwise, the `failedBefore` of that plan is added to the result. An undo in stages also adds `rollout`.',
   },
   events: {
     schema: eventSchema,

@@ -135,6 +135,10 @@ const fromRouters: readonly string[] = [
   'routerAlertSchema',
 ];
 
+const ioOf = (source: string) =>
+  fromRouters.includes(source) || /Draft|Patch|Parameters/.test(source) ? 'input' : 'output';
+const definitionOf = (source: string): string => source.replace(/Schema$/, '');
+
 const tables = new SchemaTables(named, identifierPattern.source);
 
 /** Returns the table of a schema's output type, for use in other documents. */
@@ -200,10 +204,7 @@ export const protocolParts: Readonly<Record<string, () => string>> = {
   },
   types: () =>
     Object.entries(named)
-      .map(
-        ([source, { title, schema }]) =>
-          `### ${title}\n\n${tables.named(schema, source, /Draft|Patch|Parameters/.test(source) ? 'input' : 'output')}`,
-      )
+      .map(([source, { title, schema }]) => `### ${title}\n\n${tables.named(schema, source, ioOf(source))}`)
       .join('\n\n'),
   'cluster event types': () => clusterEventTypes.map((type) => `\`${type}\``).join(', '),
   kinds: () =>
@@ -217,10 +218,7 @@ export const protocolParts: Readonly<Record<string, () => string>> = {
       )
       .join('\n\n'),
   ...Object.fromEntries(
-    Object.entries(messages).map(([source, schema]) => [
-      source,
-      () => table(source, schema, fromRouters.includes(source) ? 'input' : 'output'),
-    ]),
+    Object.entries(messages).map(([source, schema]) => [source, () => table(source, schema, ioOf(source))]),
   ),
 };
 
@@ -231,4 +229,45 @@ export function schemaNamed(source: string): z.ZodType | undefined {
     ...Object.fromEntries(Object.entries(named).map(([name, { schema }]) => [name, schema])),
   };
   return all[source];
+}
+
+/** What the page has in place of the tables that the schema file replaces. */
+export const briefProtocolParts: Readonly<Record<string, () => string>> = {
+  ...Object.fromEntries(Object.keys(messages).map((source) => [source, () => `Schema: \`${definitionOf(source)}\`.`])),
+  apiRequestSchema: () => table('apiRequestSchema', apiRequestSchema, 'input'),
+  verbs: () =>
+    Object.entries(apiVerbs)
+      .map(
+        ([verb, { summary, to }]) =>
+          `- \`${verb}\`: ${summary}${asked[to]}${readOnlyVerbs.some((each) => each === verb) ? ' Read-only.' : ''}`,
+      )
+      .join('\n'),
+  types: () =>
+    `${Object.keys(named)
+      .map((source) => `\`${definitionOf(source)}\``)
+      .join(', ')}.`,
+};
+
+/** @param file the file that defines the named types, or empty for the same file */
+export function jsonSchemaOf(source: string, schema: z.ZodType, io: 'input' | 'output', file = ''): object {
+  const find = (matches: (each: NamedSchema) => boolean) =>
+    Object.entries(named).find(([, each]) => matches(each))?.[0];
+  const address = (name = '') => `${file}#/$defs/${definitionOf(name)}`;
+  const known = find((each) => each.schema === schema);
+  if (known !== undefined && (known !== source || file !== '')) return { $ref: address(known) };
+  return tables.jsonSchema(schema, source, io, (title) => address(find((each) => each.title === title)));
+}
+
+export function protocolDefinitions(): Readonly<Record<string, object>> {
+  const types = Object.entries(named).map(([source, { schema }]) => [source, schema] as const);
+  return Object.fromEntries([
+    ...[...Object.entries(messages), ...types].map(([source, schema]) => [
+      definitionOf(source),
+      jsonSchemaOf(source, schema, ioOf(source)),
+    ]),
+    ...Object.entries(apiVerbs).flatMap(([verb, { params, result }]) => [
+      [`${verb}.params`, jsonSchemaOf(`${verb}.params`, params, 'input')],
+      [`${verb}.result`, jsonSchemaOf(`${verb}.result`, result, 'output')],
+    ]),
+  ]);
 }

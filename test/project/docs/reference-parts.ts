@@ -16,6 +16,7 @@ import type { Workflow } from '../../../node/workflows/definition.js';
 import { supportedVersions } from '../../support/versions.js';
 import { alertRules } from '../../system/observe/alert-rules.js';
 import { errorOutputSchema, type JsonOutput, jsonOutputs } from './json-output.js';
+import { limitRows } from './limit-rows.js';
 import { tableOf } from './protocol-parts.js';
 
 const code = (text = ''): string => `\`${text}\``;
@@ -30,6 +31,7 @@ function list(items: readonly (readonly [name: string, text: string])[]): string
 }
 
 export const referenceParts = {
+  limits: () => table(['resource', 'limit'], limitRows),
   'tested versions': () =>
     table(
       ['program', 'tested versions'],
@@ -82,15 +84,41 @@ export const referenceParts = {
     ),
   alerts: () =>
     table(
-      ['alert', 'severity', 'fires after'],
+      ['alert', 'severity', 'condition', 'must hold for'],
       alertRules().map((rule) => [
         code(rule.alert),
         rule.labels.severity.replace(/^.*\{\{.*/s, 'critical or warning'),
-        rule.for ?? 'at once',
+        conditionOf(rule.annotations.summary),
+        rule.for ?? '',
       ]),
     ),
   metrics: () => [...new Set(metrics.map(({ group }) => group))].map(metricSection).join('\n\n'),
 };
+
+/** What json.md has in place of the tables that the schema file replaces. */
+export const briefReferenceParts = {
+  'error output': () => 'Schema: `error`.',
+  outputs: () => {
+    const { operations = [], others = [] } = groupedOutputs();
+    const noted = [...operations, ...others].flatMap(([words, { note = '', lines }]) => {
+      const text = `${lines === true ? 'Prints one object per line, until it is stopped. ' : ''}${note}`.trim();
+      return text === '' ? [] : [[words, text] as const];
+    });
+    return `${codes(operations.map(([words]) => words))}.\n\n## Notes on commands\n${list(noted)}`;
+  },
+};
+
+const groupedOutputs = () =>
+  Object.groupBy(Object.entries(jsonOutputs), ([, { source }]) =>
+    source === 'operationViewSchema' ? 'operations' : 'others',
+  );
+
+/** The summary of an alert, with names in place of its templates. */
+const conditionOf = (summary: string): string =>
+  summary
+    .replace(/ of cluster \{\{.*?\}\}/, '')
+    .replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, label: string) => label.toUpperCase())
+    .replaceAll(/\{\{.*?\}\}/g, 'N');
 
 function settingRows(): readonly (readonly string[])[] {
   // Other commands read a controller's settings too, with other defaults, so `quorate node` goes first.
@@ -124,9 +152,7 @@ const describedElsewhere: Readonly<Record<string, string>> = {
 
 /** Each command with a table has a section, because test/project/released/surface.mjs looks for the promised fields there. */
 function outputs(): string {
-  const { operations = [], others = [] } = Object.groupBy(Object.entries(jsonOutputs), ([, { source }]) =>
-    source === 'operationViewSchema' ? 'operations' : 'others',
-  );
+  const { operations = [], others = [] } = groupedOutputs();
   return [
     operations.map(([words, { note }]) => `- ${code(words)}${note === undefined ? '' : `. ${note}`}`).join('\n'),
     ...others.map(([words, output]) => {

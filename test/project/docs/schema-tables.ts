@@ -1,9 +1,11 @@
-/** Generates the manual's tables of fields from the schemas that the programs use for validation. */
+/** Generates tables of fields, and JSON Schema, from the schemas that the programs use for validation. */
 import * as z from 'zod';
 import { FieldComments } from './field-comments.js';
 
 /** The part of JSON Schema that zod writes for our schemas. */
 interface Node {
+  readonly $schema?: string;
+  readonly $id?: string;
   readonly $ref?: string;
   /** Describes a type that its structure does not explain. */
   readonly title?: string;
@@ -62,11 +64,56 @@ export class SchemaTables {
 
   /** Like `of`, but returns the table even for a named schema. */
   named(schema: z.ZodType, source: string, io: 'input' | 'output'): string {
+    return this.#render(this.#nodeOf(schema, io), source);
+  }
+
+  /**
+   * Returns the JSON Schema, with the comments as descriptions. It allows unknown fields, as every reader must.
+   * @param address gives the reference to a named schema by its title
+   */
+  jsonSchema(schema: z.ZodType, source: string, io: 'input' | 'output', address: (title: string) => string): object {
+    const described = (node: Node, at: string): object => {
+      const {
+        $ref,
+        $schema: _dialect,
+        $id: _id,
+        properties,
+        required,
+        items,
+        additionalProperties: others,
+        ...rest
+      } = node;
+      const variants = (key: 'anyOf' | 'oneOf' | 'allOf') =>
+        node[key]?.map((each) => {
+          const fixed = Object.values(each.properties ?? {}).find((field) => field.const !== undefined);
+          return described(each, at === source && fixed ? `${at}:${fixed.const}` : at);
+        });
+      const fields = Object.entries(properties ?? {}).map(([name, field]) => [
+        name,
+        { description: this.#comments.of(`${at}.${name}`), ...described(field, `${at}.${name}`) },
+      ]);
+      return {
+        $ref: $ref && address($ref),
+        ...rest,
+        minimum: node.minimum === Number.MIN_SAFE_INTEGER ? undefined : node.minimum,
+        maximum: node.maximum === Number.MAX_SAFE_INTEGER ? undefined : node.maximum,
+        anyOf: variants('anyOf'),
+        oneOf: variants('oneOf'),
+        allOf: variants('allOf'),
+        items: items && described(items, at),
+        required: required?.filter((name) => properties?.[name]?.default === undefined),
+        properties: properties && Object.fromEntries(fields),
+        additionalProperties: typeof others === 'object' ? described(others, at) : undefined,
+      };
+    };
+    return described(this.#nodeOf(schema, io), source);
+  }
+
+  #nodeOf(schema: z.ZodType, io: 'input' | 'output'): Node {
     const registry = z.registry<{ id?: string }>();
     for (const each of this.#named) if (each.schema !== schema) registry.add(each.schema, { id: each.title });
     registry.add(schema, { id: 'this' });
-    const { schemas } = z.toJSONSchema(registry, { io, unrepresentable: 'any', uri: (id) => id });
-    return this.#render(schemas['this'] as Node, source);
+    return z.toJSONSchema(registry, { io, unrepresentable: 'any', uri: (id) => id }).schemas['this'] as Node;
   }
 
   #render(node: Node, source: string): string {

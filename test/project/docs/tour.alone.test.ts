@@ -83,6 +83,7 @@ runTour("the README's example gives the output that it shows", async (t) => {
   const lines = tourLines()
     .filter((line) => !line.startsWith('quorate diff'))
     .map((line) => (line.startsWith('quorate apply') ? command.replace('web-proxy.yaml', file) : line));
+  t.true(readme.includes(lines.slice(0, 3).join('\n')), 'the README has the commands that prepare it');
   const see = new RegExp(output.replaceAll(/[().+]/g, '\\$&').replaceAll(/…|\n */g, '[^]*'));
   await typeTour(t, lines, [{ line: /^quorate apply.*100%/, see, status: 1 }]);
 });

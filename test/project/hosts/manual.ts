@@ -116,3 +116,12 @@ export class Reader {
     return `${stderr}${stdout}`;
   }
 }
+
+/** The commands that a procedure of docs/guides/operations.md names in its line or row that contains `part`. */
+export function commandsOfProcedure(heading: string, part: string): readonly string[] {
+  const procedure = textOf('operations.md').split(`\n### ${heading}\n`)[1]?.split('\n##')[0] ?? '';
+  const line = procedure.split('\n').find((each) => each.includes(part)) ?? '';
+  const commands = line.match(/(?<=`)(?:quorate|systemctl|journalctl) [^`]+(?=`)/g) ?? [];
+  if (commands.length === 0) throw new Error(`"${heading}" has no command in a line with "${part}"`);
+  return commands;
+}
