@@ -12,6 +12,7 @@ import {
   runningPosition,
   runningRouters,
   runningState,
+  runningStateAndAge,
   sortedRunning,
 } from '../presentation/running-configs.js';
 import type { Session } from '../session/session.js';
@@ -25,7 +26,7 @@ const ofChange =
     typeof change === 'string' ? '-' : value(change);
 
 const columns: readonly Column<RunningConfig>[] = [
-  { title: 'CONFIG', value: runningName, widthMin: 14 },
+  { title: 'CONFIG', value: runningName, widthMin: 10 },
   { title: 'CHANGE', value: runningPosition },
   { title: 'WHEN', value: ofChange(({ at }) => formatTime(at)), dropOrder: 1 },
   { title: 'WHO', value: ofChange(({ by }) => by), dropOrder: 2 },
@@ -33,11 +34,15 @@ const columns: readonly Column<RunningConfig>[] = [
     title: 'MESSAGE',
     value: (row) =>
       row.reason === undefined ? ofChange(({ message = '-' }) => visibleLine(message))(row) : `(${row.reason})`,
-    widthMin: 12,
+    widthMin: 10,
   },
-  { title: 'STATE', value: runningState },
-  { title: 'ROUTERS', value: runningRouters, widthMin: 12 },
 ];
+const fleetColumns: typeof columns = [
+  ...columns,
+  { title: 'STATE', value: runningState },
+  { title: 'ROUTERS', value: runningRouters, widthMin: 22 },
+];
+const routerColumns: typeof columns = [...columns, { title: 'STATE', value: runningStateAndAge }];
 
 export function showRunningConfigs(
   context: CommandContext,
@@ -56,7 +61,7 @@ export function showRunningConfigs(
     if (configs.length > 0)
       return {
         json: { configs },
-        lines: tableLines(context.out, configs, ref === undefined ? columns : columns.slice(0, -1)),
+        lines: tableLines(context.out, configs, ref === undefined ? fleetColumns : routerColumns),
       };
     return {
       json: { configs },

@@ -50,9 +50,11 @@ export async function readFiles(
   const values = new ValueFiles(paths);
   for (const { file, tree } of withoutValueFiles([...new Set(files)])) {
     const where = nameOfGiven(file);
-    const content = await readTextOrSnapshot(file, {
-      remedy: 'Correct the path given with --file, or its permissions.',
-    });
+    const content =
+      tree?.text ??
+      (await readTextOrSnapshot(file, {
+        remedy: 'Correct the path given with --file, or its permissions.',
+      }));
     const each =
       typeof content === 'string'
         ? readEntityFile(content, where, kind, { readFile: values.readerFor(file), tree })

@@ -16,17 +16,25 @@ const namedMax = 3;
 
 export const runningName = ({ config, type }: RunningConfig): string => config ?? `${type} (sites)`;
 
-/** For offline routers, it adds the age of the oldest report. */
-export function runningState({ state, reportedMsAgo }: RunningConfig): string {
-  const oldestMs = reportedMsAgo?.reduce((one, other) => Math.max(one, other), 0);
-  return `${stateTexts[state]}${oldestMs === undefined ? '' : ` ${formatAge(oldestMs)} ago, offline`}`;
+/** For offline routers, the age of the oldest report. */
+function offlineText({ reportedMsAgo }: RunningConfig): string {
+  if (reportedMsAgo === undefined) return '';
+  const age = formatAge(reportedMsAgo.reduce((one, other) => Math.max(one, other), 0));
+  return ` (${reportedMsAgo.length > 1 ? 'up to ' : ''}${age} offline)`;
 }
+
+export const runningState = ({ state }: RunningConfig): string => stateTexts[state];
+
+/** For a row about one router, which does not list its routers. */
+export const runningStateAndAge = (row: RunningConfig): string => `${runningState(row)}${offlineText(row)}`;
 
 export const runningPosition = ({ change }: RunningConfig): string =>
   typeof change === 'string' ? change : formatPosition(change.position);
 
-export const runningRouters = ({ routers }: RunningConfig): string =>
-  `${routers.length}: ${namesText(routers.toSorted(byText).slice(0, namedMax), routers.length)}`;
+export function runningRouters(row: RunningConfig): string {
+  const { length } = row.routers;
+  return `${length}${offlineText(row)}: ${namesText(row.routers.toSorted(byText).slice(0, namedMax), length)}`;
+}
 
 /** The change in one sentence, or why it is unknown. */
 export function runningChange(row: RunningConfig): string {

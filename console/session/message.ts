@@ -1,6 +1,7 @@
 /** Sends the `--message` of a command with each of its changes. */
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { messageBytesMax, storedMessage } from '../../messaging/wire/change-message.js';
+import { isRevertId } from '../../messaging/wire/identifiers.js';
 import { apiVerbs } from '../../messaging/wire/schemas/api.js';
 
 export function withMessage(client: ApiClient, given: string | undefined, warn: (text: string) => void): ApiClient {
@@ -12,7 +13,9 @@ export function withMessage(client: ApiClient, given: string | undefined, warn: 
     // The change itself reports a leader that does not answer.
     const leader = await client.request('status.get', {}, { node: 'leader' }).catch(() => undefined);
     if (leader?.gates.includes('change-messages') === false)
-      warn('the message is not stored, because the feature change-messages is not enabled yet');
+      warn(
+        'the message is not stored, because the feature change-messages is not enabled yet; upgrade all controllers',
+      );
   };
   return {
     ...client,
@@ -20,7 +23,11 @@ export function withMessage(client: ApiClient, given: string | undefined, warn: 
       if (!apiVerbs[verb].changes) return client.request(verb, params, options);
       checked ??= check();
       await checked;
-      return client.request(verb, params, { ...options, message });
+      const isRevert = isRevertId(options?.requestId ?? '');
+      return client.request(verb, params, {
+        ...options,
+        message: isRevert ? storedMessage(`Undo: ${message}`) : message,
+      });
     },
   };
 }

@@ -25,6 +25,7 @@ import {
   runningName,
   runningRouters,
   runningState,
+  runningStateAndAge,
   sortedRunning,
 } from '../../presentation/running-configs.js';
 import { glyphs } from '../../presentation/tones.js';
@@ -106,7 +107,7 @@ function runningLines({ of, rows, error }: RunningData, width: number): readonly
   const fields = sortedRunning(rows).map(
     (row): Field => ({
       name: of.config === undefined ? runningName(row) : runningState(row),
-      value: `${of.config === undefined ? runningState(row) : runningRouters(row)}; ${runningChange(row)}`,
+      value: `${of.config === undefined ? runningStateAndAge(row) : runningRouters(row)}; ${runningChange(row)}`,
       tone: row.state === 'current' || row.state === 'staged' ? undefined : 'warn',
     }),
   );

@@ -103,6 +103,8 @@ export const appliedSchema = z.object({
   runs: z.record(entityIdSchema, z.string().max(16)).optional(),
   /** Up to four files of an agent that somebody else has changed or deleted. A `retry` message writes them again. */
   drift: z.array(z.string().max(reasonCharactersMax)).max(driftReportedMax).optional(),
+  /** With `drift`: the config types of the rules that have those files. Absent before 0.11.0. */
+  driftTypes: z.array(z.string().max(reasonCharactersMax)).max(configTypesReportedMax).optional(),
   /** With `drift`: the folders into which the agent copies edited files before it replaces them. */
   editsKeptIn: z.array(z.string().max(reasonCharactersMax)).max(driftReportedMax).optional(),
   /** Only from an unhealthy agent: how many `retry` messages its process has finished with. */

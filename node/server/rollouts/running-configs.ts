@@ -39,14 +39,17 @@ export function runningConfigs(
     const wanted = givenAt(history, router, Infinity) ?? new Map<string, Given>();
     const row = router.applied?.position == null ? undefined : history.rowOf(router.applied.position);
     const held = row === Infinity ? wanted : row === undefined ? undefined : givenAt(history, router, row);
-    for (const [type, { config }] of new Map([...(held ?? []), ...wanted])) {
-      if (only.config !== undefined && only.config !== config.id) continue;
+    for (const [type, { config: given }] of new Map([...(held ?? []), ...wanted])) {
+      const { ran, ...verdict } = judge(history, router, type, wanted.get(type), held && (held.get(type) ?? null));
+      if (only.config !== undefined && only.config !== given.id && only.config !== ran?.id) continue;
+      // A router that was moved to another config may still run the former one.
+      const config = ran ?? given;
       if (!shared.has(config.id))
         shared.set(config.id, (only.router ?? only.config) !== undefined || history.isShared(config.id));
       const found: RunningConfig = {
         type,
         config: shared.get(config.id) ? config.name : null,
-        ...judge(history, router, type, wanted.get(type), held && (held.get(type) ?? null)),
+        ...verdict,
         routers: [router.id],
         ...(!router.online && router.applied !== undefined && { reportedMsAgo: [router.lastContactMs] }),
       };
@@ -72,7 +75,10 @@ function givenBy(config: ConfigState, { id, applied }: Reporting): Given {
   return { config, data: (isEarly && config.staged) || config.stable };
 }
 
-type Verdict = Pick<RunningConfig, 'change' | 'state' | 'reason'>;
+type Verdict = Pick<RunningConfig, 'change' | 'state' | 'reason'> & {
+  /** The config whose data the router runs, if that is not the model's choice. */
+  readonly ran?: ConfigState | undefined;
+};
 
 const unknown = (reason: string): Verdict => ({ change: 'unknown', state: 'unknown', reason });
 
@@ -85,15 +91,21 @@ function judge(
   held: Given | null | undefined,
 ): Verdict {
   const { applied } = router;
-  if (applied === undefined) return unknown(router.online ? 'no rule or handler' : 'no report');
+  if (applied === undefined)
+    return unknown(router.online ? 'no rule or handler' : 'offline since before this leader started');
   if (ignoresType(applied, type)) return unknown('no rule or handler');
+  if (applied.drift !== undefined && applied.driftTypes?.includes(type) !== false)
+    return unknown('a file was changed by hand');
   const hash = applied.runs?.[type];
   if (hash === 'unknown') return unknown('no config could be loaded');
   if (hash === 'none') return verdictOn(history, wanted, null, 'gone-back');
   if (hash !== undefined) {
     const isHeld = held?.data.hash === hash;
-    const data = isHeld ? held.data : (newestWith(history, router, type, hash) ?? { hash, command: undefined });
-    return verdictOn(history, wanted, data, isHeld ? 'not-received' : 'gone-back');
+    const runs = isHeld ? held : newestWith(history, router, type, hash);
+    return withSource(
+      runs,
+      verdictOn(history, wanted, runs?.data ?? { hash, command: undefined }, isHeld ? 'not-received' : 'gone-back'),
+    );
   }
   if (applied.position === null) return unknown('still starting');
   // A router that names what one handler runs does so for every handler with a rejection.
@@ -106,8 +118,11 @@ function judge(
   if (router.contents !== undefined) return unknown('its model is not verified');
   return held === undefined
     ? unknown('its position is not in the history')
-    : verdictOn(history, wanted, held?.data ?? null, 'not-received');
+    : withSource(held, verdictOn(history, wanted, held?.data ?? null, 'not-received'));
 }
+
+const withSource = (runs: Given | null | undefined, verdict: Verdict): Verdict =>
+  verdict.state === 'current' || verdict.state === 'staged' ? verdict : { ...verdict, ran: runs?.config };
 
 /** @param otherwise the state of a router that does not run the wanted data */
 function verdictOn(
@@ -132,7 +147,7 @@ function verdictOn(
 }
 
 /** The newest data with this hash that the model has given the router, up to the position that it has received. */
-function newestWith(history: History, router: Reporting, type: string, hash: string): Data | undefined {
+function newestWith(history: History, router: Reporting, type: string, hash: string): Given | undefined {
   const through = (router.position && history.rowOf(router.position)) ?? Infinity;
   const assignments = history.assignmentsOf(router.id);
   const candidates = assignments.flatMap(({ row: from, configs = [] }, index) => {
@@ -146,5 +161,5 @@ function newestWith(history: History, router: Reporting, type: string, hash: str
         ),
     );
   });
-  return candidates.map((config) => givenBy(config, router).data).findLast((data) => data.hash === hash);
+  return candidates.map((config) => givenBy(config, router)).findLast(({ data }) => data.hash === hash);
 }

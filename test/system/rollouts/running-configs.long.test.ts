@@ -151,7 +151,20 @@ step('an offline router shows its last report, and one that rejects shows what i
   harmful.add('b four');
   await apply('four', 'fourth');
   await shows('a current fourth, c not-received third offline, b gone-back third');
-  t.regex((await quorate('routers', 'configs')).stdout, /third\tnot yet received \S+ ?\S* ago, offline\t1: c/);
+  t.regex((await quorate('routers', 'configs')).stdout, /third\tnot yet received\t1 \(\S+ ?\S* offline\): c/);
+});
+
+step('a router that has not followed a move to another config is listed under the one that it runs', async (t) => {
+  await quorate('apply', '-f', fileOf('{kind: config, name: other, spec: {type: web.v1, data: {text: other}}}'));
+  await quorate('model', 'update', 'router', 'c', '--set', 'configs=[other]');
+  t.regex((await quorate('routers', 'configs', 'c')).stdout, /^web\t.*third\tnot yet received/m);
+  await quorate('model', 'update', 'router', 'c', '--set', 'configs=[web,site-c]');
+});
+
+step('the undo after a rejection does not pass for the change', async (t) => {
+  harmful.add('a bad');
+  t.like(await apply('bad', 'risky', '--undo-on-reject'), { code: 1 });
+  t.regex((await quorate('model', 'history')).stdout, /"Undo: risky".*\n.*"risky"/);
 });
 
 step('after a restore, the history proves no change, and the old report of an offline router no state', async (t) => {

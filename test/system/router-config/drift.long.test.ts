@@ -59,11 +59,13 @@ test.serial('drift is shown, and a retry succeeds only when it is gone', async (
   });
   t.regex((await quorate('routers --offline')).stdout, /1 drifted.*drift: \/etc\/site/s);
   t.is(await troubleOf('a'), 'warn');
+  t.regex((await quorate('routers configs a')).stdout, /changed by hand\)\tunknown/);
   t.regex((await quorate('routers retry a --wait-timeout 500ms')).stderr, /still reported drift .*a: \/etc\/site/s);
 
   file.hasOtherWriter = false;
   t.regex((await quorate('routers retry')).stdout, /applied by a; the drift is gone/);
   t.false(file.isEdited);
+  t.regex((await quorate('routers configs a')).stdout, /\tcurrent/);
 });
 
 test.serial('a router without its config is not serving, until it gets one or is disabled', async (t) => {

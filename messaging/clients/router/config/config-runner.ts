@@ -137,7 +137,10 @@ export class ConfigRunner {
       ...(isAgent && checked.health?.healthy === false && { retries: this.#retries.done }),
       ...(unchanged.length > 0 && { unchanged }),
       ...(runs.length > 0 && { runs: Object.fromEntries(runs) }),
-      ...(drift.length > 0 && { drift }),
+      ...(drift.length > 0 && {
+        drift,
+        driftTypes: all.flatMap(([types, each]) => (drifted.includes(each) ? types : [])),
+      }),
       ...(editsKeptIn.length > 0 && { editsKeptIn }),
       ...(notServing.length > 0 && { notServing }),
     };
