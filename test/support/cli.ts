@@ -46,3 +46,20 @@ export async function callWorkflow(...[args, options]: Parameters<typeof callQuo
     await sleep(askAgainMs);
   }
 }
+
+interface Target {
+  readonly natsUrl: string;
+  readonly name: string;
+}
+
+/**
+ * Returns a function that runs a command against the cluster, with `callQuorate`. It takes the words of the command, or
+ * one line that it splits at spaces.
+ */
+export const quorateOn =
+  (cluster: Target, options: Parameters<typeof callQuorate>[1] = {}) =>
+  (...words: readonly string[]): Promise<FinishedProcess> =>
+    callQuorate(
+      [...(words.length === 1 ? words.join().split(' ') : words), '--nats', cluster.natsUrl, '--cluster', cluster.name],
+      options,
+    );

@@ -20,9 +20,9 @@ import { firstFrameWaitMs } from '../state/limits.js';
 import type { ProcessControl } from '../state/processes.js';
 import { initialState, type StageDefaults } from '../state/state.js';
 import type { ColorDepth, ThemeName } from '../theme.js';
-import { EditFiles } from './edit-files.js';
-import { inForeground, runTyped } from './foreground.js';
-import { type Shell, startShell } from './shell.js';
+import { EditFiles } from './shell/edit-files.js';
+import { type Shell, startShell } from './shell/shell.js';
+import { inForeground, runTyped } from './terminal/foreground.js';
 
 export interface ConsoleOptions {
   readonly client: ApiClient;
@@ -124,7 +124,7 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
   try {
     // The shell has already requested the statuses. Load the screens meanwhile, because each of the two takes about 100
     // ms.
-    const { Drawing } = await import('./draw.js');
+    const { Drawing } = await import('./terminal/draw.js');
     // Wait for the first answers. Drawing an empty frame first would only delay the useful one.
     await firstHeard(shell, firstFrameWaitMs);
     const drawing = new Drawing(shell, { mouse: options.mouse ?? true, ascii: !usesUtf8(process.env) });

@@ -18,18 +18,18 @@ import { shownList } from '../state/lists/shown-list.js';
 import type { RowOf } from '../state/lists/tables.js';
 import type { MenuItem } from '../state/overlays.js';
 import type { ListName, State } from '../state/state.js';
-import { pastChangeLines } from './changes.js';
 import type { Spans } from './components/line.js';
 import type { Pane } from './components/list-screen.js';
 import type { Viewport } from './components/viewport.js';
-import { entityLines, eventLines, routerLines, snapshotLines } from './details.js';
-import { historyLines } from './history.js';
-import { hostLines } from './hosts.js';
-import { registerEntryLines } from './key-register.js';
-import { memberLines } from './member.js';
-import type { MenuEntry } from './overlays.js';
-import type { OverviewData } from './overview.js';
-import { watchingLines } from './workflow.js';
+import type { MenuEntry } from './dialogs/overlays.js';
+import { watchingLines } from './dialogs/workflow.js';
+import { pastChangeLines } from './pages/changes.js';
+import { entityLines, eventLines, routerLines, snapshotLines } from './pages/details.js';
+import { historyLines } from './pages/history.js';
+import { hostLines } from './pages/hosts.js';
+import { registerEntryLines } from './pages/key-register.js';
+import { memberLines } from './pages/member.js';
+import type { OverviewData } from './pages/overview.js';
 
 export function paneOf(state: State, name: ListName): Pane {
   const height = detailsRows(state, name);

@@ -1,7 +1,7 @@
 /** A wrong address and a missing router, as the operator sees them. Real processes. */
 import test from 'ava';
 import { connectRouter, type QuorateError } from '../../../messaging/index.js';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -32,7 +32,7 @@ test('a controller with a typo in --advertise starts, and the join and the statu
 
 test('enabled routers of the model that never connect are counted and listed, and change no released field', async (t) => {
   const cluster = await startCluster({ controllers: 1, routers: 1 });
-  const run = (...args: string[]) => callQuorate([...args, '--cluster', cluster.name, '--nats', cluster.natsUrl]);
+  const run = quorateOn(cluster);
   const json = async (...args: string[]) => JSON.parse((await run(...args, '--json')).stdout);
   for (const id of ['a', 'b', 'y', 'z', 'off']) await run('model', 'create', 'router', '--id', id, '--name', id);
   await run('model', 'update', 'router', 'off', '--set', 'disabled=true');

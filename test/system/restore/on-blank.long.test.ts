@@ -5,7 +5,7 @@ import test from 'ava';
 import { readLocal, upload } from '../../../console/operations/snapshot-upload.js';
 import { editModelFile } from '../../../node/storage/model-swap/edit-file.js';
 import { inspectSnapshot, writeManifest } from '../../../node/storage/snapshots/inspect.js';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -14,7 +14,7 @@ import { eventually } from '../../support/wait.js';
 test('only `bootstrap --recover-from` restores on a blank controller, once, and only if no member answers', async (t) => {
   t.timeout(180_000);
   const cluster = await startCluster({ controllers: 1, routers: 1 });
-  const run = (...args: string[]) => callQuorate([...args, '--cluster', cluster.name, '--nats', cluster.natsUrl]);
+  const run = quorateOn(cluster);
   const file = path.join(temporaryDirectory('backup'), 'night.snapshot');
   const confirmed = ['--yes', '--i-understand', cluster.name];
   const recover = (...more: string[]) => run('bootstrap', '--recover-from', file, ...more);
@@ -71,7 +71,7 @@ test('a blank controller itself refuses to begin a successor while a member answ
 test('a successor without a schedule says so if it began with a scheduled backup', async (t) => {
   t.timeout(120_000);
   const cluster = await startCluster({ controllers: 1 });
-  const run = (...args: string[]) => callQuorate([...args, '--cluster', cluster.name, '--nats', cluster.natsUrl]);
+  const run = quorateOn(cluster);
   const file = path.join(temporaryDirectory('backup'), 'night.snapshot');
   await cluster.api.request('model.create', { kind: 'service', name: 'web' });
   await run('snapshot', 'save', file);

@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { connectRouter } from '../../../messaging/index.js';
 import { startRouteProxy } from '../../faults/chaos/route-proxy.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { reservePort } from '../../support/ports.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -44,8 +44,7 @@ async function startHubFleet(t: ExecutionContext) {
     await router.whenLive();
   }
   const { api } = cluster;
-  const quorate = (line: string) =>
-    callQuorate([...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name], patience);
+  const quorate = quorateOn(cluster, patience);
   const routers = async () => (await api.request('status.get', {}, { node: 'leader' })).routers;
   const online = (count: number) =>
     eventually(async () => (await routers()).online === count, { what: `${count} online routers`, ...patience });

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { connectRouter } from '../../../messaging/index.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -8,8 +8,7 @@ test('a program that was switched off before its config was removed does not hol
   const cluster = await startCluster({ controllers: 1 });
   t.teardown(() => cluster.end());
   const { api, name, natsUrl } = cluster;
-  const quorate = (line: string) =>
-    callQuorate([...line.split(' '), '--nats', natsUrl, '--cluster', name], { timeoutMs: 90_000 });
+  const quorate = quorateOn({ natsUrl, name }, { timeoutMs: 90_000 });
   const router = await connectRouter({
     cluster: name,
     servers: [natsUrl],

@@ -3,15 +3,14 @@ import test from 'ava';
 import type { RenderingHandler } from '../../../messaging/clients/router/config/config-handler.js';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import { retiredTag, revokedTag } from '../../../messaging/rules/registers/revocation.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
 const cluster = await startCluster({ controllers: 2 });
 const { api } = cluster;
-const quorate = (line: string) =>
-  callQuorate([...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs: 60_000 });
+const quorate = quorateOn(cluster, { timeoutMs: 60_000 });
 const view = () => api.request('rollout.get', {});
 
 const ids = ['a', 'b', 'c', 'd', 'e'];

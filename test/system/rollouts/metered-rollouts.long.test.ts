@@ -4,7 +4,7 @@ import { connectRouter, type Heartbeat, type RouterClient } from '../../../messa
 import type { Msg } from '../../../messaging/nats/connection.js';
 import type { RouterDirect } from '../../../messaging/wire/schemas/router.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
@@ -15,8 +15,7 @@ async function startFleet(t: ExecutionContext) {
   const { api, connection, name, natsUrl } = cluster;
   const routers = new Map<string, RouterClient>();
   t.teardown(() => Promise.all([...routers.values()].map((router) => router.close())).then(() => cluster.end()));
-  const quorate = (line: string) =>
-    callQuorate([...line.split(' '), '--nats', natsUrl, '--cluster', name], { timeoutMs: 60_000 });
+  const quorate = quorateOn({ natsUrl, name }, { timeoutMs: 60_000 });
   const create = (kind: string, id: string, spec: Record<string, unknown>) =>
     api.request('model.create', { kind, id, name: id, spec });
   await eventually(

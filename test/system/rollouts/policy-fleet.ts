@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectRouter, formatPosition } from '../../../messaging/index.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -28,8 +28,7 @@ export async function startPolicyFleet(
 ) {
   const cluster = await startCluster({ controllers });
   const { api } = cluster;
-  const quorate = (line: string) =>
-    callQuorate([...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs: 90_000 });
+  const quorate = quorateOn(cluster, { timeoutMs: 90_000 });
   const override = `--i-understand ${cluster.name}`;
   const ports = new Map<string, unknown>();
   const loaded: (readonly [router: string, port: unknown])[] = [];

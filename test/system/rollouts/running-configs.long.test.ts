@@ -3,7 +3,7 @@ import path from 'node:path';
 import ava from 'ava';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import type { RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
-import { callQuorate, callWorkflow } from '../../support/cli.js';
+import { callQuorate, callWorkflow, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { scenario } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -22,7 +22,7 @@ const sent: string[] = [];
 const snapshot = path.join(temporaryDirectory('snapshot'), 'early.snapshot');
 ava.after.always(() => Promise.all([...routers.values()].map((each) => each.close())).then(() => cluster.end()));
 
-const quorate = (...words: string[]) => callQuorate([...words, ...target], { timeoutMs: 120_000 });
+const quorate = quorateOn(cluster, { timeoutMs: 120_000 });
 const apply = (text: string, message: string, ...flags: string[]) =>
   quorate(
     'apply',

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import { formatPosition } from '../../../messaging/wire/position.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -13,7 +13,7 @@ import { eventually } from '../../support/wait.js';
 const cluster = await startCluster({ controllers: 2 });
 const { api } = cluster;
 const connection = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
-const quorate = (...args: string[]) => callQuorate([...args, ...connection], { timeoutMs: 90_000 });
+const quorate = quorateOn(cluster, { timeoutMs: 90_000 });
 
 /** A backend on this port makes the health check fail. */
 const badPort = 18;

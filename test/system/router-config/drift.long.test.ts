@@ -5,7 +5,7 @@ import { connectRouter } from '../../../messaging/clients/router/client.js';
 import type { RenderingHandler } from '../../../messaging/clients/router/config/config-handler.js';
 import { startCluster } from '../../../messaging/testing/index.js';
 import { checkoutRoot } from '../../support/checkout.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateOn } from '../../support/cli.js';
 import { findTool, startTerminal } from '../../support/tmux.js';
 import { eventually } from '../../support/wait.js';
 
@@ -17,7 +17,7 @@ const { api } = cluster;
 test.after.always(() => cluster.close());
 
 const { servers, cluster: name } = cluster.routerOptions('a');
-const quorate = (line: string) => callQuorate([...line.split(' '), '--nats', servers[0] ?? '', '--cluster', name]);
+const quorate = quorateOn({ natsUrl: servers[0] ?? '', name });
 const troubleOf = async (id: string) =>
   (await api.request('routers.list', {})).routers.filter((each) => each.id === id).map(routerTrouble)[0];
 

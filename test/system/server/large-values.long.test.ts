@@ -5,7 +5,7 @@ import { jsonBytes } from '../../../messaging/util/json-size.js';
 import { nthRequestId } from '../../../messaging/wire/identifiers.js';
 import { recentIndexes } from '../../../node/model/index.js';
 import { pageBytesMax } from '../../../node/server/limits/answers.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 
@@ -43,8 +43,7 @@ test('a command above the limit can be undone until others follow, and is then t
 
   t.deepEqual(await rewrite(1), { ...first, trimmed: true });
   await t.throwsAsync(api.request('model.changes', { after: first.position }), { code: 'snapshot-required' });
-  const quorate = (...words: string[]) =>
-    callQuorate([...words, '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs });
+  const quorate = quorateOn(cluster, { timeoutMs });
   t.regex((await quorate('model', 'undo', 'long-command', '--yes')).stderr, /values of the config list .* not kept/);
   const listed = (await quorate('model', 'history', 'config', 'list', '--limit', '1000')).stdout;
   const trimmed = listed.match(/its values are not kept/g)?.length ?? 0;

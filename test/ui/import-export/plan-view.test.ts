@@ -9,7 +9,7 @@ import { fieldsOfStep } from '../../../console/presentation/past-changes.js';
 import { PlanView } from '../../../console/rollout/flows/plan-view.js';
 import { withEntry } from '../../../console/session/contexts.js';
 import { Output } from '../../../console/terminal/output.js';
-import { changeOfField } from '../../../console/tui/screens/change.js';
+import { changeOfField } from '../../../console/tui/screens/dialogs/change.js';
 import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { hasPrivateKey, maskedText } from '../../../messaging/util/private-keys.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';

@@ -1,7 +1,7 @@
 /** Follows the advice for controllers whose directory cannot be reused, until the cluster has three voters again. */
 import { rmSync } from 'node:fs';
 import test from 'ava';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { copyOf } from './directories.js';
@@ -16,8 +16,7 @@ test('following the advice for a lost directory, a removed id or a copied direct
   };
   const cluster = await startCluster({ timing: 'shipped', directoryOf });
   if ((await cluster.leader()) === 'n3') await cluster.transfer('n1');
-  const reach = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
-  const run = (...args: readonly string[]) => callQuorate([...args, ...reach], { timeoutMs: 90_000 });
+  const run = quorateOn(cluster, { timeoutMs: 90_000 });
 
   // n3 loses its directory, so it is still a voter but has no data.
   await cluster.stop('n3');

@@ -1,6 +1,6 @@
 /** A text that scrolls, above a line that asks for input. */
 import { Box } from 'ink';
-import { TextScreen } from '../text.js';
+import { TextScreen } from '../pages/text.js';
 import { Line, type Spans } from './line.js';
 import { useViewport } from './viewport.js';
 

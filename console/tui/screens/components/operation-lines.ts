@@ -5,7 +5,7 @@ import { capital, plural } from '../../../presentation/format.js';
 import { impactRows, shownFindings, shownStep, trailOf, verdictOf } from '../../../presentation/operation.js';
 import { fitted } from '../../../presentation/text.js';
 import { glyphs, type Level, type Tone } from '../../../presentation/tones.js';
-import { adviceLines, remedyLines, sentenceLines } from '../text.js';
+import { adviceLines, remedyLines, sentenceLines } from '../pages/text.js';
 import { dim, type Span, type Spans, widthOf } from './line.js';
 
 export function verdictLine(findings: readonly Finding[]): Spans {

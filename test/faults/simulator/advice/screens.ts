@@ -1,6 +1,6 @@
 /** Records the overview and the first screen of every workflow at 80x24, in a table of states. */
 
-import { ask } from '../../../../console/tui/screens/requests.js';
+import { ask } from '../../../../console/tui/screens/shell/requests.js';
 import { barredBy, type Offer, offersOf, successorHost } from '../../../../console/tui/state/actions/offers.js';
 import { beginWorkflow } from '../../../../console/tui/state/actions/workflow.js';
 import { takeOperation } from '../../../../console/tui/state/data/operations.js';

@@ -1,0 +1,92 @@
+/** Sends the console's requests to the controllers. */
+
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { planChanged } from '../../../../messaging/rules/operations/confirmed-plan.js';
+import { toQuorateError } from '../../../../messaging/wire/errors.js';
+import type { Beginning } from '../../../../messaging/wire/schemas/operations.js';
+import { allRunningConfigs } from '../../../model-files/cluster/read-running.js';
+import { begin, planBeginning } from '../../../operations/leaderless.js';
+import { recheckForOlderLeader, undoDifferences } from '../../../session/recheck.js';
+import { checkUndo, type Planning } from '../../../write/dialogs.js';
+import { keyFor } from '../../key-bindings.js';
+import type { Answer, Effect, Outcome, Request } from '../../state/messages.js';
+import { withConsoleRemedy } from '../../state/remedies.js';
+import type { State } from '../../state/state.js';
+
+type RequestEffect = Extract<Effect, { type: 'request' }>;
+
+/** The commands in the remedies of the answer are adapted to the console. */
+export async function ask(
+  effect: RequestEffect,
+  planning: Planning,
+  { keymap, origin }: Pick<State, 'keymap' | 'origin'>,
+): Promise<Answer> {
+  const { request } = effect;
+  const adapted = <Item extends { readonly remedy: string }>(item: Item): Item =>
+    withConsoleRemedy(item, keyFor(keymap, 'palette'), origin.aim);
+  const outcome = await outcomeOf(async () => {
+    const value = await send(effect, planning);
+    return 'findings' in value ? { ...value, findings: value.findings.map(adapted) } : value;
+  });
+  const shown = outcome.ok ? outcome : { ...outcome, error: adapted(outcome.error) };
+  // The client ensures that the result belongs to the verb, but TypeScript cannot check that for a union of verbs.
+  return { type: 'answer', verb: request.verb, request, outcome: shown } as Answer;
+}
+
+const isBeginning = <Params extends { readonly workflow: string }>(params: Params): params is Params & Beginning =>
+  params.workflow === 'recover' || params.workflow === 'new-cluster';
+
+async function send({ request, timeoutMs, isRetry }: RequestEffect, planning: Planning) {
+  const { client } = planning;
+  // A retry would take the effect of its own first attempt for a difference.
+  const isFirst = isRetry === false;
+  const options = {
+    timeoutMs,
+    requestId: 'requestId' in request ? request.requestId : undefined,
+    overridePolicy: 'overridePolicy' in request ? request.overridePolicy : undefined,
+    node: 'node' in request ? request.node : undefined,
+  };
+  if (request.verb === 'operation.plan') {
+    const { params } = request;
+    return isBeginning(params) ? planBeginning(client, params) : client.request(request.verb, params, options);
+  }
+  if (request.verb === 'operation.start') {
+    const { params } = request;
+    if (isBeginning(params)) return begin(client, params, request.requestId, isFirst ? params.confirmed : undefined);
+    if (isFirst) await recheckForOlderLeader(client, params, timeoutMs);
+    return client.request(request.verb, params, options);
+  }
+  if (request.verb === 'routers.list' && request.params.configs !== undefined)
+    return {
+      routers: [],
+      more: false,
+      configs: { rows: await allRunningConfigs(client, request.params.configs, options) },
+    };
+  if (request.verb === 'model.plan-undo')
+    return checkUndo(
+      planning,
+      request.params,
+      await client.request(request.verb, { ...request.params, writes: true }, options),
+    );
+  if (isFirst) await recheck(request, timeoutMs, client);
+  return client.request(request.verb, request.params, options);
+}
+
+/** @throws QuorateError `plan-changed` */
+async function recheck(request: Request, timeoutMs: number, client: ApiClient): Promise<void> {
+  if (request.verb === 'operation.resume') return recheckForOlderLeader(client, request.params, timeoutMs);
+  if (request.verb !== 'model.undo' || request.shown === undefined) return;
+  const differences = undoDifferences(
+    request.shown,
+    await client.request('model.plan-undo', request.params, { timeoutMs }),
+  );
+  if (differences.length > 0) throw planChanged(differences);
+}
+
+export async function outcomeOf<Value>(attempt: () => Promise<Value>): Promise<Outcome<Value>> {
+  try {
+    return { ok: true, value: await attempt() };
+  } catch (error) {
+    return { ok: false, error: toQuorateError(error).toWire() };
+  }
+}
