@@ -45,12 +45,16 @@ const env = {
 
 let ava;
 let isInterrupted = false;
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
-  process.on(signal, () => {
-    isInterrupted = true;
-    // On any other signal, AVA would leave the processes of its test files running.
-    ava?.kill('SIGINT');
-  });
+function interrupt() {
+  isInterrupted = true;
+  // On any other signal, AVA would leave the processes of its test files running.
+  ava?.kill('SIGINT');
+}
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, interrupt);
+// An npm that is killed passes no signal on.
+const parent = process.ppid;
+if (process.env.npm_lifecycle_event !== undefined)
+  setInterval(() => process.ppid !== parent && interrupt(), 500).unref();
 
 async function runAva(args) {
   const program = path.join(root, 'node_modules/ava/entrypoints/cli.mjs');
