@@ -178,6 +178,7 @@ export {
   undoPlanSchema,
   undoStepSchema,
 } from './wire/schemas/changes.js';
+/** @internal */
 export { wireErrorSchema } from './wire/schemas/error.js';
 /** @internal */
 export {

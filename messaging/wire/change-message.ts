@@ -7,8 +7,7 @@ export function storedMessage(given: string | undefined): string | undefined {
   const line = given
     ?.split(/\r\n?|\n/)
     .find((each) => each.trim() !== '')
-    ?.trimEnd()
-    .toWellFormed();
+    ?.toWellFormed();
   if (line === undefined) return undefined;
   return line.slice(0, new TextEncoder().encodeInto(line, new Uint8Array(messageBytesMax)).read);
 }

@@ -24,8 +24,9 @@ function importAll(folder, files) {
     `${folder}.js`,
     files.map((file) => `import '${path.relative(units, built(file))}';`),
   );
-  // AVA requires all tests to be declared synchronously, but SQLite and Ink load asynchronously, so import them first.
-  const modules = ['../node/storage/sqlite.js', ...(folder === 'console' ? ['ink'] : []), `./${folder}.js`];
+  // AVA requires all tests to be declared synchronously, so first import what loads asynchronously.
+  const ofConsole = files.some((file) => file.startsWith('ui/')) ? ['ink', '../console/cli/commands/index.js'] : [];
+  const modules = ['../node/storage/sqlite.js', ...ofConsole, `./${folder}.js`];
   write(
     `${folder}.test.js`,
     modules.map((name) => `await import('${name}');`),

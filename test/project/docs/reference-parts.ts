@@ -84,12 +84,12 @@ export const referenceParts = {
     ),
   alerts: () =>
     table(
-      ['alert', 'severity', 'condition', 'must hold for'],
+      ['alert', 'severity', 'must last', 'condition'],
       alertRules().map((rule) => [
         code(rule.alert),
         rule.labels.severity.replace(/^.*\{\{.*/s, 'critical or warning'),
+        rule.for ?? 'at once',
         conditionOf(rule.annotations.summary),
-        rule.for ?? '',
       ]),
     ),
   metrics: () => [...new Set(metrics.map(({ group }) => group))].map(metricSection).join('\n\n'),
