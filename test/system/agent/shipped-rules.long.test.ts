@@ -213,5 +213,5 @@ for (const [name, example] of Object.entries(examples))
 test('the table has every shipped rule', (t) => {
   const folder = path.join(checkoutRoot, 'deploy');
   const shipped = readdirSync(folder).filter((name) => existsSync(path.join(folder, name, 'agent.yaml')));
-  t.deepEqual(new Set(shipped), new Set(Object.keys(examples)));
+  t.deepEqual(shipped.sort(), Object.keys(examples).sort());
 });
