@@ -19,7 +19,8 @@ async function load(): Promise<typeof Sqlite> {
 
 function explain(cause: unknown): [message: string, options: { remedy: string; cause: unknown }] {
   const { code, message = '' } = cause as NodeJS.ErrnoException;
-  return code === 'ERR_MODULE_NOT_FOUND'
+  // The packed program loads it with `require`, whose error has another code.
+  return code === 'ERR_MODULE_NOT_FOUND' || (code === 'MODULE_NOT_FOUND' && message.includes("'better-sqlite3'"))
     ? [
         'A controller needs the package better-sqlite3, which is not installed.',
         {
