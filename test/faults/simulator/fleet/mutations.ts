@@ -116,7 +116,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'an undo misses changes made while it is planned',
-    file: 'node/server/changes/undo.js',
+    file: 'node/server/changes/later-changes.js',
     find: 'if (position.index > this.seenThrough.index)',
     replace: 'if (false)',
     why: 'An undo overwrites an update that was acknowledged during its planning.',
