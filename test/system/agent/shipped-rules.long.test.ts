@@ -8,6 +8,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { byText } from '../../../messaging/util/words.js';
 import { checkoutRoot, findTool, toolPath } from '../../support/checkout.js';
 import { endWithUs, hasEnded } from '../../support/children.js';
 import { startCluster } from '../../support/cluster.js';
@@ -213,5 +214,5 @@ for (const [name, example] of Object.entries(examples))
 test('the table has every shipped rule', (t) => {
   const folder = path.join(checkoutRoot, 'deploy');
   const shipped = readdirSync(folder).filter((name) => existsSync(path.join(folder, name, 'agent.yaml')));
-  t.deepEqual(shipped.sort(), Object.keys(examples).sort());
+  t.deepEqual(shipped.sort(byText), Object.keys(examples).sort(byText));
 });
