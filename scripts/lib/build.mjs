@@ -73,6 +73,8 @@ export function compileAndPack(project) {
   const compiled = run(process.execPath, [compiler, '--project', path.join(root, project)]);
   if (!compiled.ok) fail(`the build failed:\n${compiled.output}`);
   cpSync(path.join(root, copiedFolder), path.join(root, 'dist', copiedFolder), { recursive: true });
-  const packed = run(process.execPath, [path.join(root, 'scripts/lib/pack.mjs')]);
+  // The first set-up may run on Node 20, but packing loads the commands, which need the checkout's Node.
+  const ownNode = path.join(root, 'node_modules', '.bin', 'node');
+  const packed = run(existsSync(ownNode) ? ownNode : process.execPath, [path.join(root, 'scripts/lib/pack.mjs')]);
   if (!packed.ok) fail(`packing failed:\n${packed.output}`);
 }

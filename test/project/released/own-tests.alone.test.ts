@@ -2,7 +2,7 @@
  * Runs the tests of earlier releases against this build. They notice a change of behaviour that a comparison of names
  * cannot see, even if today's tests were adapted to it.
  */
-import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import test from 'ava';
@@ -65,6 +65,10 @@ async function prepare(release: Release): Promise<string> {
     const url = pathToFileURL(path.join(checkoutRoot, 'dist', today));
     writeFileSync(path.join(cwd, 'dist', released), `export * from ${JSON.stringify(url)};\n`);
   }
+  // The releases have the schema of an error beside the errors.
+  const errors = ['messaging/wire/errors.js', 'messaging/errors.js'].map((name) => path.join(cwd, 'dist', name));
+  const schema = pathToFileURL(path.join(checkoutRoot, 'dist/messaging/wire/schemas/error.js'));
+  appendFileSync(errors.find(existsSync) ?? '', `export * from ${JSON.stringify(schema)};\n`);
   return cwd;
 }
 
