@@ -9,7 +9,7 @@ import { aborted, type ExitCode, usageError } from '../terminal/context.js';
 import { type Io, Output, type OutputOptions } from '../terminal/output.js';
 import { exitAfterFlush, outputFailure, processIo } from '../terminal/process-streams.js';
 import { catalogue, type Entry } from './catalogue.js';
-import { loaders } from './commands/table.js';
+import { loaders, root as rootCommand } from './commands/table.js';
 import { aimOf } from './config/aim.js';
 import { outputSettings } from './config/common.js';
 import { resolveSettings } from './config/resolve.js';
@@ -18,14 +18,14 @@ import { chooseTarget, targetOf } from './config/target.js';
 import { type Completion, completeWords, type Question } from './description/completion.js';
 import { configKeysOf } from './description/described.js';
 import { type ParsedLine, parseLine } from './description/parse.js';
-import { type Command, defineGroup } from './framework/command.js';
+import type { Command } from './framework/command.js';
 import { answerTo, completionText, isQuestion } from './questions.js';
 
 const stopGraceMs = 300;
 const exitOnSignal = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 type StopSignal = keyof typeof exitOnSignal;
 const { root, commands } = catalogue;
-const knownKeys = async () => configKeysOf(commands);
+const knownKeys = () => configKeysOf(commands);
 
 export async function main(args: readonly string[]): Promise<void> {
   const io = processIo();
@@ -73,10 +73,10 @@ function outputOptionsOf({ command, flags }: ParsedLine, { env }: Io): OutputOpt
   return resolveSettings(outputSettings, { flags: isFile ? others : flags, env, file: null });
 }
 
-/** Loads the file of this command alone. */
+/** Loads the file of this command alone. The root has no file. */
 async function load({ path, loader }: Entry): Promise<Command> {
   const loaded = await loaders[loader]?.(() => catalogue);
-  return loaded?.find((each) => each.path.join() === path.join()) ?? defineGroup({ path, summary: '', examples: {} });
+  return loaded?.find((each) => each.path.join() === path.join()) ?? rootCommand;
 }
 
 async function runCommand(line: ParsedLine<Entry>, out: Output, args: readonly string[]): Promise<ExitCode> {

@@ -15,7 +15,7 @@ import { keepingEdits } from './edited-files.js';
 import { units } from './layout.js';
 import { runsReplacedProgram } from './programs.js';
 import type { HostFile, Ownership, Service } from './services.js';
-import { idOf, nameOf, outputOf, run, stopped, unitState } from './system.js';
+import { idOf, nameOf, outputOf, run, stopped, succeeds, unitState } from './system.js';
 import { runsAsOtherUser } from './unit-user.js';
 
 export interface Change {
@@ -169,7 +169,7 @@ function unitChanges({ unit, files, inputs = [] }: Service, isChanged: boolean):
       run('systemctl', 'daemon-reload');
       // systemd refuses to start a unit that has failed too often until its failed state is reset.
       if (!isActive) outputOf('systemctl', 'reset-failed', unit);
-      if (outputOf('systemctl', 'restart', unit) !== null) return;
+      if (succeeds('systemctl', 'restart', unit)) return;
       // If the unit did start, report its log. Otherwise there is no log, so run systemctl again to report why it
       // refuses, for example because the unit is masked.
       if (unitState(unit).invocation !== '') throw stopped(unit);

@@ -18,10 +18,12 @@ export interface UnitUser {
 const shown = (unit: string, property: string): string =>
   outputOf('systemctl', 'show', '--value', `--property=${property}`, unit) ?? '';
 
+const groupsOf = (unit: string): string => `${shown(unit, 'Group')} ${shown(unit, 'SupplementaryGroups')}`;
+
 /** The user of the unit as systemd has loaded it. Undefined if there is no such unit. */
 export function presentUser(unit: string): UnitUser | undefined {
   if (shown(unit, 'LoadState') !== 'loaded') return undefined;
-  return userNamed(shown(unit, 'User') || 'root', `${shown(unit, 'Group')} ${shown(unit, 'SupplementaryGroups')}`);
+  return userNamed(shown(unit, 'User') || 'root', groupsOf(unit));
 }
 
 /** The user of the unit after an installation whose own files name `ours`. A drop-in of the operator overrides that. */
@@ -52,7 +54,7 @@ export function unreadableFindings(
   const user = process.getuid?.() === 0 && existsSync(config) ? presentUser(unit)?.name : undefined;
   if (user === undefined || user === 'root') return [];
   const settings = readFileSync(config, 'utf8');
-  const groups = `${shown(unit, 'Group')} ${shown(unit, 'SupplementaryGroups')}`.split(' ').filter(Boolean);
+  const groups = groupsOf(unit).split(' ').filter(Boolean);
   const asUser = ['-u', user, ...groups.flatMap((group, at) => [at === 0 ? '-g' : '-G', group]), '--'];
   if (!succeeds('runuser', ...asUser, 'true'))
     return [

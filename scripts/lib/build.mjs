@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { ownNode } from './packages.mjs';
 import { fail, root, run, step } from './say.mjs';
 
 const sourceFolders = ['messaging', 'node', 'console', 'test'];
@@ -74,7 +75,6 @@ export function compileAndPack(project) {
   if (!compiled.ok) fail(`the build failed:\n${compiled.output}`);
   cpSync(path.join(root, copiedFolder), path.join(root, 'dist', copiedFolder), { recursive: true });
   // The first set-up may run on Node 20, but packing loads the commands, which need the checkout's Node.
-  const ownNode = path.join(root, 'node_modules', '.bin', 'node');
   const packed = run(existsSync(ownNode) ? ownNode : process.execPath, [path.join(root, 'scripts/lib/pack.mjs')]);
   if (!packed.ok) fail(`packing failed:\n${packed.output}`);
 }

@@ -5,7 +5,7 @@ import { fail, root, run, say, step } from './say.mjs';
 import { refusalOfNode, thisSystem } from './system.mjs';
 
 /** npm scripts find this Node first on their PATH. */
-const ownNode = path.join(root, 'node_modules/.bin/node');
+export const ownNode = path.join(root, 'node_modules/.bin/node');
 
 function lockedPackages(file) {
   try {

@@ -15,7 +15,7 @@ type Choose = (rivals: Rivals, contextName: string) => Promise<'file' | 'context
 
 interface SourceOptions {
   /** Returns the keys that a config file may have. Without it, unknown keys are ignored. */
-  readonly knownKeys?: () => Promise<ReadonlySet<string>>;
+  readonly knownKeys?: () => ReadonlySet<string>;
   readonly choose?: Choose;
 }
 
@@ -25,15 +25,15 @@ export async function sourcesOf(
   env: NodeJS.ProcessEnv,
   { knownKeys, choose = () => Promise.resolve('file') }: SourceOptions = {},
 ): Promise<Sources> {
-  const load = async (path: string | undefined): Promise<ConfigFile | null> =>
-    path === undefined ? null : loadConfigFile(path, (await knownKeys?.()) ?? null);
+  const load = (path: string | undefined): ConfigFile | null =>
+    path === undefined ? null : loadConfigFile(path, knownKeys?.() ?? null);
   // A command that reads nothing from the config file must not fail because of it.
   if (Object.values(command.settings).every(({ key }) => key === undefined)) return { flags, env, file: null };
   const { config } = resolveSettings({ config: configSetting }, { flags, env, file: null });
-  const found = await load(configFilePath(config, env));
+  const found = load(configFilePath(config, env));
   const isClient = asksControllers(command);
   const file = isClient ? await inContext({ flags, env, file: found }, config !== undefined, choose) : found;
-  const own = { flags, env, file: file ?? (await load(hostFileFor(command, { flags, env, file }))) };
+  const own = { flags, env, file: file ?? load(hostFileFor(command, { flags, env, file })) };
   const sources = isClient ? withHostClient(command, own) : own;
   if (command.settings['credsFile'] !== connectionSettings.credsFile) return sources;
   const all = await withFittingNatsTools(sources, isClient);

@@ -73,7 +73,7 @@ export interface YamlOptions {
   readonly within?: string | undefined;
   /** Without it, the tag `!file` is refused. */
   readonly readFile?: FileReader | undefined;
-  /** The tree of the text, if it was parsed already. Reading changes the tree, so it serves once. */
+  /** The tree of this very text, if it was parsed already. Reading changes the tree, so it serves once. */
   readonly tree?: YamlTree | undefined;
 }
 
@@ -97,15 +97,14 @@ export function* yamlDocuments(
   text: string,
   { texts = false, hasRoles = false, within, readFile, tree }: YamlOptions = {},
 ): Generator<YamlDocument> {
-  const parsed = tree?.text === text ? tree : undefined;
-  const lines = parsed?.lines ?? new LineCounter();
+  const lines = tree?.lines ?? new LineCounter();
   const lineAt = (offset = 0): number => Math.max(1, lines.linePos(offset).line);
   const reviver = texts ? numbersAsText : undefined;
   const mayHaveData = /data|schema/.test(text);
   const mayHaveFiles = text.includes(fileTag);
   let offset = 0;
   try {
-    for (const document of parsed?.documents ?? compose(text, lines)) {
+    for (const document of tree?.documents ?? compose(text, lines)) {
       offset = document.contents?.range[0] ?? document.range[0];
       const [error] = document.errors;
       if (error !== undefined) {
