@@ -1,7 +1,7 @@
 // Lists the files that AVA runs for a tier.
 //
 // AVA starts a process for each file, which costs more than most unit tests do. Synchronous tests without hooks cannot
-// disturb each other, so such files are imported by one file for each folder, and share its process.
+// disturb each other, so such files are imported by one file for each part, and share its process.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { root } from './say.mjs';
@@ -17,21 +17,24 @@ const built = (file) => builtFrom(path.join('test', file));
 const isSynchronous = (file) =>
   !/\b(async|await)\b|\btest\.(before|after)/.test(readFileSync(path.join(root, built(file)), 'utf8'));
 
-function importAll(folder, files) {
+/** The part that a file tests, such as `unit-node-server`. */
+const partOf = (file) => path.dirname(file).split('/').slice(0, 3).join('-');
+
+function importAll(part, files) {
   const write = (name, lines) => writeFileSync(path.join(root, units, name), `${lines.join('\n')}\n`);
   mkdirSync(path.join(root, units), { recursive: true });
   write(
-    `${folder}.js`,
+    `${part}.js`,
     files.map((file) => `import '${path.relative(units, built(file))}';`),
   );
   // AVA requires all tests to be declared synchronously, so first import what loads asynchronously.
-  const ofConsole = files.some((file) => file.startsWith('ui/')) ? ['ink', '../console/cli/commands/index.js'] : [];
-  const modules = ['../node/storage/sqlite.js', ...ofConsole, `./${folder}.js`];
+  const ofConsole = /^(ui|unit-console)/.test(part) ? ['ink', '../console/cli/commands/index.js'] : [];
+  const modules = ['../node/storage/sqlite.js', ...ofConsole, `./${part}.js`];
   write(
-    `${folder}.test.js`,
+    `${part}.test.js`,
     modules.map((name) => `await import('${name}');`),
   );
-  return path.join(units, `${folder}.test.js`);
+  return path.join(units, `${part}.test.js`);
 }
 
 /** The source files of a tier, relative to `test/`. */
@@ -50,9 +53,8 @@ export function longFiles(sources) {
 /** The same for the quick tier. */
 export function quickFiles() {
   const all = sourcesOf('quick');
-  const byFolder = Map.groupBy(all.filter(isSynchronous), (file) => path.basename(path.dirname(file)));
-  const shared = [...byFolder].map(([folder, files]) => importAll(folder, files));
-  // In reverse order, the slow files of `ui` and `system` start before the short ones of `core`.
-  const separate = all.filter((file) => !isSynchronous(file)).reverse();
-  return { together: [...shared.reverse(), ...separate.map(built)], systemd: [], alone: [] };
+  const shared = [...Map.groupBy(all.filter(isSynchronous), partOf)].map(([part, files]) => importAll(part, files));
+  // In this order, the slow files of `system` start before the short ones of `unit`.
+  const separate = all.filter((file) => !isSynchronous(file));
+  return { together: [...shared, ...separate.map(built)], systemd: [], alone: [] };
 }

@@ -13,7 +13,7 @@
  * - Committed entries are applied before they are on the member's own disk. The member stores the entries of a turn
  *   before it applies them.
  * - A member counts the vote of a readmitted id for its old directory. Too few voters miss a committed readmission to
- *   form a quorum with that one vote. `test/core/raft/generations.test.ts` tests the rule directly.
+ *   form a quorum with that one vote. `test/unit/node/raft/generations.test.ts` tests the rule directly.
  */
 
 import type { World } from './core.js';

@@ -10,7 +10,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const files = [
   'project/deploy/kept-files',
-  'project/deploy/host-lock',
+  'unit/console/deploy/host-lock',
   'system/agent/managed-file.long',
   'system/agent/ownership.long',
 ].map((name) => `dist/test/${name}.test.js`);

@@ -1,5 +1,5 @@
 /** The two tiers of `scripts/lib/tiers.mjs` together run every test once, and a failed run names its failed tests. */
-import { globSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import test from 'ava';
@@ -26,6 +26,15 @@ test('every test file is in exactly one tier', async (t) => {
     globSync('**/*.test.*', { cwd: tests })
       .filter((file) => /\.tsx?$/.test(file))
       .sort(),
+  );
+});
+
+test('the folder of each unit test is a folder of the source', (t) => {
+  const folders = new Set(globSync('**/*.test.*', { cwd: path.join(tests, 'unit') }).map((file) => path.dirname(file)));
+  t.true(folders.has('node/raft'));
+  t.deepEqual(
+    [...folders].filter((folder) => !existsSync(path.join(checkoutRoot, folder))),
+    [],
   );
 });
 

@@ -1,6 +1,6 @@
 /**
  * The checks of a join on real controllers. Each candidate has one fault, and only the check for that fault must report
- * it. `test/core/workflows/checks.test.ts` tests how each check evaluates its facts.
+ * it. `test/unit/node/workflows/checks/checks.test.ts` tests how each check evaluates its facts.
  */
 import test, { type ExecutionContext } from 'ava';
 import { checkoutRoot } from '../../support/checkout.js';

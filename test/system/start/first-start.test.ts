@@ -34,7 +34,7 @@ const argumentsFor = (url: string, directory: string): string[] => [
   '--bootstrap',
 ];
 
-/** One table of each database. test/core/storage/directory.test.ts drops every table in turn. */
+/** One table of each database. test/unit/node/storage/directory/directory.test.ts drops every table in turn. */
 const tables = [
   ['raft.db', 'state'],
   ['model.db', 'meta'],
