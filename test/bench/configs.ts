@@ -1,4 +1,5 @@
 /** `npm run bench configs`: times `quorate routers configs` beside `quorate routers`, as whole processes in turn. */
+import { outputOf, quorateOn } from '../support/cli.js';
 import { startCluster } from '../support/cluster.js';
 import { createFleet, fleetRouterId } from '../support/fleet.js';
 import { readOptions } from '../support/options.js';
@@ -55,10 +56,7 @@ await fleet.start(timeoutMs);
 
 async function timed(...words: string[]): Promise<number> {
   const startedAt = performance.now();
-  const { code, stderr } = await runQuorate([...words, '--nats', cluster.natsUrl, '--cluster', cluster.name], {
-    timeoutMs,
-  });
-  if (code !== 0) throw new Error(stderr);
+  await outputOf(quorateOn(cluster, { call: runQuorate, timeoutMs })(...words));
   return Math.round(performance.now() - startedAt);
 }
 

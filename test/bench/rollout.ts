@@ -5,7 +5,7 @@
  */
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { callQuorate } from '../support/cli.js';
+import { outputOf, quorateOn } from '../support/cli.js';
 import { startCluster } from '../support/cluster.js';
 import { createFleet, fleetRouterId } from '../support/fleet.js';
 import { readOptions } from '../support/options.js';
@@ -50,12 +50,7 @@ async function createModel(): Promise<void> {
     await Promise.all(ids.slice(from, from + createdAtOnce).map((id) => create('router', id, { configs: ['web'] })));
 }
 
-async function quorate(...words: readonly string[]): Promise<string> {
-  const line = [...words, '--nats', cluster.natsUrl, '--cluster', cluster.name];
-  const { code, stdout, stderr } = await callQuorate(line, { timeoutMs: patienceMs });
-  if (code !== 0) throw new Error(`quorate ${words.join(' ')} failed:\n${stdout}${stderr}`);
-  return stdout;
-}
+const quorate = (...words: readonly string[]) => outputOf(quorateOn(cluster, { timeoutMs: patienceMs })(...words));
 
 /** Returns the time beyond the bake times, from the command's planning to its last line. */
 async function rollOut(round: number): Promise<number> {

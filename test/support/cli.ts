@@ -52,14 +52,36 @@ interface Target {
   readonly name: string;
 }
 
+interface WrapperOptions extends NonNullable<Parameters<typeof callQuorate>[1]> {
+  /** `callQuorate` by default. */
+  readonly call?: typeof callQuorate;
+}
+
 /**
- * Returns a function that runs a command against the cluster, with `callQuorate`. It takes the words of the command, or
- * one line that it splits at spaces.
+ * Returns a function that runs a command with these flags. It takes the words of the command, or one line that it splits
+ * at spaces.
  */
-export const quorateOn =
-  (cluster: Target, options: Parameters<typeof callQuorate>[1] = {}) =>
+export const quorateWith =
+  (flags: readonly string[], { call = callQuorate, ...options }: WrapperOptions = {}) =>
+  (...given: readonly string[]): Promise<FinishedProcess> => {
+    const words = given.length === 1 ? given.join().split(' ') : given;
+    const end = words.includes('--') ? words.indexOf('--') : words.length;
+    return call(words.toSpliced(end, 0, ...flags), options);
+  };
+
+/** Like `quorateWith`, with the flags that lead to the cluster. */
+export const quorateOn = (cluster: Target, options?: WrapperOptions) =>
+  quorateWith(['--nats', cluster.natsUrl, '--cluster', cluster.name], options);
+
+/** Returns the standard output of a command. @throws Error if the command fails. */
+export async function outputOf(running: Promise<FinishedProcess>): Promise<string> {
+  const { code, stdout, stderr } = await running;
+  if (code !== 0) throw new Error(`the command ended with ${code}:\n${stdout}${stderr}`);
+  return stdout;
+}
+
+/** Returns a function that runs `quorate auth` on a folder of keys. */
+export const authIn =
+  (folder: { readonly directory: string }, flags: readonly string[] = []) =>
   (...words: readonly string[]): Promise<FinishedProcess> =>
-    callQuorate(
-      [...(words.length === 1 ? words.join().split(' ') : words), '--nats', cluster.natsUrl, '--cluster', cluster.name],
-      options,
-    );
+    quorateWith(['--dir', folder.directory, ...flags])('auth', ...words);

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import test from 'ava';
 import { findTool } from '../../support/checkout.js';
-import { callWorkflow } from '../../support/cli.js';
+import { callWorkflow, outputOf, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { quorateMain, runProcess, startProcess } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -22,16 +22,7 @@ declare('directories, snapshots, model hashes and the files of a router move bet
     routers: 1,
     start: (id, args) => startProcess(nodeOf(id), [quorateMain, ...args], { name: id }),
   });
-  const quorate = async (...args: string[]) => {
-    const { code, stdout, stderr } = await callWorkflow([
-      ...args,
-      '--nats',
-      cluster.natsUrl,
-      '--cluster',
-      cluster.name,
-    ]);
-    t.is(code, 0, stdout + stderr);
-  };
+  const quorate = (...words: string[]) => outputOf(quorateOn(cluster, { call: callWorkflow })(...words));
   const onEveryNode = async (...args: string[]) => {
     for (const id of ids) {
       const { code, stdout, stderr } = await runProcess(nodeOf(id), [quorateMain, ...args]);

@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import path from 'node:path';
 import test from 'ava';
 import { findTool } from '../../support/checkout.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateOn } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { reservePort } from '../../support/ports.js';
 import { scenario } from '../../support/shared-setup.js';
@@ -33,8 +33,7 @@ async function startBackend(name: string): Promise<number> {
 }
 
 async function quorate(...words: readonly string[]) {
-  const connection = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
-  const { code, stdout, stderr } = await callQuorate([...words, ...connection], { timeoutMs: waitMs });
+  const { code, stdout, stderr } = await quorateOn(cluster, { timeoutMs: waitMs })(...words);
   return { code, said: (stdout + stderr).replaceAll(/\s+/g, ' ') };
 }
 

@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from 'ava';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import { startNatsCluster } from '../../faults/chaos/nats-cluster.js';
 import { findTool, toolPath } from '../../support/checkout.js';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, quorateOn } from '../../support/cli.js';
 import { steadyLeader } from '../../support/cluster.js';
 import { reservePort } from '../../support/ports.js';
 import { startProcess, startQuorate } from '../../support/process.js';
@@ -37,8 +37,7 @@ async function startSite(t: ExecutionContext, balance: string) {
   const startNode = async (id: string, url: string, flags = '--bootstrap-expect 3') => {
     processes.push(await startQuorate(nodeLine(id, url, flags)));
   };
-  const quorate = (line: string, at = front) =>
-    callQuorate([...line.split(' '), '--nats', at, '--cluster', 'lb'], { timeoutMs });
+  const quorate = (line: string, at = front) => quorateOn({ natsUrl: at, name: 'lb' }, { timeoutMs })(line);
   const statusSays = (pattern: RegExp, at?: string) =>
     eventually(async () => pattern.test((await quorate('status', at)).stdout), { what: `${pattern}`, timeoutMs });
   return { nats, front, nodeLine, startNode, quorate, statusSays };

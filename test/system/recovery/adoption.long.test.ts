@@ -5,7 +5,7 @@ import test from 'ava';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
-import { callWorkflow } from '../../support/cli.js';
+import { callWorkflow, quorateOn } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { hasAlarm, startForeignRouter } from '../../support/foreign-router.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -44,9 +44,8 @@ function holds(router: RouterClient, names: string): Promise<unknown> {
   });
 }
 
-function quorate(cluster: TestCluster, ...args: readonly string[]) {
-  return callWorkflow([...args, '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs: slowMs });
-}
+const quorate = (cluster: TestCluster, ...words: readonly string[]) =>
+  quorateOn(cluster, { call: callWorkflow, timeoutMs: slowMs })(...words);
 
 /** Starts the controller on another directory, or an empty one, and keeps the present one under `keptAs`. */
 async function swapDirectory(cluster: TestCluster, keptAs: string, next?: string): Promise<void> {

@@ -3,7 +3,7 @@ import { copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { connectRouter } from '../../../messaging/index.js';
-import { callWorkflow } from '../../support/cli.js';
+import { callWorkflow, outputOf, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { hasAlarm } from '../../support/foreign-router.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -16,12 +16,8 @@ test("after all controller disks and backups are lost, the model is recovered fr
   const cluster = await startCluster({ timing: 'shipped', controllers: 2, founding: true, routers: 1 });
   t.teardown(() => cluster.end());
   const { api } = cluster;
-  const quorate = async (...args: readonly string[]): Promise<string> => {
-    const where = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
-    const { code, stdout, stderr } = await callWorkflow([...args, ...where], { timeoutMs: slowMs });
-    t.is(code, 0, stderr);
-    return stdout;
-  };
+  const quorate = (...words: readonly string[]) =>
+    outputOf(quorateOn(cluster, { call: callWorkflow, timeoutMs: slowMs })(...words));
   const hash = async () => (await api.request('model.hash', {}, { node: 'leader' })).entitiesSha256 ?? '';
   await api.request('model.create', { kind: 'router', id: 'r1', name: 'r1' });
   await api.request('model.create', { kind: 'service', id: 'web', name: 'Tür 東', tags: { zip: '01067' } });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { openReadOnly, withDatabase } from '../../../node/storage/database.js';
 import { StateRows } from '../../../node/storage/log/state-rows.js';
-import { callQuorate, callWorkflow } from '../../support/cli.js';
+import { callQuorate, callWorkflow, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { quorateMain, runProcess } from '../../support/process.js';
 import { ownMounts } from '../../support/small-disk.js';
@@ -44,8 +44,7 @@ for (const [standalone, missing, end] of [
       renameSync(directory, original);
       cpSync(original, directory, { recursive: true });
       for (const name of globSync([...missing], { cwd: directory })) rmSync(join(directory, name));
-      const quorate = (...words: string[]) =>
-        callWorkflow([...words, '--nats', cluster.natsUrl, '--cluster', cluster.name]);
+      const quorate = quorateOn(cluster, { call: callWorkflow });
       const reportsLoss = async (): Promise<readonly boolean[]> => {
         await cluster.stop('n1');
         const doctor = await callQuorate(['doctor', '--data-dir', directory]);

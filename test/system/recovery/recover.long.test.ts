@@ -4,7 +4,7 @@
 import { cpSync, rmSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import type { NodeStatus } from '../../../messaging/index.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateOn } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 import { copyOf } from '../../ui/operator/directories.js';
@@ -150,8 +150,7 @@ test.serial(
     t.timeout(180_000);
     const cluster = await startCluster({ timing: 'shipped' });
     const recover = async (...args: readonly string[]) => {
-      const reach = ['--nats', cluster.natsUrl, '--cluster', cluster.name, '--json'];
-      const { stdout, stderr } = await callQuorate(['recover', ...args, ...reach], { timeoutMs: 90_000 });
+      const { stdout, stderr } = await quorateOn(cluster, { timeoutMs: 90_000 })('recover', ...args, '--json');
       return JSON.parse(stdout === '' ? stderr : stdout);
     };
     const first = await write(cluster, 'first', 5);

@@ -6,7 +6,7 @@ import { mergedSnapshots, unprunedNote } from '../../../console/presentation/sna
 import { formatPosition } from '../../../messaging/wire/position.js';
 import type { SnapshotView } from '../../../messaging/wire/schemas/api.js';
 import { cataloguedMax } from '../../../node/storage/snapshots/catalogue.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
@@ -18,8 +18,7 @@ const cluster = await startCluster({
 });
 const { api } = cluster;
 const node = 'n1';
-const quorate = (...args: readonly string[]) =>
-  callQuorate(['--nats', cluster.natsUrl, '--cluster', cluster.name, ...args], { timeoutMs: 60_000 });
+const quorate = quorateOn(cluster, { timeoutMs: 60_000 });
 const create = (name: string) => api.request('snapshot.create', { name }, { node });
 const listed = async () =>
   (await api.request('snapshot.list', {}, { node, timeoutMs: 150_000 })).snapshots.map(({ name }) => name);

@@ -5,7 +5,7 @@ import test from 'ava';
 import { readLocal, upload } from '../../../console/operations/snapshot-upload.js';
 import { editModelFile } from '../../../node/storage/model-swap/edit-file.js';
 import { inspectSnapshot, writeManifest } from '../../../node/storage/snapshots/inspect.js';
-import { callQuorate, quorateOn } from '../../support/cli.js';
+import { callQuorate, quorateOn, quorateWith } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -94,7 +94,7 @@ test('a file of another cluster loses everything, and the remedy of an error kee
   await startQuorate(['node', ...other, '--id', 'b1', '--data-dir', temporaryDirectory('b1')]);
   const env = { XDG_CONFIG_HOME: directory };
   t.is((await callQuorate(['context', 'add', 'b', ...other], { env })).code, 0);
-  const run = (...args: string[]) => callQuorate([...args, '--context', 'b'], { env });
+  const run = quorateWith(['--context', 'b'], { env });
   await eventually(async () => (await run('status')).stdout.includes('1 blank'), { what: 'b1' });
   t.regex((await run('bootstrap', '--recover-from', file, '--dry-run')).stdout, /all data of \S+ is lost/);
   t.regex((await run('restore', file, '--dry-run', '--timeout', '1s')).stderr, /`quorate status [^`]*--context b/);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { connectRouter } from '../../../messaging/index.js';
 import { newRequestId } from '../../../messaging/wire/identifiers.js';
-import { callQuorate, callWorkflow } from '../../support/cli.js';
+import { callWorkflow, quorateWith } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
 import { runQuorate, startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -25,7 +25,7 @@ async function startSite() {
     'off',
     ...target,
   ];
-  const quorate = (...args: string[]) => callQuorate([...args, ...target]);
+  const quorate = quorateWith(target);
   const until = (what: string, holds: () => unknown) => eventually(holds, { what, timeoutMs });
   const succeeds = (...args: string[]) =>
     until(args.join(' '), async () => {

@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from 'ava';
 import { connectRouterWith } from '../../../messaging/clients/router/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { startCluster } from '../../../messaging/testing/index.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateOn } from '../../support/cli.js';
 import { eventually } from '../../support/wait.js';
 
 const cluster = await startCluster({
@@ -15,14 +15,8 @@ const cluster = await startCluster({
 const { api } = cluster;
 test.after.always(() => cluster.close());
 
-const quorate = (line: string) =>
-  callQuorate([
-    ...line.split(' '),
-    '--nats',
-    cluster.routerOptions('a').servers[0] ?? '',
-    '--cluster',
-    cluster.routerOptions('a').cluster,
-  ]);
+const { servers, cluster: name } = cluster.routerOptions('a');
+const quorate = quorateOn({ natsUrl: servers[0] ?? '', name });
 let isCured = false;
 /** Data whose backend is down. */
 const down = new Set<string | undefined>();

@@ -12,7 +12,7 @@ import { realClock } from '../../../messaging/clients/router/clock.js';
 import { RouterLink } from '../../../messaging/clients/router/connection/link.js';
 import { connectRouter, openConnection } from '../../../messaging/index.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
-import { callQuorate } from '../../support/cli.js';
+import { authIn, callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
 import { hasLoopbackHosts, startFromFolder, startOperatorServers } from '../../support/operator-mode.js';
@@ -140,7 +140,7 @@ test("an operator's connection survives its first check on such a link", async (
 (hasLoopbackHosts ? test : test.skip)('the link of a leaf node carries 200 KB at 128 kbit/s', async (t) => {
   t.timeout(300_000);
   const { store, urls } = await startOperatorServers('demo', 1);
-  const auth = (...args: string[]) => callQuorate(['auth', ...args, '--dir', store.directory]);
+  const auth = authIn(store);
   const [folder, port] = [join(store.directory, 'leaves', 'site'), await reservePort()];
   await auth('add', 'controller', 'n1');
   await auth('add', 'router', 'edge');

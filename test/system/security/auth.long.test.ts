@@ -13,7 +13,7 @@ import type { EntityChangeEvent } from '../../../messaging/wire/schemas/events.j
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { json, payloadKinds } from '../../faults/fuzz/payloads.js';
 import { messageOf } from '../../faults/fuzz/sender.js';
-import { callQuorate, callWorkflow } from '../../support/cli.js';
+import { callQuorate, callWorkflow, quorateWith } from '../../support/cli.js';
 import { steadyLeader } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
 import { startQuorate } from '../../support/process.js';
@@ -23,7 +23,7 @@ import { testSeed } from '../../support/seed.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
-const run = (...args: readonly string[]) => callQuorate(args);
+const run = quorateWith([]);
 
 const seedPattern = /\bSU[A-Z2-7]{56}\b/;
 

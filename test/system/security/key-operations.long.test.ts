@@ -7,7 +7,7 @@ import path from 'node:path';
 import ava from 'ava';
 import { type OperationView, openConnection, protocolVersion, subjectsOf } from '../../../messaging/index.js';
 import { revokeStepName } from '../../../messaging/wire/schemas/operations.js';
-import { callQuorate } from '../../support/cli.js';
+import { authIn } from '../../support/cli.js';
 import { hasLoopbackHosts, startOperatorServers } from '../../support/operator-mode.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -90,7 +90,7 @@ test('if a quorum answers but no leader runs the checks, no key is revoked unles
   const statuses = await (await ready()).client.collectStatus(2_000);
   // On another server, a stand-in repeats the statuses of the healthy cluster, and answers nothing else.
   const { store, urls } = await startOperatorServers('demo', 1);
-  const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', store.directory]);
+  const auth = authIn(store);
   for (const id of ['ctrl1', 'spare']) await auth('add', 'controller', id);
   const credsFile = store.credsFile({ role: 'controller', name: 'ctrl1' });
   const standIn = await openConnection({
@@ -166,7 +166,7 @@ test('the operation of a suspended command fails, and the command then revokes n
 test('a standalone controller rotates its key in an operation, and is not cut off', async (t) => {
   t.timeout(180_000);
   const { store, urls } = await startOperatorServers('alone', 1);
-  const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', store.directory]);
+  const auth = authIn(store);
   await auth('add', 'controller', 'solo');
   const key = copyOf(store.credsFile({ role: 'controller', name: 'solo' }));
   const reach = ['--cluster', 'alone', '--nats', urls.join(), '--tls-ca', store.authorityFile, '--creds-file', key];

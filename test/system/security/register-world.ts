@@ -4,7 +4,7 @@ import path from 'node:path';
 import { addIdentity } from '../../../console/auth/operator/index.js';
 import { AuthStore } from '../../../console/auth/store.js';
 import { tryLogin } from '../../../messaging/nats/probes/login-trial.js';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, quorateWith } from '../../support/cli.js';
 import { startOperatorServers } from '../../support/operator-mode.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -29,7 +29,7 @@ export async function startRegisterWorld(count: number, binary = process.env['QU
   const ownFile = await addIdentity(store, { role: 'controller', name: 'ctrl1' }, Date.now());
   const reach = ['--cluster', 'demo', '--nats', urls.join(), '--tls-ca', store.authorityFile];
   const as = (credsFile: string, line: string) =>
-    callQuorate([...line.split(' '), ...reach, '--creds-file', credsFile], { timeoutMs: 120_000 });
+    quorateWith([...reach, '--creds-file', credsFile], { timeoutMs: 120_000 })(line);
   const admin = (line: string) => as(adminFile, line);
   let data = temporaryDirectory('ctrl1');
   async function launch(flags: readonly string[]) {

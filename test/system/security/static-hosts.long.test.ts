@@ -7,7 +7,7 @@ import path from 'node:path';
 import test from 'ava';
 import { AuthStore } from '../../../console/auth/store.js';
 import { findTool } from '../../support/checkout.js';
-import { callQuorate } from '../../support/cli.js';
+import { authIn, callQuorate, quorateWith } from '../../support/cli.js';
 import { hasLoopbackHosts, startFromFolder } from '../../support/operator-mode.js';
 import { reservePort } from '../../support/ports.js';
 import { startQuorate } from '../../support/process.js';
@@ -21,7 +21,7 @@ const hosts = ['127.0.0.1', '127.0.0.2'];
 async function startWorld() {
   const root = temporaryDirectory('static');
   const store = new AuthStore(path.join(root, 'auth'));
-  const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', store.directory]);
+  const auth = authIn(store);
   const [port, clusterPort] = [await reservePort(), await reservePort()];
   await auth(
     'init',
@@ -72,8 +72,7 @@ async function startWorld() {
   const controller = await startQuorate([...node, ...at(1), '--nkey-seed-file', seedOnHost]);
   // The operator uses the other server, so each request crosses the route.
   const adminSeed = store.seedFile({ role: 'operator', name: 'admin' });
-  const admin = (...args: readonly string[]) =>
-    callQuorate([...args, ...at(0), '--as', 'admin', '--nkey-seed-file', adminSeed]);
+  const admin = quorateWith([...at(0), '--as', 'admin', '--nkey-seed-file', adminSeed]);
   await eventually(async () => (await admin('members')).code === 0, {
     what: 'a leader',
     timeoutMs: 90_000,

@@ -5,7 +5,7 @@ import test from 'ava';
 import { readAccount } from '../../../console/auth/operator/account.js';
 import { decodeBundle } from '../../../console/deploy/bundle.js';
 import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateWith } from '../../support/cli.js';
 import { reservePort } from '../../support/ports.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -14,7 +14,7 @@ test('a revocation reaches the bundles in the folder, also while no server answe
   const file = (...names: string[]): string => path.join(home, 'auth', ...names);
   const env = { XDG_CONFIG_HOME: home, QUORATE_AUTH_DIR: file() };
   const offline = ['--nats', `tls://127.0.0.1:${await reservePort()}`];
-  const run = (line: string) => callQuorate([...line.split(' '), ...offline], { env });
+  const run = quorateWith(offline, { env });
   const bundle = () => decodeBundle(readFileSync(file('bundles', 'ctrl2.bundle'), 'utf8'), 'ctrl2');
   await run('deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2');
   await run('auth add operator bob --access admin');

@@ -10,7 +10,7 @@ import ava from 'ava';
 import { accessTo } from '../../../console/auth/access.js';
 import type { AppliedJson } from '../../../console/auth/effect.js';
 import { withResolvers } from '../../../console/auth/operator/resolvers.js';
-import { callQuorate } from '../../support/cli.js';
+import { authIn } from '../../support/cli.js';
 import { hasLoopbackHosts, startFromFolder, startOperatorServers } from '../../support/operator-mode.js';
 import { reservePort } from '../../support/ports.js';
 import { eventually } from '../../support/wait.js';
@@ -19,7 +19,7 @@ const test = hasLoopbackHosts ? ava : ava.skip;
 
 async function start(count: number) {
   const servers = await startOperatorServers('demo', count);
-  const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', servers.store.directory]);
+  const auth = authIn(servers.store);
   /** Returns the folder of the leaf node site1. */
   const addLeaf = async (): Promise<string> => {
     const folder = path.join(servers.store.directory, 'leaves', 'site1');

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
 import { toolPath } from '../../support/checkout.js';
-import { callQuorate } from '../../support/cli.js';
+import { authIn, callQuorate } from '../../support/cli.js';
 import { startOperatorServers } from '../../support/operator-mode.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -16,7 +16,7 @@ const isOldest = execFileSync(toolPath('nats-server'), ['--version'], { encoding
 async function start(...flags: readonly string[]) {
   const servers = await startOperatorServers('demo', 1);
   const { store, urls } = servers;
-  const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', store.directory, ...flags]);
+  const auth = authIn(store, flags);
   await auth('add', 'operator', 'alice', '--access', 'admin');
   await auth('add', 'operator', 'bob');
   await auth('add', 'controller', 'ctrl1');

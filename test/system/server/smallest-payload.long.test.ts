@@ -7,7 +7,7 @@ import test from 'ava';
 import { connectRouter } from '../../../messaging/index.js';
 import { maxPayloadNeededBytes } from '../../../messaging/nats/needs.js';
 import { documentBytesMax } from '../../../messaging/wire/kinds/document.js';
-import { callWorkflow } from '../../support/cli.js';
+import { callWorkflow, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
@@ -41,8 +41,7 @@ test('writes, lists, history, undo, joins, snapshots, restores and routers work 
   const cluster = await startCluster({ controllers: 2, natsConfig: `max_payload: ${maxPayloadNeededBytes}` });
   t.teardown(() => cluster.end());
   const cwd = temporaryDirectory('payload');
-  const call = (line: string) =>
-    callWorkflow([...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name], { cwd });
+  const call = quorateOn(cluster, { call: callWorkflow, cwd });
   const quorate = async (line: string): Promise<string> => {
     const { code, stdout, stderr } = await call(line);
     t.is(code, 0, `${line}: ${stderr}`);

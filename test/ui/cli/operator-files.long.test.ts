@@ -15,7 +15,7 @@ import { tarOf } from '../../../console/inspect/tar.js';
 import { parseYaml } from '../../../console/model-files/yaml/typed-yaml.js';
 import { chooseContext, readContexts } from '../../../console/session/contexts.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, quorateWith } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
 import { makeStore } from '../../support/secured.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -25,8 +25,7 @@ const nowhere = 'nats://127.0.0.1:1';
 function home() {
   const directory = temporaryDirectory('contexts');
   const file = path.join(directory, 'quorate', 'contexts.yaml');
-  const run = (...args: readonly string[]) =>
-    callQuorate(args, { env: { XDG_CONFIG_HOME: directory }, cwd: directory });
+  const run = quorateWith([], { env: { XDG_CONFIG_HOME: directory }, cwd: directory });
   return { directory, file, run };
 }
 

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { callQuorate } from '../../support/cli.js';
+import { quorateWith } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -10,7 +10,7 @@ test('configs are refused until their feature gate is raised, and applying a fil
   const cluster = await startCluster({ controllers: 1, launch: { env: { QUORATE_PROTOCOL_MAX: '5' } } });
   const cwd = temporaryDirectory('gate');
   const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name };
-  const run = (line: string) => callQuorate(line.split(' '), { env, cwd });
+  const run = quorateWith([], { env, cwd });
   const type = { kind: 'configType', name: 't', spec: { schema: {} } };
   const ziti = { services: [{ name: 'z', configs: ['@c'] }], configs: [{ name: 'c', configType: '@host.v1' }] };
   writeFileSync(path.join(cwd, 'a.yaml'), `kind: service\nname: s\n---\n${JSON.stringify(type)}`);

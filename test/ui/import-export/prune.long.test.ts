@@ -3,7 +3,7 @@ import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
-import { callQuorate } from '../../support/cli.js';
+import { quorateOn } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -15,12 +15,7 @@ test.before(async () => {
   await cluster.waitUntil((all) => [...all.values()].some(({ gates }) => gates.includes('typed-config')), 'gates');
 });
 
-const run = (line: string) =>
-  callQuorate(line.split(' '), {
-    env: { QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name },
-    cwd: folder,
-    timeoutMs: 60_000,
-  });
+const run = (line: string) => quorateOn(cluster, { cwd: folder, timeoutMs: 60_000 })(line);
 
 function write(name: string, text: string): void {
   mkdirSync(path.dirname(path.join(folder, name)), { recursive: true });

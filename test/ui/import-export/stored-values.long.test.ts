@@ -4,7 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import { formatPosition } from '../../../messaging/wire/position.js';
 import { entity } from '../../core/storage/model-store-contract.js';
-import { callQuorate } from '../../support/cli.js';
+import { outputOf, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -12,11 +12,7 @@ test('a stored URL with spaces, quotes and a line break survives an update, an a
   const cluster = await startCluster({ controllers: 1 });
   await cluster.waitUntil((all) => all.get('n1')?.gates.includes('typed-config') === true, 'typed configs');
   const { api } = cluster;
-  const succeeds = async (...args: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await callQuorate([...args, '--nats', cluster.natsUrl, '--cluster', cluster.name]);
-    t.is(code, 0, stderr);
-    return stdout;
-  };
+  const succeeds = (...words: string[]) => outputOf(quorateOn(cluster)(...words));
   const url = 'https://example.org/a "b"\n';
   const specWith = (port: number) => ({ type: 'app', data: { url, port } });
   const schema = { properties: { url: { format: 'uri' } } };

@@ -1,7 +1,9 @@
 /** The commands that show or edit a text, on a real controller. */
+
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { runQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -11,8 +13,8 @@ async function fleet(t: ExecutionContext) {
   t.teardown(() => cluster.end());
   const folder = temporaryDirectory('texts');
   const quorate = async (line: string, env = {}) => {
-    const words = [...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name];
-    const { code, stdout, stderr } = await runQuorate(words, { cwd: folder, env: { TMPDIR: folder, ...env } });
+    const options = { call: runQuorate, cwd: folder, env: { TMPDIR: folder, ...env } };
+    const { code, stdout, stderr } = await quorateOn(cluster, options)(line);
     return { code, said: stdout + stderr };
   };
   const write = (word: string) =>

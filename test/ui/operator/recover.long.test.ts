@@ -4,7 +4,7 @@ import test, { type ExecutionContext } from 'ava';
 import Database from 'better-sqlite3';
 import type { QuorateEvent } from '../../../messaging/index.js';
 import { type Operation, type OperationView, operationSchema } from '../../../messaging/wire/schemas/operations.js';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, quorateOn } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { quorateMain } from '../../support/process.js';
 import { once, scenario } from '../../support/shared-setup.js';
@@ -31,8 +31,7 @@ test.before(async () => {
 });
 
 const recover = async (...args: readonly string[]) => {
-  const reach = ['--nats', cluster.natsUrl, '--cluster', cluster.name, '--json'];
-  const { code, stdout, stderr } = await callQuorate(['recover', ...args, ...reach], { timeoutMs: 90_000 });
+  const { code, stdout, stderr } = await quorateOn(cluster, { timeoutMs: 90_000 })('recover', ...args, '--json');
   return {
     code,
     told: stdout === '' ? undefined : JSON.parse(stdout),

@@ -8,7 +8,7 @@ import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectPatternsOf } from '../../../messaging/wire/subjects.js';
 import { downloadsMax } from '../../../node/server/backups/downloads.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startOperatorServers } from '../../support/operator-mode.js';
 import { startQuorate } from '../../support/process.js';
@@ -19,8 +19,7 @@ import { eventually } from '../../support/wait.js';
 const patience = { timeoutMs: 60_000 } as const;
 const directory = temporaryDirectory('n1');
 const cluster = await startCluster({ timing: 'shipped', controllers: 1, directoryOf: () => directory });
-const save = (...args: readonly string[]) =>
-  callQuorate(['snapshot', 'save', ...args, '--nats', cluster.natsUrl, '--cluster', cluster.name], patience);
+const save = (...words: readonly string[]) => quorateOn(cluster, patience)('snapshot', 'save', ...words);
 const transfers = (): readonly string[] => readdirSync(join(directory, 'transfer'));
 
 test.serial('a snapshot of several chunks is saved intact with mode 0600, and leaves no temporary copy', async (t) => {

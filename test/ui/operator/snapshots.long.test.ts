@@ -9,7 +9,7 @@ import Database from 'better-sqlite3';
 import type { QuorateEvent } from '../../../messaging/index.js';
 import { SqliteModelStore } from '../../../node/storage/model/model-store.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, quorateOn } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { scenario } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -31,8 +31,7 @@ test.before(async () => {
 const patience = { timeoutMs: 60_000 } as const;
 
 const quorate = async (...args: readonly string[]) => {
-  const reach = ['--nats', cluster.natsUrl, '--cluster', cluster.name, '--json'];
-  const { code, stdout, stderr } = await callQuorate([...args, ...reach], patience);
+  const { code, stdout, stderr } = await quorateOn(cluster, patience)(...args, '--json');
   return {
     code,
     told: stdout === '' ? undefined : JSON.parse(stdout),

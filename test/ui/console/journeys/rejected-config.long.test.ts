@@ -2,7 +2,7 @@
 import test from 'ava';
 import { type ApplyHandler, connectRouter } from '../../../../messaging/index.js';
 import { findTool } from '../../../support/checkout.js';
-import { callQuorate } from '../../../support/cli.js';
+import { quorateOn } from '../../../support/cli.js';
 import { startCluster } from '../../../support/cluster.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 import { eventually } from '../../../support/wait.js';
@@ -29,8 +29,7 @@ const refusesNew: ApplyHandler = ({ entity }) => {
     await router.whenLive();
   }
   await api.request('model.create', { kind: 'router', name: 'a-spare' });
-  const quorate = async (...args: readonly string[]): Promise<string> =>
-    (await callQuorate([...args, '--nats', cluster.natsUrl, '--cluster', cluster.name])).stdout;
+  const quorate = async (...words: readonly string[]) => (await quorateOn(cluster)(...words)).stdout;
 
   const terminal = await consoleOn(cluster);
   t.teardown(() => terminal.kill());
