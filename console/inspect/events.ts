@@ -70,8 +70,8 @@ export async function showEvents(context: CommandContext, given: EventOptions): 
 }
 
 /** Maximum number and size of past events, which are all collected in memory before they are shown. */
-const pastEventsMax = 50_000;
-const pastBytesMax = 128 * 1024 * 1024;
+export const pastEventsMax = 50_000;
+export const pastBytesMax = 128 * 1024 * 1024;
 /** Number of recent events whose keys are kept to detect duplicates. */
 const keysMax = 10_000;
 

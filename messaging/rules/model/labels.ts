@@ -8,7 +8,7 @@ import { type EntityPatch, entityIdSchema } from '../../wire/schemas/model.js';
  * exceed it together.
  */
 export const tagsMax = 64;
-const tagValueLengthMax = 1_024;
+export const tagValueLengthMax = 1_024;
 const tagKeyPattern = /^[A-Za-z0-9_.:/-]{1,128}$/;
 
 /** Checks the name, id, tags and version of a new entity. @throws QuorateError `invalid-entity` */

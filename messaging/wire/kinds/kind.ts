@@ -110,8 +110,8 @@ export function invalid(kind: string, field: string, message: string): QuorateEr
 
 // ------------------------------------------------------------------------------------------------------------ fields
 
-const roleAttributesMax = 64;
-const rolesMax = 256;
+export const roleAttributesMax = 64;
+export const rolesMax = 256;
 const attributePattern = /^[A-Za-z0-9_.:-]{1,64}$/;
 const selectorPattern = /^(#[A-Za-z0-9_.:-]{1,64}|@[A-Za-z0-9_.-]{1,128})$/;
 

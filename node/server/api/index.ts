@@ -40,13 +40,13 @@ export const requestsPerSecondMaxDefault = 20_000;
  * Maximum rate of refusals sent to a sender that is over its limit. Beyond this rate, its requests are dropped
  * silently.
  */
-const refusalsPerSecondMax = 1_000;
+export const refusalsPerSecondMax = 1_000;
 /** Maximum number of senders that the rate limits track. */
 const sendersMax = 10_000;
 /** Maximum number of requests started in one turn of the event loop. */
-const requestsPerTurnMax = 256;
-const requestBytesPerTurnMax = 1024 * 1024;
-const requestBytesWaitingMax = 64 * 1024 * 1024;
+export const requestsPerTurnMax = 256;
+export const requestBytesPerTurnMax = 1024 * 1024;
+export const requestBytesWaitingMax = 64 * 1024 * 1024;
 /** Retry delay for a request that finds the queue full. The queued requests have been answered by then. */
 const retryAfterFullMs = 1_000;
 /** Maximum size of the requests in progress and the unsent answers together. Further requests are refused. */

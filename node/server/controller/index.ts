@@ -40,7 +40,7 @@ import { createDeps, type Deps } from './wiring.js';
  * Rate limits for requests from other controllers, because a request may write to disk or create a file. Snapshot
  * chunks are exempt.
  */
-const peerLimits = { perSecondMax: 100, sendersMax: 128 } as const;
+export const peerLimits = { perSecondMax: 100, sendersMax: 128 } as const;
 
 export class Controller {
   readonly #deps: Deps;

@@ -37,10 +37,10 @@ const writeEveryMs = 250;
 /** Maximum number of events written in one turn of the event loop. Writing that many takes a few milliseconds. */
 const writtenMax = 200;
 /** Maximum number of events buffered during a burst or while the disk is full. Further events are dropped. */
-const waitingMax = 20_000;
-const waitingBytesMax = 16 * 1024 * 1024;
+export const waitingMax = 20_000;
+export const waitingBytesMax = 16 * 1024 * 1024;
 /** The file may take this much for each event that it may keep. Most events need a third of it, and an alert up to 50 KiB. */
-const fileBytesPerEvent = 2_560;
+export const fileBytesPerEvent = 2_560;
 /** Name of the mark that records when this controller was last running. */
 const runMark = '.run';
 /** Name of the mark that stores the retention clock. */

@@ -33,9 +33,9 @@ export interface StatusBoardDeps {
 /**
  * Rate limit on the statuses of one sender. A controller publishes at most one every 25 ms, so this leaves a margin.
  */
-const statusesPerSecondMax = 200;
+export const statusesPerSecondMax = 200;
 /** Maximum size of a status. The status of the largest possible cluster is smaller. */
-const statusBytesMax = 512 * 1024;
+export const statusBytesMax = 512 * 1024;
 /**
  * A process that is silent for this long is assumed to have exited, so a new process with its id is not a duplicate.
  */

@@ -16,7 +16,7 @@ import type { Workflow } from '../../../node/workflows/definition.js';
 import { supportedVersions } from '../../support/versions.js';
 import { alertRules } from '../../system/observe/alert-rules.js';
 import { errorOutputSchema, type JsonOutput, jsonOutputs } from './json-output.js';
-import { limitRows } from './limit-rows.js';
+import { clientLimitRows, limitRows, rateLimitRows } from './limit-rows.js';
 import { tableOf } from './protocol-parts.js';
 
 const code = (text = ''): string => `\`${text}\``;
@@ -32,6 +32,8 @@ function list(items: readonly (readonly [name: string, text: string])[]): string
 
 export const referenceParts = {
   limits: () => table(['resource', 'limit'], limitRows),
+  'limits of clients': () => table(['resource', 'limit', 'effect above the limit'], clientLimitRows),
+  'rate limits': () => table(['resource', 'limit', 'effect above the limit'], rateLimitRows),
   'tested versions': () =>
     table(
       ['program', 'tested versions'],
