@@ -61,6 +61,32 @@ step('"The quorum is lost" starts stopped voters', async (t) => {
   await t.notThrowsAsync(scene.operator.sees(quorum('**Verify').join(), /Healthy: 3 of 3 voters/));
 });
 
+step('"The quorum is lost" starts the member that a voter on a copied directory waits for', async (t) => {
+  t.timeout(900_000);
+  const [copied, absent] = await scene.boot(firstHosts.slice(1));
+  if (copied === undefined || absent === undefined) return t.fail();
+  await absent.succeed('systemctl stop quorate-controller');
+  await copied.succeed(`systemctl stop quorate-controller && cd /var/lib/quorate &&
+    for file in *.db; do cp -a $file copy && mv copy $file; done && systemctl start quorate-controller`);
+  await scene.operator.sees(quorum('1. ').join(), /NO QUORUM: 1 of 3 voters may vote/);
+  await type(absent, quorum('Start the voters')[0] ?? '');
+  await t.notThrowsAsync(scene.operator.sees(quorum('**Verify').join(), /Healthy: 3 of 3 voters/));
+});
+
+step('"The quorum is lost" finds a closed port between the NATS servers', async (t) => {
+  t.timeout(900_000);
+  const { operator } = scene;
+  const hosts = await scene.boot(firstHosts);
+  const rule = 'ipproto tcp dport 6222 prohibit';
+  const check = quorum('Open port 6222').join();
+  for (const host of hosts) await host.succeed(`ip rule add ${rule} && systemctl restart quorate-nats`);
+  await operator.sees(quorum('1. ').join(), /NO QUORUM: .*NATS routes between them are lost/);
+  t.not((await operator.run(check)).code, 0);
+  for (const host of hosts) await host.succeed(`ip rule delete ${rule}`);
+  await eventually(() => operator.succeed(check), { what: check, timeoutMs: 90_000 });
+  await operator.sees(quorum('**Verify').join(), /Healthy: 3 of 3 voters/);
+});
+
 step('"The quorum is lost" leads from one survivor back to three voters', async (t) => {
   t.timeout(900_000);
   const { operator } = scene;
