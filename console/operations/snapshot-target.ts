@@ -9,7 +9,7 @@ import {
   replaceAt,
   writeBinary,
 } from '../../messaging/files/destination.js';
-import { snapshotHeaderProblem } from '../../messaging/files/sqlite-header.js';
+import { mayHoldSnapshot } from '../../messaging/files/sqlite-header.js';
 import { deletingAfter, failureIn, makeTemporaryFolder } from '../../messaging/files/work-folder.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
@@ -56,7 +56,7 @@ export async function withSnapshotTarget(
 function putInPlace(verified: string, destination: FileDestination, out: Output): void {
   const { path, exists, links } = destination;
   const link = links.find((each) => dirname(each) === dirname(path));
-  if (link !== undefined && exists && tryOr(() => snapshotHeaderProblem(path), null) === null) {
+  if (link !== undefined && exists && tryOr(() => mayHoldSnapshot(path), true)) {
     renameDurably(verified, link);
     out.note(`The new snapshot replaces the link ${link}. The older snapshot ${path} is kept.`);
   } else replaceAt(destination, (file) => renameDurably(verified, file));

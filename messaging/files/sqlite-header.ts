@@ -38,3 +38,15 @@ export function snapshotHeaderProblem(path: string): string | null {
     ? null
     : 'it is not a snapshot of a controller';
 }
+
+/** The first bytes of gzip, zstd, xz and bzip2, and of both forms of age. */
+const packedMagics = ['\x1f\x8b', '\x28\xb5\x2f\xfd', '\xfd7zXZ', 'BZh', 'age-encryption.org/', '-----BEGIN AGE'];
+
+/**
+ * Whether a regular file is a snapshot, or is compressed or encrypted and so may hold one.
+ * @throws if the file cannot be read
+ */
+export function mayHoldSnapshot(path: string): boolean {
+  const header = readHeader(path).toString('latin1');
+  return packedMagics.some((each) => header.startsWith(each)) || snapshotHeaderProblem(path) === null;
+}

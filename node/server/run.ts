@@ -261,7 +261,7 @@ function keepHome(config: ControllerConfig, connections: Connections, controller
   void returnHome({
     connections: { ...connections },
     server,
-    probe: async () => await (await openConnection(options)).close(),
+    open: () => openConnection(options),
     awaitsSuccessor: () => controller.awaitsSettledSuccessor,
     handOver: () => controller.handOverToSettled(),
     onReturn: (connection) => log.info('returning to the preferred NATS server', { server, connection }),

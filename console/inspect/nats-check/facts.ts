@@ -19,6 +19,9 @@ export interface OpenTwins {
   readonly verbs: readonly string[];
   /** The subjects to deny. */
   readonly rule: string;
+  /** The denied verbs that write one entity, and the allowed verbs that can make the same writes. */
+  readonly writes: readonly string[];
+  readonly detours: readonly string[];
 }
 
 export interface ServerFacts {

@@ -71,7 +71,7 @@ export async function gatherNats(options: GatherOptions): Promise<NatsFacts> {
       role,
       name,
       servers,
-      serversReached: entered.length,
+      serversReached: new Set(entered.map(({ connection }) => connection.info?.server_id)).size,
       routes,
       isUnanswered,
       ownCertificates: given.certificates,
@@ -199,6 +199,9 @@ async function tryPermissions(connection: NatsConnection, { publish, subscribe }
   return [...denied];
 }
 
+/** These verbs create, update and delete entities. */
+const anyWriteVerbs: readonly string[] = ['model.undo', 'rollout.start', 'rollout.advance', 'rollout.end'];
+
 async function tryTwins(connection: NatsConnection, options: GatherOptions): Promise<OpenTwins | undefined> {
   const { cluster, name } = options;
   // The keys that Quorate signs have lists of what is allowed, and each refusal is a line in the server's log.
@@ -217,6 +220,8 @@ async function tryTwins(connection: NatsConnection, options: GatherOptions): Pro
     user: options.connection.user,
     verbs: denied.filter((verb) => !closed.includes(verb)),
     rule: `quorate.${cluster}.api.*.*.${deployPrefix}>`,
+    writes: denied.filter((verb) => verb.startsWith('model.') && !anyWriteVerbs.includes(verb)),
+    detours: anyWriteVerbs.filter((verb) => !denied.includes(verb)),
   };
 }
 

@@ -98,10 +98,11 @@ function versionFindings(servers: readonly ServerFacts[]): readonly Finding[] {
     : [ok(check, `nats-server ${versions[0]} on ${plural(all.length, 'server')}`)];
 }
 
-function countFinding({ servers, serversReached = 0 }: NatsFacts): Finding {
+function countFinding(facts: NatsFacts): Finding {
+  const { servers, serversReached = 0 } = facts;
   const check = 'nats-servers';
-  const given = servers.length;
-  if (serversReached > given) return ok(check, `${serversReached} servers answer behind the given addresses`);
+  const given = serverCount(facts);
+  if (serversReached > servers.length) return ok(check, `${serversReached} servers answer behind the given addresses`);
   const known = new Set(heard(servers).flatMap(({ probe }) => probe.info.connect_urls));
   if (given === 1 && known.size < 2 && heard(servers).some(({ probe }) => probe.info.cluster !== ''))
     return warn(
@@ -236,15 +237,20 @@ function permissionFinding({ url, connection }: ServerFacts, { role, name }: Nat
 
 function twinFindings({ servers, name }: NatsFacts): readonly Finding[] {
   const found = servers.flatMap(({ connection }) => (connection?.ok ? (connection.openTwins ?? []) : []));
-  const verbs = [...new Set(found.flatMap((each) => each.verbs))];
-  if (verbs.length === 0) return [];
-  return [
-    warn(
-      'nats-denials',
-      `the NATS user ${found[0]?.user ?? `of ${name}`} is denied ${listed(verbs)}, but may send the same requests with the prefix \`${deployPrefix}\``,
-      `Also deny this user to publish on ${found[0]?.rule}, or list only the subjects that it is allowed.`,
-    ),
-  ];
+  const all = (key: 'verbs' | 'writes' | 'detours') => [...new Set(found.flatMap((each) => each[key]))];
+  const [verbs, writes, detours] = [all('verbs'), all('writes'), all('detours')];
+  const user = `the NATS user ${found[0]?.user ?? `of ${name}`}`;
+  const ofPrefix = warn(
+    'nats-denials',
+    `${user} is denied ${listed(verbs)}, but may send the same requests with the prefix \`${deployPrefix}\``,
+    `Also deny this user to publish on ${found[0]?.rule}, or list only the subjects that it is allowed.`,
+  );
+  const ofDetours = warn(
+    'nats-denials',
+    `${user} is denied ${listed(writes)}, but can make the same writes with ${listed(detours)}`,
+    'Deny these verbs too, if the user needs no undo and no staged rollout.',
+  );
+  return [...(verbs.length > 0 ? [ofPrefix] : []), ...(writes.length > 0 && detours.length > 0 ? [ofDetours] : [])];
 }
 
 function roundTripFinding({ url, connection }: ServerFacts, { role }: NatsFacts): readonly Finding[] {

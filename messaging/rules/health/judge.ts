@@ -27,7 +27,7 @@ import {
 } from './members.js';
 import { missingServerReasons, payloadReasons, spareNatsServers } from './nats-servers.js';
 import { noMemberReason } from './no-member.js';
-import { scatteredReasons, withPartialView } from './partial-view.js';
+import { mayBeCutOff, scatteredReasons, withPartialView } from './partial-view.js';
 import { statementOf } from './reason.js';
 import {
   alarmReasons,
@@ -268,7 +268,7 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
   const dependable = spareOverRoutes(
     facts,
     configuration,
-    (voter) => isAble(voter) && !lacksSpace(facts.nodes.get(voter)?.status),
+    (voter) => isAble(voter) && !lacksSpace(facts.nodes.get(voter)?.status) && !mayBeCutOff(facts, voter),
   );
   const { survived, survives } = toleranceOf(facts, Math.max(0, dependable));
   const refused = refusedWrites(record.status, reasons, survived, ableVoters);

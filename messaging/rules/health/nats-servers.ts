@@ -48,8 +48,11 @@ export function countNatsServers(facts: ClusterFacts): { readonly up: number; re
       state === 'member' && nats !== undefined ? [nats.name || nats.server, ...(nats.raftServers ?? [])] : [],
     ),
   ).size;
+  const byAddress = Map.groupBy(serverReportsOf(facts).filter(isUp), ({ key }) => key);
+  const hasBalancer = [...byAddress.values()].some((reports) => new Set(reports.map(({ name }) => name)).size > 1);
   const mayHideOthers =
-    servers.some(({ cluster }) => cluster !== undefined) && (servers.length === 1 || inUse > servers.length);
+    servers.some(({ cluster }) => cluster !== undefined) &&
+    (servers.length === 1 || inUse > servers.length || hasBalancer);
   return mayHideOthers ? { up: Math.max(up, inUse), all: 'unknown' } : { up, all: servers.length };
 }
 

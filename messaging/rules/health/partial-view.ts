@@ -55,6 +55,10 @@ function scatteredMembers(facts: ClusterFacts): readonly string[] {
   );
 }
 
+/** With scattered connections, the route that loses a member's statuses may lose its entries too, while heartbeats pass. */
+export const mayBeCutOff = (facts: ClusterFacts, id: string): boolean =>
+  !withoutSilent(facts).nodes.has(id) && scatteredMembers(facts).length > 0;
+
 export function scatteredReasons(facts: ClusterFacts): readonly Reason[] {
   const ids = scatteredMembers(facts);
   if (ids.length === 0) return [];

@@ -1,7 +1,8 @@
 /**
  * Moves a controller's connections back to its own NATS server. While that server is down, the connections fail over to
  * another one, and would otherwise stay there. After a rolling restart of NATS, all controllers of a cluster would then
- * depend on the same server.
+ * depend on the same server. An address that leads to several servers, such as a balancer's, is no home: a move would
+ * only break connections that work.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { addressOf } from '../../../messaging/nats/address.js';
@@ -12,8 +13,8 @@ export interface HomeServerOptions {
   readonly connections: Readonly<Record<string, NatsConnection>>;
   /** The controller's own server, which connections try first. */
   readonly server: string;
-  /** Tests a connection to that server. Rejects if it fails. */
-  readonly probe: () => Promise<void>;
+  /** Opens a further connection to that server. */
+  readonly open: () => Promise<NatsConnection>;
   /** Whether this controller leads, and every member that could take over has yet to move too. */
   readonly awaitsSuccessor: () => boolean;
   /** Transfers leadership. It is called once before the connections move, which loses the messages in flight. */
@@ -28,6 +29,7 @@ const lookEveryMsDefault = 4_000;
 const probesNeeded = 2;
 /** After this many probes, a leader no longer waits for the others to move first, because their servers may stay down. */
 const probesMax = 8;
+const connectionsPerProbe = 2;
 const moveMaxMs = 5_000;
 const movePollMs = 10;
 
@@ -37,7 +39,7 @@ export function serversOfPod(pod: string, servers: readonly string[]): readonly 
   return [...servers.slice(first), ...servers.slice(0, first)];
 }
 
-/** Keeps moving the connections back to `server`, and resolves once any of them is closed. */
+/** Keeps moving the connections back to `server`, until any of them is closed or `server` proves to be several. */
 export async function returnHome(options: HomeServerOptions): Promise<void> {
   const { connections, server, lookEveryMs = lookEveryMsDefault } = options;
   const home = addressOf(server);
@@ -45,7 +47,9 @@ export async function returnHome(options: HomeServerOptions): Promise<void> {
   while (Object.values(connections).every((connection) => !connection.isClosed() && !connection.isDraining())) {
     await sleep(lookEveryMs * (1 + Math.random() / 2), undefined, { ref: false });
     const away = Object.entries(connections).filter(([, connection]) => connection.getServer() !== home);
-    probes = away.length > 0 && (await isThere(options)) ? probes + 1 : 0;
+    const found = away.length > 0 ? await serversAtHome(options) : 0;
+    if (found > 1) return;
+    probes = found === 1 ? probes + 1 : 0;
     if (probes < probesNeeded || (probes < probesMax && options.awaitsSuccessor())) continue;
     probes = 0;
     await options.handOver();
@@ -80,9 +84,17 @@ async function move(connection: NatsConnection, home: string): Promise<boolean> 
   return await hasArrived();
 }
 
-async function isThere({ probe }: HomeServerOptions): Promise<boolean> {
-  return await probe().then(
-    () => true,
-    () => false,
-  );
+/** The number of servers that connections to the home address reach at the same time; 0 if one of them fails. */
+async function serversAtHome({ open }: HomeServerOptions): Promise<number> {
+  const opened: NatsConnection[] = [];
+  try {
+    while (opened.length < connectionsPerProbe) opened.push(await open());
+    // A server that has restarted meanwhile has another id, and has closed the earlier connections.
+    await Promise.all(opened.map((each) => each.rtt()));
+    return new Set(opened.map(({ info }) => info?.server_id)).size;
+  } catch {
+    return 0;
+  } finally {
+    await Promise.allSettled(opened.map((each) => each.close()));
+  }
 }

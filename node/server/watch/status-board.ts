@@ -43,6 +43,18 @@ const endedAfterMs = 5_000;
 /** Maximum number of tracked controllers. The one that has been silent longest is evicted first. */
 const controllersMax = 128;
 
+type Life = Pick<NodeStatus, 'at' | 'startedAt' | 'incarnation'>;
+
+/**
+ * Which process has published a status with this controller's id. A frozen NATS server can deliver the statuses of the
+ * predecessor after a restart. A twin with a slow clock looks the same, but itself recognises this process as a twin.
+ */
+export function authorOf(status: Life, own: Life | undefined): 'self' | 'predecessor' | 'twin' {
+  // This process may have raised its incarnation since it published the status.
+  if (own === undefined || (status.startedAt === own.startedAt && status.incarnation <= own.incarnation)) return 'self';
+  return status.at < own.startedAt && status.incarnation < own.incarnation ? 'predecessor' : 'twin';
+}
+
 export class StatusBoard {
   readonly peers = new PeerWatch(controllersMax);
   readonly #heard = boundedCache<string, HeardStatus>(controllersMax);
@@ -79,21 +91,17 @@ export class StatusBoard {
         else if (parsed.data.node !== subjectToken(message.subject, 1))
           this.#deps.senders.mismatch('a status', parsed.data.node, subjectToken(message.subject, 1));
         else if (parsed.data.node !== nodeId) this.note(parsed.data);
-        else if (!this.#isOwn(parsed.data)) signals.emit('twinHeard', parsed.data);
-        else this.peers.echoed(this.#context.clock.monotonicMs());
+        else {
+          const author = authorOf(parsed.data, this.#heard.peek(nodeId)?.status);
+          if (author === 'twin') signals.emit('twinHeard', parsed.data);
+          if (author === 'self') this.peers.echoed(this.#context.clock.monotonicMs());
+        }
       },
     });
   }
 
   stop(): void {
     this.#subscription?.unsubscribe();
-  }
-
-  /** Whether this process published the status. Its own statuses are recorded before they come back from NATS. */
-  #isOwn(status: NodeStatus): boolean {
-    const own = this.#heard.peek(this.#context.nodeId)?.status;
-    // This process may have raised its incarnation since it published the status.
-    return own === undefined || (status.startedAt === own.startedAt && status.incarnation <= own.incarnation);
   }
 
   /** Whether the status comes from the old data directory of an id that has been joined again. */

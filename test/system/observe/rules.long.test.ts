@@ -109,20 +109,29 @@ test('no alert depends on the default interval of Prometheus, which is a minute'
   for (const { interval } of parse(readFileSync(rulesPath, 'utf8')).groups) t.is(interval, '5s');
 });
 
-withPromtool('no tile is red for a healthy standalone controller', async (t) => {
-  const { panels } = JSON.parse(readFileSync(path.join(rulesPath, '../../grafana/quorate.json'), 'utf8'));
-  const input_series = ['info{', 'ready{', 'model_index{', 'state{state="standalone",', 'routers{state="in-sync",'].map(
-    (start) => ({ series: `quorate_${start}cluster="$cluster",node="n"}`, values: '1+0x8' }),
-  );
-  const promql_expr_test: object[] = [];
-  for (const { type, targets, fieldConfig } of panels) {
-    if (type !== 'stat') continue;
-    const [, green, red] = fieldConfig.defaults.thresholds.steps;
-    const expr = `count((${targets[0].expr}) >= ${green.value} < ${red?.value ?? 'Inf'})`;
-    promql_expr_test.push({ expr, eval_time: '2m', exp_samples: [{ labels: '{}', value: 1 }] });
-  }
-  const file = path.join(temporaryDirectory('tiles'), 'test.yaml');
-  writeFileSync(file, JSON.stringify({ tests: [{ interval: '15s', input_series, promql_expr_test }] }));
-  const { code, stdout, stderr } = await runProcess(toolPath('promtool'), ['test', 'rules', file]);
-  t.is(code, 0, `${stdout}${stderr}`);
-});
+for (const routers of [1, 0])
+  withPromtool(`no tile is red for a healthy standalone controller with ${routers} routers`, async (t) => {
+    const { panels } = JSON.parse(readFileSync(path.join(rulesPath, '../../grafana/quorate.json'), 'utf8'));
+    const input_series = [
+      'info{',
+      'ready{',
+      'model_index{',
+      'state{state="standalone",',
+      'routers{state="in-sync",',
+    ].map((start) => ({
+      series: `quorate_${start}cluster="$cluster",node="n"}`,
+      values: `${start.startsWith('routers') ? routers : 1}+0x8`,
+    }));
+    const promql_expr_test: object[] = [];
+    for (const { type, targets, fieldConfig } of panels) {
+      if (type !== 'stat') continue;
+      const [, green, red] = fieldConfig.defaults.thresholds.steps;
+      const hasNone = routers === 0 && fieldConfig.defaults.mappings[0].options['-1']?.color === 'blue';
+      const expr = `count((${targets[0].expr}) ${hasNone ? '== -1' : `>= ${green.value} < ${red?.value ?? 'Inf'}`})`;
+      promql_expr_test.push({ expr, eval_time: '2m', exp_samples: [{ labels: '{}', value: 1 }] });
+    }
+    const file = path.join(temporaryDirectory('tiles'), 'test.yaml');
+    writeFileSync(file, JSON.stringify({ tests: [{ interval: '15s', input_series, promql_expr_test }] }));
+    const { code, stdout, stderr } = await runProcess(toolPath('promtool'), ['test', 'rules', file]);
+    t.is(code, 0, `${stdout}${stderr}`);
+  });

@@ -35,7 +35,8 @@ const admin = addUser('password', { allow: ['>'] });
 const passwordAsKey = addUser('password', ofDeployKey);
 const deployKey = addUser('seed', ofDeployKey);
 const atLeader = addUser('password', { deny: ['quorate.demo.api.leader.*.model.delete'] });
-const mended = addUser('password', denying(['model.delete', 'deploy.>']));
+const mended = addUser('password', denying(['model.delete', 'model.undo', 'rollout.>', 'deploy.>']));
+const mayUndo = addUser('password', denying(['model.delete', 'deploy.>']));
 const drawn = await fc.sample(fc.subarray([...deployVerbs, 'log.level', 'operation.start']), {
   seed: testSeed(),
   numRuns: 6,
@@ -68,4 +69,16 @@ test('a static deploy key writes, and harmless permissions pass the check', asyn
   t.like(await as(deployKey, 'model create service --name deployed'), { code: 0 });
   for (const user of [admin, deployKey, mended])
     t.notRegex((await as(user, 'check nats --json')).stdout, /nats-denials/);
+});
+
+test('the check names the verbs that can still make a denied write', async (t) => {
+  t.regex(
+    (await as(mayUndo, 'check nats --json')).stdout,
+    /model\.delete, but can make .* model\.undo, rollout\.start/,
+  );
+});
+
+test('the check counts a server with two addresses once', async (t) => {
+  const { stdout } = await as(admin, `check nats --nats ${nats.url.replace('127.0.0.1', 'localhost')}`);
+  t.regex(stdout, /only one NATS server.*two of the addresses.* 1 NATS server:/s);
 });

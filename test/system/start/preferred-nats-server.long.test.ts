@@ -26,7 +26,7 @@ test('a leader waits a limited time for a successor, hands over once, and moves 
   void returnHome({
     connections,
     server: own.url,
-    probe: async () => await (await openConnection({ servers: [own.url], name: 'probe' })).close(),
+    open: () => openConnection({ servers: [own.url], name: 'probe' }),
     awaitsSuccessor: () => ++waits > 0,
     handOver: async () => void handedOverWith.push(away()),
     onReturn: (name) => returned.push(name),
@@ -45,4 +45,21 @@ test('a leader waits a limited time for a successor, hands over once, and moves 
   t.deepEqual(places(), [own.url, own.url, own.url]);
 
   await Promise.all(Object.values(connections).map((connection) => connection.close()));
+});
+
+test('connections stay away from an address that leads to several servers', async (t) => {
+  const [one, other] = [await startNatsServer(), await startNatsServer()];
+  const control = await openConnection({ servers: [other.url], name: 'test' });
+  t.teardown(() => control.close());
+  let opened = 0;
+  await returnHome({
+    connections: { control },
+    server: one.url,
+    open: () => openConnection({ servers: [++opened % 2 === 0 ? one.url : other.url], name: 'probe' }),
+    awaitsSuccessor: () => false,
+    handOver: async () => t.fail('the leader has handed over'),
+    onReturn: () => t.fail('a connection has moved'),
+    lookEveryMs: 10,
+  });
+  t.is(opened, 2);
 });

@@ -161,6 +161,7 @@ test('each problem with a NATS server is reported with a remedy', (t) => {
     'warn nats-routes: nats://10.0.0.2:4222 knows fewer servers than were given',
   ]);
   t.deepEqual(judged({ servers: [server(), server()] }), [
+    'warn nats-servers: only one server is given, but its NATS cluster has 2 addresses',
     'warn nats-routes: two of the addresses lead to the same server',
   ]);
 });

@@ -89,6 +89,7 @@ const keepsLinkedSnapshot = `before=$(ls -i linked)
   test -z "$(q snapshot save chain --force --quiet 2>&1 >said)"
   test -L chain -a ! -L share/latest -a "$before" = "$(ls -i share/linked)"
   ln -s share/linked far; q snapshot save far --force >&2; test -L far -a "$before" != "$(ls -i share/linked)"
+  gzip <share/linked >old.gz; ln -s old.gz packed; q snapshot save packed --force >&2; test ! -L packed; gzip -t old.gz
   : >empty; ln -s empty near; q snapshot save near --force >&2; test -L near -a -s empty`;
 
 for (const [command, check, ...more] of [

@@ -85,7 +85,7 @@ function writing<Result>(file: string, work: () => Result): Result {
     return work();
   } catch (error) {
     throw new QuorateError('invalid-config', `${file} cannot be written: ${reasonOf(error)}`, {
-      remedy: 'Give another file with --file, or free space.',
+      remedy: `Give another file with --file${error instanceof QuorateError ? '' : ', or free space'}.`,
       cause: error,
     });
   }

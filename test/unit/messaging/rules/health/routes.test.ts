@@ -361,6 +361,20 @@ for (const [addresses, more, expected] of [
     t.deepEqual(countNatsServers(factsOf([member('n1', { ...more, natsServers })], 'demo')), expected);
   });
 
+test('two balancers are not taken for all servers', (t) => {
+  const through = (...names: string[]): More => ({
+    natsServers: names.map((name, at) => ({ address: `lb${at}:1`, name, cluster: 'c', state: 'up' })),
+  });
+  const statuses = [member('n1', through('s-n1', 's-n2')), member('n2', through('s-n2', 's-n1'))];
+  t.deepEqual(countNatsServers(factsOf(statuses, 'demo')), { up: 2, all: 'unknown' });
+});
+
+test('with scattered connections, a voter without a status is no reserve', (t) => {
+  t.is(healthOf(member('n1', scattered), ...members('n2, n3')).failuresSurvived, 1);
+  t.is(healthOf(member('n1', scattered), member('n2')).failuresSurvived, 0);
+  t.is(healthOf(...members('n1, n2')).failuresSurvived, 1);
+});
+
 test('a status counts servers, however many addresses each has', async (t) => {
   const names = fc.array(fc.constantFrom('a', 'b', 'c'), { minLength: 1 });
   const counts = fc.property(names, (drawn) => {

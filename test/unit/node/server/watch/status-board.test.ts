@@ -1,7 +1,7 @@
 /** The status board keeps the newest incarnation of each controller, and detects two processes with the same id. */
 import test from 'ava';
 import { initialConfiguration } from '../../../../../node/raft/index.js';
-import { StatusBoard } from '../../../../../node/server/watch/status-board.js';
+import { authorOf, StatusBoard } from '../../../../../node/server/watch/status-board.js';
 import { metaAt } from '../../../../core/storage/model-store-contract.js';
 import { nodeStatus } from '../../../../core/workflows/world.js';
 import { clockAt, fakeContext } from '../../../../support/context.js';
@@ -85,3 +85,13 @@ test('a status from a newer generation of an id replaces the old one at once, ev
   heard.note({ ...says({ incarnation: 1, startedAt: 100 }, 1), generation: 1 });
   t.like(heard.get('x'), { status: { generation: 1 }, strays: 0 });
 });
+
+for (const [title, status, author] of [
+  ['its own echo', { startedAt: 200, incarnation: 2, at: 250 }, 'self'],
+  ['a late status from before its restart', { startedAt: 100, incarnation: 1, at: 190 }, 'predecessor'],
+  ['an older process that still runs', { startedAt: 100, incarnation: 1, at: 250 }, 'twin'],
+  ['a later copy with a slow clock', { startedAt: 100, incarnation: 3, at: 190 }, 'twin'],
+] as const)
+  test(`a controller recognises ${title}`, (t) => {
+    t.is(authorOf(status, { startedAt: 200, incarnation: 2, at: 300 }), author);
+  });
