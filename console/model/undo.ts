@@ -66,7 +66,7 @@ async function prepareUndo(
   const state = await readRolloutState(client, given);
   const plan = state.isOverride && state.unfinished && !hasAborted ? withoutRolloutLocks(asked) : asked;
   const linesOf = (writePlan: WritePlan) => [
-    ...planLines(context, plan),
+    ...planLines(context, plan, writePlan.staged !== undefined),
     ...stageLines(writePlan),
     ...rolloutNotices(writePlan),
   ];
@@ -96,7 +96,7 @@ async function prepareUndo(
     preview,
     show(writePlan) {
       out.noteData(linesOf(writePlan).join('\n'));
-      if (out.quiet) for (const warning of undoWarnings(plan)) out.warn(warning);
+      if (out.quiet) for (const warning of undoWarnings(plan, writePlan.staged !== undefined)) out.warn(warning);
     },
     question: () => (plan.steps.length > 0 && !hasAborted ? question : undefined),
     reportRollout: (print) => print({ counts, failedBefore }),
@@ -126,7 +126,7 @@ function outcomeLine(context: CommandContext, { counts, position }: ApiResult<'m
 /** Maximum number of entities that the preview lists. */
 const shownMax = 20;
 
-function planLines(context: CommandContext, plan: UndoPlan): readonly string[] {
+function planLines(context: CommandContext, plan: UndoPlan, hasStages = false): readonly string[] {
   const { out } = context;
   const { change, counts, steps, obstacles } = plan;
   const shown = steps.slice(0, shownMax);
@@ -156,7 +156,7 @@ function planLines(context: CommandContext, plan: UndoPlan): readonly string[] {
         ]
       : []),
     ...(total > 1 ? [out.style('dim', undoPartsText(total))] : []),
-    ...undoWarnings(plan).map((warning) => `${out.style('warn', '▲')} ${warning}`),
+    ...undoWarnings(plan, hasStages).map((warning) => `${out.style('warn', '▲')} ${warning}`),
     ...obstacles.flatMap((each) => obstacleLines(context, each)),
     '',
   ];

@@ -143,9 +143,11 @@ export function shownValue(value: unknown): string {
 }
 
 /** The warnings about failed changes that an undo would bring back. */
-export function undoWarnings({ failedBefore = [] }: UndoPlan): readonly string[] {
-  if (failedBefore.length === 0) return [];
-  return [...failedBefore.map(({ message }) => clean(message)), 'Without stages, an undo reaches all routers at once.'];
+export function undoWarnings({ failedBefore = [] }: UndoPlan, hasStages = false): readonly string[] {
+  const failed = failedBefore.map(({ message }) => clean(message));
+  return failed.length === 0 || hasStages
+    ? failed
+    : [...failed, 'Without stages, an undo reaches all routers at once.'];
 }
 
 export const totalOf = (counts: readonly ChangeCount[]): number => counts.reduce((sum, { count }) => sum + count, 0);

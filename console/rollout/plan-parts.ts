@@ -17,7 +17,7 @@ import {
   type StagedWrite,
   type Staging,
 } from './plan-delivery.js';
-import { abandonedSeries, type BegunSeries, seriesContinuedBy } from './series.js';
+import { abandonedSeries, type BegunSeries, seriesContinuedBy, stoppedSeries } from './series.js';
 import { splitChange } from './split-change.js';
 import { fleetOf } from './split-stages.js';
 import { assignStages, placeSteps, stagedRouters } from './stage-plan.js';
@@ -53,7 +53,8 @@ export async function planInParts(
   if (change.replacement && whole.refusal?.code === 'too-large') {
     const remedy =
       'A change in parts cannot replace a rollout. Run `quorate rollout abort`, and then this command again.';
-    return { ...whole, refusal: new QuorateError('too-large', whole.refusal.message, remedy) };
+    const warnings = [...whole.warnings, ...(await abandonedSeries(state))];
+    return { ...whole, warnings, refusal: new QuorateError('too-large', whole.refusal.message, remedy) };
   }
   if (!staging || change.steps.length === 0) return whole;
   const maySplit = !staging.detach && staging.untilStage === undefined && !change.replacement;
@@ -66,7 +67,8 @@ export async function planInParts(
       ? await planSeries(state, change, { ...options, staging }, begun ?? { id: newSeries(input), done: 0 })
       : null;
   const plan = inParts ?? (isTooLarge && whole.refusal ? { ...whole, refusal: unsplittable(whole.refusal) } : whole);
-  return { ...plan, warnings: [...plan.warnings, ...earlier] };
+  const staying = plan.refusal && begun ? await stoppedSeries(state, begun) : [];
+  return { ...plan, warnings: [...plan.warnings, ...earlier, ...staying] };
 }
 
 /** Null if the change cannot be split. */

@@ -50,7 +50,7 @@ function toleranceText(stages: readonly (readonly string[])[], tolerate: string)
 export function stageLines({ staged, series }: SeriesPlan): readonly string[] {
   if (series !== undefined)
     return [
-      `  ${series.done > 0 ? 'continuing an unfinished change' : 'too large for one rollout'}: ${plural(series.parts.length, 'part')}, one after another, each with its own canary`,
+      `  ${series.done > 0 ? 'continuing an unfinished change' : 'too large for one rollout'}: ${plural(series.parts.length, 'part')}${series.parts.length > 1 ? ', one after another, each with its own canary' : ''}`,
       ...series.parts.flatMap((part, at) =>
         (part.staged.isUnwatched
           ? ['written at once, because no online router can try it']

@@ -17,6 +17,8 @@ import { nounOf, stopRemedy } from './refusal-text.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 import { planStages, type StageInput, type StagePlan } from './stage-plan.js';
 
+const needsAdmin = 'That needs admin access.';
+
 /** What a change does to the routers that the policy counts, or without one to the online routers. */
 export interface Impact extends AffectedRouters {
   /** Why the policy refuses to write the change at once, if it does. */
@@ -96,7 +98,7 @@ export function planWithinPolicy(input: StageInput & Attempt): StagePlan | null 
       ? `The change also stops routers. ${stopRemedy(stopped, input)}`
       : 'Try again when no other change counts (`quorate rollout policy show`).';
   throw new QuorateError('policy-violation', refusal.message, {
-    remedy: `Nothing was changed. ${remedy} In an emergency, add \`${shellOption('stages', policy.stages)} --i-understand CLUSTER\`.`,
+    remedy: `Nothing was changed. ${remedy} In an emergency, add \`${shellOption('stages', policy.stages)} --i-understand CLUSTER\`. ${needsAdmin}`,
     details: refusal.details,
   });
 }
@@ -115,7 +117,7 @@ export function atOnceRefusal(impact: Impact, write: RefusedWrite): QuorateError
     ? ''
     : ' An offline router may still serve, so it counts for a day.';
   return new QuorateError('policy-violation', refusal.message, {
-    remedy: `Nothing was changed.${note} ${wayOut(impact, write)}\nIn an emergency, add \`${shellOption('i-understand', write.cluster)}\`, which writes the whole change at once.`,
+    remedy: `Nothing was changed.${note} ${wayOut(impact, write)}\nIn an emergency, add \`${shellOption('i-understand', write.cluster)}\`, which writes the whole change at once. ${needsAdmin}`,
     details: { ...refusal.details, stopped: stopped.length },
   });
 }

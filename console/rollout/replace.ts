@@ -110,15 +110,24 @@ function withStagedDataEnded(steps: readonly Step[], config: Entity): readonly S
 }
 
 export function replacementWarnings(
-  { rollout, progress }: UnfinishedRollout,
+  { rollout, progress, details }: UnfinishedRollout,
   planned: StagePlan | undefined,
 ): readonly string[] {
   const cause = rollout.halted === undefined ? 'has had no driver for a minute' : 'stands still';
   const fate = planned?.holders?.returning.length
     ? 'outside the first stage, its routers return to the stable data'
     : 'its routers go first, and keep its data';
+  const inPlan = new Set(planned?.plan.stages.flat());
+  const untouched = details.stages
+    .slice(0, rollout.stage)
+    .flat()
+    .filter((id) => !inPlan.has(id));
+  const staying =
+    untouched.length === 0
+      ? ''
+      : `. What it has written for ${untouched.join(', ')} stays, because the files say the same`;
   return [
-    `this replaces the rollout of ${rollout.title} by ${rollout.startedBy}, which ${cause}; ${fate} until they get that of the files`,
+    `this replaces the rollout of ${rollout.title} by ${rollout.startedBy}, which ${cause}; ${fate} until they get that of the files${staying}`,
     ...indirectHarmWarnings(progress),
   ];
 }

@@ -1,6 +1,6 @@
 /** Finds out from the history whether a change continues a series of rollouts that has stopped. */
 import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { isOpenPart, stayingSentences } from '../../messaging/rules/rollout/parts.js';
+import { isOpenPart, stayingSentences, writesLeftBy } from '../../messaging/rules/rollout/parts.js';
 import { plural } from '../../messaging/util/words.js';
 import { parseApplyRequestId, parsePartId, revertIdOf, seriesPrefix } from '../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../messaging/wire/position.js';
@@ -48,6 +48,12 @@ export function completedPartsOf(client: ApiClient, series: string): Promise<Com
   );
 }
 
+/** Says what stays of a series whose rest is refused. */
+export async function stoppedSeries({ client }: RolloutState, { id, done }: BegunSeries): Promise<readonly string[]> {
+  const staying = stayingSentences(await completedPartsOf(client, id));
+  return [[`this change has stopped before part ${done + 1}.`, ...staying].join(' ')];
+}
+
 /** Other files are another change, although they may only correct the one that has stopped. Returns a warning of that. */
 export async function abandonedSeries({ client, leader }: RolloutState): Promise<readonly string[]> {
   if ((leader.lastRollout ?? leader.rollout) === undefined) return [];
@@ -59,7 +65,8 @@ export async function abandonedSeries({ client, leader }: RolloutState): Promise
   const completed = parts.find(({ requestId }) => parsePartId(requestId)?.after === left);
   const staying = stayingSentences(await completedPartsOf(client, last.series));
   if (completed === undefined || staying.length === 0) return [];
+  const covered = rollout.state === 'running' ? 'those and the unfinished part' : 'those';
   return [
-    `an earlier change in parts has stopped with ${plural(left, 'change')} left, and this is another change. ${staying.join(' ')} The undo of this change will not cover the parts that stayed; for those, also run \`quorate model undo ${formatPosition(completed.position)}\`.`,
+    `an earlier change in parts has stopped with ${plural(writesLeftBy(rollout), 'change')} left, and this is another change. ${staying.join(' ')} The undo of this change will not cover the parts that stayed; for ${covered}, also run \`quorate model undo ${formatPosition(completed.position)}\`.`,
   ];
 }

@@ -10,6 +10,7 @@ import { formatCount, plural } from '../../messaging/util/words.js';
 import { softwareVersion } from '../../messaging/version.js';
 import type { QuorateError } from '../../messaging/wire/errors.js';
 import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
+import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { entityRules } from '../model-files/cluster/entity-rules.js';
 import { allOfKind, enrolledRouters } from '../model-files/cluster/read-routers.js';
@@ -40,6 +41,7 @@ export const writeChecks = {
   'unquoted-text': unquotedText,
   'private-key': ({ intent }) => privateKeyWarnings(intent.writes),
   'first-stage': firstStage,
+  'rejected-files': rejectedFiles,
 } satisfies Readonly<Record<string, (facts: Facts) => Findings | Promise<Findings>>>;
 
 /** Files that match the model now would not once the unfinished rollout has ended. */
@@ -127,6 +129,19 @@ function firstStage({ state: { policy }, change: { before, after } }: Facts): Fi
   return [
     `after this change, the policy's first stage (${size.text}) holds ${formatCount(will.selected)} of ${plural(will.all, 'router')}, which then all get a change at once`,
   ];
+}
+
+/** A wait covers only this change, so its success would hide a router that does not run the rest of the files. */
+async function rejectedFiles({ state: { client, leader }, intent: { files } }: Facts): Promise<Findings> {
+  if (files === undefined || !leader.routers.rejecting) return [];
+  const unchanged = new Set(files.unchanged.map(entityKey));
+  const { rejections } = await client
+    .request('routers.rollout', { allRejections: true })
+    .catch(() => ({ rejections: [] }));
+  const found = rejections.filter((each) => unchanged.has(entityKey(each)));
+  if (found.length === 0) return [];
+  const named = found.map(({ router, kind, name }) => `${router} (${kind} ${name})`).join(', ');
+  return [`routers still reject earlier changes of these files: ${named}. See \`quorate routers --offline\``];
 }
 
 export function privateKeyWarnings(writes: readonly PendingWrite[]): readonly string[] {

@@ -94,7 +94,7 @@ async function withStayingParts(
     const lines = [
       staying.length === 0 ? remedy : `For this part: ${remedy}`,
       ...staying,
-      'No later part has begun. The command that began the change continues with the rest.',
+      'The command that began the change continues with this part, and with any later ones, which have not begun.',
       ...(completed?.position == null ? [] : [takeBack(context, completed.position)]),
     ];
     throw QuorateError.fromWire({

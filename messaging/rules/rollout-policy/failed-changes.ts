@@ -134,9 +134,10 @@ export function repetitionRefusal(
   { policy, retry, stages = [], holders = [], isWell }: Attempt,
 ): QuorateError | null {
   if (repeated === undefined || !policy) return null;
+  const correct = repeated.failedOn.length > 0 ? 'the change' : 'the data for every router that would still get it';
   const refusal = (rule: string, remedy: string) =>
     new QuorateError('policy-violation', `${repetitionText(repeated)}; ${rule}`, {
-      remedy: `Nothing was changed. Correct the change. ${remedy}`,
+      remedy: `Nothing was changed. Correct ${correct}. ${remedy}`,
     });
   if (policy.retry === 'manual' && repeated.isWhole && retry !== true)
     return refusal(

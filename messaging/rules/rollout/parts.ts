@@ -30,7 +30,9 @@ export function stayingSentences(completed: CompletedParts | undefined, namedMax
 export function partSentences(rollout: Part, completed?: CompletedParts, namedMax?: number): readonly string[] {
   if (!isOpenPart(rollout)) return [];
   const left = writesLeftBy(rollout);
-  const rest = `${plural(left, 'change')} ${left === 1 ? 'is' : 'are'} left for later parts`;
-  const how = rollout.state === 'running' ? '' : '. If their command has ended, run it again';
+  const isUndone = rollout.state === 'undone' || rollout.state === 'undoing';
+  const rest = `${plural(left, 'change')} ${left === 1 ? 'is' : 'are'} left${isUndone ? ', including this part' : ' for later parts'}`;
+  const flag = isUndone ? ', with `--retry-failed` if the policy asks for that' : '';
+  const how = rollout.state === 'running' ? '' : `. If their command has ended, run it again${flag}`;
   return [...stayingSentences(completed, namedMax), left === 0 ? 'This is the last part.' : `${rest}${how}.`];
 }

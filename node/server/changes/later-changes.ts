@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import { revertIdOf } from '../../../messaging/wire/identifiers.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Position } from '../../../messaging/wire/position.js';
 import { requireMeta } from '../../member/callers/requests.js';
@@ -20,8 +21,11 @@ export class LaterChanges {
   readonly #store: Store;
   readonly #nets: readonly NetChange[];
   readonly #undoId: string;
-  /** By entity, the index of the command's last change. */
-  readonly #undone: ReadonlyMap<string, number>;
+  /** By entity, what the command has changed. */
+  readonly #undone: ReadonlyMap<string, NetChange>;
+  /** By entity, the later commands that have restored its state before the command. */
+  readonly #restorers = new Map<string, Set<string>>();
+  readonly #commands = new Set<string>();
   readonly #origins = new Map<string, ChangeRow>();
   readonly #last = new Map<string, ChangeRow>();
   /** All changes up to this position were read. */
@@ -31,7 +35,7 @@ export class LaterChanges {
     this.#undoId = undoId;
     this.#store = store;
     this.#nets = nets;
-    this.#undone = new Map(nets.map((net) => [entityKey(net), net.last.index]));
+    this.#undone = new Map(nets.map((net) => [entityKey(net), net]));
     this.seenThrough = requireMeta(store).position;
   }
 
@@ -45,7 +49,8 @@ export class LaterChanges {
 
   /**
    * Returns the latest change to the entity since `net`, if there is one, including changes made during the planning.
-   * Changes that were taken back again do not count.
+   * Changes that were taken back again do not count, unless `net` has been taken back itself: the same values are then
+   * those of another change.
    */
   of(net: NetChange): ChangeRow | undefined {
     const { position } = requireMeta(this.#store);
@@ -58,7 +63,7 @@ export class LaterChanges {
         this.#note(row);
     this.seenThrough = position;
     const row = this.#last.get(entityKey(net));
-    return row === undefined || hasSameResult(row, net.last) ? undefined : row;
+    return row === undefined || (hasSameResult(row, net.last) && !this.#wasTakenBack(entityKey(net))) ? undefined : row;
   }
 
   /** The first of the later changes with the same result as `latest`, which may itself be an undo. */
@@ -66,11 +71,20 @@ export class LaterChanges {
     return this.#origins.get(entityKey(latest.entity)) ?? latest;
   }
 
+  /** A rollout that has failed and was reverted has taken nothing back. */
+  #wasTakenBack(key: string): boolean {
+    return [...(this.#restorers.get(key) ?? [])].some((command) => !this.#commands.has(revertIdOf(command)));
+  }
+
   #note(row: ChangeRow): void {
     // A retried undo finds its own first steps, and may have a second step for the same entity.
     if (commandIdOf(row) === this.#undoId) return;
     const key = entityKey(row.entity);
-    if (row.index <= (this.#undone.get(key) ?? row.index)) return;
+    const net = this.#undone.get(key);
+    if (net === undefined || row.index <= net.last.index) return;
+    this.#commands.add(commandIdOf(row));
+    if (row.trimmed === undefined && isDeepStrictEqual(contentAfter(row), net.before))
+      this.#restorers.set(key, (this.#restorers.get(key) ?? new Set<string>()).add(commandIdOf(row)));
     const known = this.#last.get(key);
     const isLatest = known === undefined || row.index > known.index;
     if (isLatest) this.#last.set(key, row);

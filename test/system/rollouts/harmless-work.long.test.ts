@@ -92,6 +92,36 @@ test('the advice of a refused undo leads back through any number of later change
   t.like(JSON.parse(await succeed('model get service chain --json')).entity, { tags: { v: '0' } });
 });
 
+test('a refused continuation says what stays, and its undo has no warning about missing stages', async (t) => {
+  await succeed('rollout policy set --stages 1,100% --bake 100ms --retry manual --yes');
+  refused.set('s9', 9);
+  t.regex((await run(all(9))).output, /part 2 of 2.*rollout-failed/s);
+  t.regex((await run(all(9))).output, /stopped before part 2\. Part 1 stays, on s0.*Correct the change/s);
+  t.regex(await succeed('rollout status'), /left, including this part.*--retry-failed/);
+  refused.clear();
+  const undo = undoIn(await succeed(`${all(9)} --retry-failed`));
+  const redo = undoIn(await succeed(`${undo} --yes`));
+  const { output } = await run(`${redo} --dry-run --retry-failed`);
+  t.regex(output, /brings back/);
+  t.notRegex(output, /Without stages/);
+  await succeed('rollout policy set --stages 1,100% --bake 100ms --retry auto --yes');
+});
+
+test('a change names a router that still rejects an earlier change of the files', async (t) => {
+  const before = await stored();
+  refused.set('s3', 10);
+  await succeed(`${applyLine({ ...before, s3: 10 })} --stages none --i-understand ${cluster.name}`);
+  const { output } = await eventually(
+    async () => {
+      const ran = await run(`${applyLine({ ...before, s3: 10, s1: 10 })} --dry-run`);
+      return ran.output.includes('still reject') && ran;
+    },
+    { what: 'the warning' },
+  );
+  t.regex(output, /still reject earlier changes of these files: s3 \(config s3\)/);
+  t.notRegex(await succeed(`${applyLine(before)} --stages none --i-understand ${cluster.name} --wait`), /still reject/);
+});
+
 test('a run without changes fails only for a router of its own files', async (t) => {
   const theirs = applyLine({ other: 1 }, 'theirs');
   await succeed(theirs);

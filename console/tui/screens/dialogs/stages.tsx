@@ -85,7 +85,7 @@ function changeLines(dialog: ChangeOverlay | UndoOverlay, width: number): readon
   if (dialog.phase.step !== 'planned') return [];
   const { plan } = dialog.phase;
   return [
-    ...undoWarnings(plan).flatMap((warning) => sentenceLines(glyphs.warn, warning, width, 'warn')),
+    ...undoWarnings(plan, true).flatMap((warning) => sentenceLines(glyphs.warn, warning, width, 'warn')),
     ...sentenceLines(glyphs.info, `To be undone: ${changeText(plan.change)}`, width, 'info'),
   ];
 }

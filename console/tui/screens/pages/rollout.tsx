@@ -26,6 +26,7 @@ import {
   stageText,
 } from '../../../presentation/stages.js';
 import { glyphs } from '../../../presentation/tones.js';
+import { partShown } from '../../state/data/rollout.js';
 import { outcomeRows } from '../../state/layout.js';
 import { type RolloutState, rolloutLevels } from '../../state/lists/rollout-rows.js';
 import type { RolloutData, RouterData } from '../../state/state.js';
@@ -74,6 +75,7 @@ export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo, pol
   const routersInfo = routers.readAt === null ? [] : ageSpans(viewport, routers.readAt, routers.error?.message ?? null);
   const overall = value === null ? problemSpans(error) : isUndo ? undoSpans : spoken ? [] : barSpans(value, width - 2);
   const policySpans: Spans = policy === null ? [] : [dim(` ${policy}`)];
+  const part = partShown(rollout);
   const subject = running?.title ?? (position === null ? null : formatPosition(position));
   const title =
     ended === null
@@ -91,6 +93,7 @@ export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo, pol
         }
         width={width}
       />
+      {part === null ? null : <Line spans={[dim(` ${part}`)]} width={width} />}
       <ListScreen pane={pane} title="Routers" info={routersInfo} />
     </Box>
   );

@@ -4,13 +4,16 @@
  */
 
 import { endOfRollout } from '../../../../messaging/rules/rollout/events.js';
+import { partSentences } from '../../../../messaging/rules/rollout/parts.js';
 import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
 import { type EndedRollout, isUnfinished } from '../../../../messaging/wire/schemas/stages.js';
 import { rejectingRouters, servingStatus } from '../../../presentation/rejections.js';
 import { rejectionsPollMs, rolloutPollMs, rolloutSettledPollMs } from '../limits.js';
 import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest, unread } from '../poll.js';
-import { mayAsk, placeOf, type State } from '../state.js';
+import { mayAsk, placeOf, type RolloutData, type State } from '../state.js';
+
+const routersNamedMax = 3;
 
 /** Starts following the change at `of`, or the newest change if `of` is null. */
 export function followRollout(state: State, of: Position | null): Step<State> {
@@ -44,6 +47,12 @@ export function lastRolloutOf(state: State): EndedRollout | null {
 /** The outcome that the Rollout screen shows above the change that it follows. */
 export function outcomeShown(state: State): EndedRollout | null {
   return state.rollout.of === null || followsUndo(state) ? lastRolloutOf(state) : null;
+}
+
+/** What is left and what stays, if the unfinished rollout is part of a larger change. */
+export function partShown({ staged }: RolloutData): string | null {
+  if (staged?.rollout == null || !isUnfinished(staged.rollout)) return null;
+  return partSentences(staged.rollout, staged.completedParts, routersNamedMax).toReversed().join(' ') || null;
 }
 
 /** Whether the followed change is the undo of the last rollout, whose progress must not look like a success. */

@@ -1,8 +1,9 @@
 /** An undo consists of ordinary changes: their content, their order, and their conflicts. */
 import test from 'ava';
+import * as fc from 'fast-check';
 import type { ApiParsedParams, Entity } from '../../../../../messaging/index.js';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
-import { nthRequestId } from '../../../../../messaging/wire/identifiers.js';
+import { nthRequestId, revertIdOf } from '../../../../../messaging/wire/identifiers.js';
 import {
   type Command,
   type EntityCommand,
@@ -18,6 +19,7 @@ import { readPage } from '../../../../../node/server/history/page.js';
 import { pastRejections } from '../../../../../node/server/history/past-rejections.js';
 import type { Progress } from '../../../../../node/server/routers/index.js';
 import { Model, stamp } from '../../../../core/model/support.js';
+import { testSeed } from '../../../../support/seed.js';
 import { routerEvent } from '../../../../ui/console/fixtures.js';
 
 const upgraded: Command = {
@@ -377,4 +379,38 @@ test('a config is not blamed for the bad one that an agent renders with it', asy
   t.deepEqual(await blamed([web, site], []), ['web', 'undo site']);
   t.deepEqual(await blamed([web], ['edge-1']), ['undo web']);
   t.deepEqual(await blamed([{ ...web, reason: 'another' }, site], ['edge-1']), ['undo web', 'undo site']);
+});
+
+test('an undo passes later changes only if they end with its values, and none has taken it back for good', async (t) => {
+  const laterChanges = fc.array(fc.record({ v: fc.constantFrom('old', 'new', 'other'), isReverted: fc.boolean() }), {
+    maxLength: 5,
+  });
+  const holds = fc.asyncProperty(laterChanges, async (drawn) => {
+    const model = begun();
+    const set = (v: string, requestId = stamp().requestId) => {
+      const { version = 0 } = model.store.get('service', 'web') ?? {};
+      model.apply({
+        ...stamp({ requestId }),
+        type: 'update',
+        kind: 'service',
+        id: 'web',
+        version,
+        patch: { tags: { v } },
+      });
+      return requestId;
+    };
+    model.create('service', 'web', {});
+    set('old');
+    set('new');
+    const change = at(model);
+    const kept = ['new'];
+    for (const { v, isReverted } of drawn) {
+      const requestId = set(v);
+      if (isReverted) set(kept.at(-1) ?? '', revertIdOf(requestId));
+      else kept.push(v);
+    }
+    const { commands, plan: made } = await plan(model, change);
+    return (made.mayRun && commands.length > 0) === (kept.at(-1) === 'new' && !kept.includes('old'));
+  });
+  await t.notThrowsAsync(fc.assert(holds, { seed: testSeed() }));
 });
