@@ -35,6 +35,8 @@ export type Shell = (line: string, options: ShellOptions) => Promise<ShellResult
 const outputMebibytesMax = 16;
 export const outputBytesMax = outputMebibytesMax * 1024 * 1024;
 const tailBytesMax = 4096;
+/** Keys are masked before the output is cut, and a key is recognised only with its first line. */
+const maskedBytesMax = 128 * 1024;
 /** Time between SIGTERM and SIGKILL. SIGTERM comes first, because `sudo` can pass only that signal on. */
 const terminateMaxMs = 1_000;
 /** How long to wait for the end of the output after the shell has exited. A daemon can hold the streams open for ever. */
@@ -54,8 +56,8 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
   const closed = new Promise<void>((resolve) => child.once('close', () => resolve()));
   const closedWithin = (waitMs: number) => Promise.race([closed, sleep(waitMs, undefined, { ref: false })]);
   const stop = Promise.withResolvers<Ending>();
-  const errors = new Tail(tailBytesMax);
-  const output = new Tail(input === undefined ? tailBytesMax : outputBytesMax);
+  const errors = new Tail(maskedBytesMax);
+  const output = new Tail(input === undefined ? maskedBytesMax : outputBytesMax);
   child.stderr.on('data', (chunk: Buffer) => errors.add(chunk));
   child.stdout.on('data', (chunk: Buffer) => {
     if (!output.add(chunk) && input !== undefined) stop.resolve({ type: 'overflow' });

@@ -2,6 +2,7 @@
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { isTextChange } from '../../messaging/rules/model/line-diff.js';
+import { likenessOfStep, mostUnusual } from '../../messaging/rules/model/unusual-changes.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { newRequestId } from '../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../messaging/wire/position.js';
@@ -129,7 +130,7 @@ const shownMax = 20;
 function planLines(context: CommandContext, plan: UndoPlan, hasStages = false): readonly string[] {
   const { out } = context;
   const { change, counts, steps, obstacles } = plan;
-  const shown = steps.slice(0, shownMax);
+  const shown = mostUnusual(steps, steps.map(likenessOfStep), shownMax);
   const total = totalOf(counts);
   return [
     `${out.style('bold', `Undo: ${changeText(change)}`)}${inTarget(context)}`,

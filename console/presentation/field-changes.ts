@@ -2,7 +2,7 @@
 
 import { differs, type FieldChange, hasLines, innerChanges, rowsOf } from '../../messaging/rules/model/line-diff.js';
 import { ownValue } from '../../messaging/rules/model/patch.js';
-import { withMaskedKeys } from '../../messaging/util/private-keys.js';
+import { maskedForDiff } from '../../messaging/util/private-keys.js';
 import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
@@ -40,7 +40,7 @@ export function inDetail(changes: readonly FieldChange[]): readonly FieldChange[
  * printed as JSON, and therefore stays as it is.
  */
 export function shownChanges(changes: readonly FieldChange[]): readonly FieldChange[] {
-  return withMaskedKeys(changes).flatMap(split);
+  return maskedForDiff(changes).flatMap(split);
 }
 
 const isLong = (value: unknown): boolean => hasLines(value) || (JSON.stringify(value) ?? '').length > lineLengthMax;

@@ -22,5 +22,7 @@ export function restoredEntities({ entities, diffs }: Pick<OperationPlan, 'entit
     text: `${verbs[type]} ${kind} ${name}`,
     lines: type === 'updated' && kind === 'config' ? diffs?.find(({ config }) => config === name)?.lines : undefined,
   }));
-  return isCut ? [...listed, more] : listed;
+  const hasUnshown = isCut || listed.some(({ lines }, at) => entities[at]?.type === 'updated' && lines === undefined);
+  const rest = hasUnshown ? [{ text: '`quorate diff -f SNAPSHOT` shows every changed value.' }] : [];
+  return [...listed, ...rest, ...(isCut ? [more] : [])];
 }

@@ -1,6 +1,6 @@
 /** Asks what a path is before it is read. `given-file.ts` builds on this for the input of a command. */
-import { existsSync, readFileSync, type Stats, statSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { accessSync, constants, existsSync, readFileSync, type Stats, statSync } from 'node:fs';
+import { basename, resolve } from 'node:path';
 import { looksSecret, withoutKeys } from '../util/secret-shapes.js';
 import { systemFailureOf } from '../util/system-errors.js';
 
@@ -39,6 +39,18 @@ export function whyNoFile(path: string): string | null {
   }
 }
 
+/** Like `whyNoFile`, and also says why the file cannot be opened. */
+export function whyUnreadable(path: string): string | null {
+  const noFile = whyNoFile(path);
+  if (noFile !== null) return noFile;
+  try {
+    accessSync(path, constants.R_OK);
+    return null;
+  } catch (error) {
+    return systemFailureOf(error)?.cause ?? 'it cannot be opened';
+  }
+}
+
 /**
  * Whether a path that leads nowhere may be the secret that its file was to hold.
  * @param isForPassword any text may be a password, unless it clearly is a path
@@ -48,6 +60,8 @@ export function mayBeSecret(path: string, isForPassword = false): boolean {
   if (withoutKeys(path, '') !== path) return true;
   const [firstFolder] = /^\/?[^/]+\//.exec(path) ?? [];
   const ending = isForPassword ? /\.(?:txt|token|pass|password|secret)$/ : /\.[a-z]{2,8}$/;
+  // A context has resolved the secret like a relative path.
+  if (isForPassword && !ending.test(path) && looksSecret(basename(path))) return true;
   const isPath =
     ending.test(path) || (firstFolder !== undefined && existsSync(firstFolder)) || /^(?:\/[a-z._-]+){2,}$/.test(path);
   return !isPath && (isForPassword || looksSecret(path));

@@ -4,8 +4,8 @@
  */
 import { hash } from 'node:crypto';
 
-/** A line break may be escaped, as in a JSON, properties or XML file, and a line may be commented out. */
-const gap = /(?:\n[ \t]*#|\s|\\{1,4}[nr\r\n]|&#(?:1[03]|x[AD]);)+/;
+/** A line break may be escaped, as in a JSON, properties or XML file or a URL, and a line may be quoted or commented out. */
+const gap = /(?:\n[ \t]*(?:[#;]|\/\/ )|[\s"']|(?<=["']),|%0[AD]|\\{1,4}[nr\r\n]|&#(?:1[03]|x[AD]);)+/;
 const blocks =
   /(-----BEGIN ([A-Z\d ]*PRIVATE KEY(?: BLOCK)?)-----(?:(?:\s|\\[nr])*(?:Proc-Type|DEK-Info|Version|Comment): [^\n\\]*(?:\n|\\[nr]))*)([^-]*)(?=-----END \2-----)/g;
 /** Some writers of JSON escape `/` and `+`. */
@@ -40,21 +40,28 @@ function maskedBlocks(text: string): string {
   });
 }
 
-/** Returns a copy of JSON data in which each text is replaced. */
+/** Returns a copy of JSON data in which each text and key is replaced. */
 export function mapTexts<Value>(value: Value, replace: (text: string) => string): Value {
   const mapped = (each: unknown): unknown => {
     if (typeof each === 'string') return replace(each);
     if (typeof each !== 'object' || each === null) return each;
     return Array.isArray(each)
       ? each.map(mapped)
-      : Object.fromEntries(Object.entries(each).map(([key, inner]) => [key, mapped(inner)]));
+      : Object.fromEntries(Object.entries(each).map(([key, inner]) => [replace(key), mapped(inner)]));
   };
   return mapped(value) as Value;
 }
 
 export const withMaskedKeys = <Value>(value: Value): Value => mapTexts(value, maskedText);
 
+/** Like `withMaskedKeys`. Text that looks like a fingerprint is marked, so that it differs from the key that it replaces. */
+export const maskedForDiff = <Value>(value: Value): Value =>
+  mapTexts(value, (text) =>
+    maskedText(text.replaceAll(/\[private key(?= [\da-f]{12}\])/g, '[the literal text: private key')),
+  );
+
+/** Also true of a key that cannot be masked, such as one in a list of lines. */
 export function hasPrivateKey(value: unknown): boolean {
-  if (typeof value === 'string') return maskedText(value) !== value;
-  return typeof value === 'object' && value !== null && Object.values(value).some(hasPrivateKey);
+  if (typeof value === 'string') return /BEGIN [A-Z\d ]*PRIVATE KEY/.test(value) || maskedText(value) !== value;
+  return typeof value === 'object' && value !== null && Object.entries(value).flat().some(hasPrivateKey);
 }

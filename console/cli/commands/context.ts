@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import * as z from 'zod';
+import { descriptorOf, mayBeSecret, whyNoFile } from '../../../messaging/files/source.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -121,6 +122,9 @@ const addCommand = defineCommand({
       { name: values.name, current: current === values.name, context },
       () => `Context ${values.name} is saved in ${path}${current === values.name ? ', and is now in use' : ''}.`,
     );
+    for (const [key, file] of Object.entries(context))
+      if (key.endsWith('File') && (whyNoFile(String(file)) !== null || descriptorOf(String(file)) !== undefined))
+        out.warn(`${key} is not the path of a lasting file, so the context will not work until there is one`);
     if (context.natsContext !== undefined)
       out.note(`It uses the nats context ${context.natsContext}, whichever is selected later.`);
     else if (values.nats === undefined)
@@ -282,7 +286,9 @@ function credentialsOf(context: Context): string {
     context.tokenFile,
     context['tls.keyFile'],
   ];
-  return text(files.find((each) => each !== undefined));
+  const file = files.find((each) => each !== undefined);
+  const isPassword = file === (context.passwordFile ?? context.tokenFile);
+  return file !== undefined && mayBeSecret(String(file), isPassword) ? '***' : text(file);
 }
 
 export const contextCommands = [group, addCommand, useCommand, markCommand, listCommand, removeCommand];

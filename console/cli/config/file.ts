@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../../messaging/files/text-file.js';
+import { looksSecret } from '../../../messaging/util/secret-shapes.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { findConflict, type Spelling, spellingsIn, startsWith, valueAt, writtenKeys } from '../../local/config-keys.js';
@@ -54,8 +55,17 @@ export function parseConfigFile(text: string, path: string, knownKeys: ReadonlyS
   try {
     return configIn(text, path, knownKeys);
   } catch (error) {
-    throw yamlError(error, text, path);
+    const problem = yamlError(error, text, path);
+    if (problem instanceof QuorateError) problem.message = withoutPasswords(problem.message, text);
+    throw problem;
   }
+}
+
+/** YAML takes a password that begins with `!`, `&`, `*` or `#` for syntax, and its messages repeat that. */
+function withoutPasswords(message: string, text: string): string {
+  const values = text.matchAll(/^\s*\w*(?:password|token)\w*\s*:(.*)$/gim);
+  const words = [...values].flatMap(([, value = '']) => value.match(/[^\s!&*#"'{}[\],]+/g) ?? []);
+  return words.filter(looksSecret).reduce((rest, word) => rest.replaceAll(word, '***'), message);
 }
 
 function configIn(text: string, path: string, knownKeys: ReadonlySet<string> | null): ConfigFile {
@@ -79,7 +89,9 @@ function configIn(text: string, path: string, knownKeys: ReadonlySet<string> | n
     path,
     title: titleOf(path),
     context: null,
-    warnings: (document.warnings ?? []).map(({ line, message }) => `${path}:${line}: ${message}`),
+    warnings: (document.warnings ?? []).map(
+      ({ line, message }) => `${path}:${line}: ${withoutPasswords(message, text)}`,
+    ),
     get(key) {
       const value = valueAt(spellings, key.split('.'));
       // YAML removes ordinary spaces around a word; remove no-break spaces too.

@@ -113,13 +113,18 @@ function insideProblem(
 function describeProblem(setting: Setting<unknown>, given: Given | undefined, issue: Issue | undefined): string {
   const raw = given?.raw;
   const item = Array.isArray(raw) && typeof issue?.path[0] === 'number' ? raw[issue.path[0]] : raw;
-  const isSecret = setting.secret === true || (typeof item === 'string' && !item.includes('://') && looksSecret(item));
+  const texts = typeof item === 'string' ? [item] : (JSON.stringify(item)?.split('"') ?? []);
+  // A list is split at commas, also at one within a password.
+  const isCutAddress = Array.isArray(raw) && raw.join().includes('@') && !String(item).includes('@');
+  const isSecret =
+    setting.secret === true || isCutAddress || texts.some((each) => !each.includes('://') && looksSecret(each));
   const shown = isSecret ? undefined : withoutCredentials(JSON.stringify(item));
   return `${given?.source ?? 'a default'}: ${shown ?? 'the value'} ${issue?.message ?? 'is not valid'}`;
 }
 
+/** A password may contain any character, so everything before the last `@` is hidden, except a scheme. */
 function withoutCredentials(shown: string | undefined): string | undefined {
-  return shown?.replaceAll(/\/\/[^@/]*@/g, '//***@');
+  return shown?.replace(/^(\W*(?:\w+:\/\/)?).*@/s, '$1***@');
 }
 
 function remedyOf(setting: Setting<unknown>): string {

@@ -1,6 +1,7 @@
 /** Shows the plan of `quorate apply` and `quorate diff`, as lines and as JSON. */
 
 import { isTextChange, lineDiff } from '../../../messaging/rules/model/line-diff.js';
+import { type Likeness, likenessOf, mostUnusual } from '../../../messaging/rules/model/unusual-changes.js';
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { ModelGraph } from '../../../messaging/wire/model/graph.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
@@ -36,7 +37,7 @@ export class PlanView {
   lines(out: Output, stepsMax = Number.POSITIVE_INFINITY): readonly string[] {
     const { steps } = this.plan;
     const entries = entriesOf(steps);
-    const shown = entries.length > stepsMax ? rarest(entries, stepsMax) : entries;
+    const shown = entries.length > stepsMax ? mostUnusual(entries, entries.map(likenessOfEntry), stepsMax) : entries;
     const hidden = steps.length - shown.flatMap((entry) => entry.steps).length;
     const more = hidden > 0 ? [`  … and ${formatCount(hidden)} more; --dry-run lists all before they are written`] : [];
     return [...shown.flatMap((entry) => this.#entryLines(out, entry)), ...more];
@@ -124,18 +125,8 @@ function entriesOf(steps: readonly Step[]): readonly Entry[] {
   });
 }
 
-/** The entries whose set of changed fields the fewest others have, in their order. */
-function rarest(entries: readonly Entry[], count: number): readonly Entry[] {
-  const alike = Map.groupBy(entries, ({ step, changes = [] }) =>
-    JSON.stringify([step.type, step.kind, changes.map(({ field }) => field)]),
-  );
-  const chosen = new Set(
-    [...alike.values()]
-      .sort((one, other) => one.length - other.length)
-      .flat()
-      .slice(0, count),
-  );
-  return entries.filter((entry) => chosen.has(entry));
+function likenessOfEntry({ step: { type, kind, fields } }: Entry): Likeness {
+  return likenessOf(`${type} ${kind}`, type === 'updated' ? fields : []);
 }
 
 function fieldText(change: FieldChange, type: Step['type']): string {

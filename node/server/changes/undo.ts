@@ -6,6 +6,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { ModelOverlay } from '../../../messaging/rules/model/overlay.js';
+import { type Likeness, likenessOfStep, mostUnusual } from '../../../messaging/rules/model/unusual-changes.js';
 import { firstWithin, jsonBytes } from '../../../messaging/util/json-size.js';
 import { isErrorCode, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { nthRequestId, parseApplyRequestId, parsePartId, revertIdOf } from '../../../messaging/wire/identifiers.js';
@@ -61,6 +62,7 @@ const stepsShownMax = 100;
 const obstaclesMax = 20;
 /** Number of entities to examine before yielding to the event loop. */
 const pieceEntities = 100;
+const comparedPerTurn = 20;
 /** Maximum number of changes in flight at the same time. */
 const underWayMax = 256;
 /** Maximum number of other writes that are expected between two changes of one command. */
@@ -69,7 +71,7 @@ const commandGapMax = 1_000;
 interface Undo {
   readonly plan: UndoPlan;
   readonly commands: readonly EntityCommand[];
-  /** The plan lists only the first of these. */
+  /** The plan lists only the most unusual of these. */
   readonly steps: readonly UndoStep[];
 }
 
@@ -139,6 +141,7 @@ export async function planUndo(
     steps.push({ type, kind, id, before, after: type === 'deleted' ? null : after });
   }
   const [newest] = rows;
+  const shown = await stepsToList(steps);
   const changed = new Counts();
   for (const row of rows.toReversed()) changed.addRow(row);
   if (newest === undefined) throw new Error('a change that was found has gone');
@@ -148,12 +151,19 @@ export async function planUndo(
     plan: {
       change: pastChange(store, newest, changed.all),
       counts: counts.all,
-      steps: steps.slice(0, stepsShownMax).filter((step) => room.takes(step)),
+      steps: shown.filter((step) => room.takes(step)),
       obstacles,
       mayRun: obstacles.length === 0,
       position: later.seenThrough,
     },
   };
+}
+
+async function stepsToList(steps: readonly UndoStep[]): Promise<readonly UndoStep[]> {
+  if (steps.length <= stepsShownMax) return steps;
+  const likenesses: Likeness[] = [];
+  for (const step of steps) if (likenesses.push(likenessOfStep(step)) % comparedPerTurn === 0) await nextTurn();
+  return mostUnusual(steps, likenesses, stepsShownMax);
 }
 
 /** All writes of an undo, if they fit into a rollout. With `from`, one page of them. */

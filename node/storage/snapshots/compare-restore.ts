@@ -7,7 +7,7 @@ import { hash } from 'node:crypto';
 import { isTextChange, lineDiff, splitAtTexts } from '../../../messaging/rules/model/line-diff.js';
 import { affectedRouters } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { visibleLine } from '../../../messaging/util/escapes.js';
-import { withMaskedKeys } from '../../../messaging/util/private-keys.js';
+import { maskedForDiff } from '../../../messaging/util/private-keys.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { plural } from '../../../messaging/util/words.js';
 import { nextOfConfig, withoutStagedData } from '../../../messaging/wire/kinds/config.js';
@@ -122,9 +122,8 @@ function textDiffs(database: ReturnType<typeof openReadOnly>, configs: readonly 
     const [before, after] = (bodies.get(config) ?? []).map((body) =>
       tryOr((): unknown => JSON.parse(body).spec.data, undefined),
     );
-    const changes = splitAtTexts(withMaskedKeys({ field: 'data', before, after }));
-    if (!changes.some(isTextChange)) return [];
-    // The changed lines alone would pass for the whole change of this config.
+    const changes = splitAtTexts(maskedForDiff({ field: 'data', before, after }));
+    if (changes.length === 0) return [];
     const texts = changes.map((each) =>
       isTextChange(each) ? each : { ...each, before: jsonLines(each.before), after: jsonLines(each.after) },
     );

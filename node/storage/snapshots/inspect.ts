@@ -11,7 +11,7 @@ import { createHash } from 'node:crypto';
 import { copyFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { whyNoFile } from '../../../messaging/files/source.js';
+import { whyUnreadable } from '../../../messaging/files/source.js';
 import { isSqliteFile, snapshotHeaderProblem } from '../../../messaging/files/sqlite-header.js';
 import { makeTemporaryFolder } from '../../../messaging/files/work-folder.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
@@ -120,7 +120,7 @@ export function countByKindOf(database: Connection): Readonly<Record<string, num
  * refer to the file as `name`. This takes seconds for a million entities, so a controller runs it in the worker thread.
  */
 export function inspectSnapshot(path: string, name = path): SnapshotFile {
-  const noFile = whyNoFile(path);
+  const noFile = whyUnreadable(path);
   if (noFile !== null) throw unreadable(name, noFile);
   try {
     const problem = sizeOf(path) === 0 ? 'it is empty' : snapshotHeaderProblem(path);

@@ -1,5 +1,5 @@
 /** Gives each setting and argument a secret as its value, as a pipeline does that maps its secrets to variables. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import test from 'ava';
 import * as fc from 'fast-check';
@@ -77,4 +77,22 @@ test('a mistyped path is still named', (t) => {
   for (const path of ['/run/secrets/nats', `${cwd}/Missing123`, './pw', 'password.txt'])
     t.false(mayBeSecret(path, true), path);
   for (const path of ['keys/Shop12-Production.creds', 'fleet']) t.false(mayBeSecret(path), path);
+});
+
+test.serial('no address, config file or context repeats a password', async (t) => {
+  const password = 'Xk9mQ2vLp7Rt4Zw8';
+  const home = { XDG_CONFIG_HOME: temporaryDirectory('home') };
+  const configs = ['!P', '*P', '&P', 'x #P', '{a: P}'].map((value, at) => {
+    writeFileSync(`${cwd}/${at}.yaml`, `passwordFile: ${value.replace('P', password)}\n`);
+    return `status -c ${at}.yaml`;
+  });
+  const addresses = ['nats://u:P/x', 'nats://u:P,x', 'P'].map(
+    (login) => `status --nats ${login.replace('P', password)}@127.0.0.1:${nats.port}`,
+  );
+  const added = `context add x --nats ${nats.url} --user u --password-file ${password}`;
+  for (const line of [...configs, ...addresses, added, 'context list', 'status --context x']) {
+    const { stdout, stderr } = await callQuorate(line.split(' '), { env: { ...env, ...home }, cwd });
+    t.false((stdout + stderr).includes(password), `${line}: ${stdout}${stderr}`);
+    if (line === added) t.regex(stderr, /passwordFile is not the path/);
+  }
 });

@@ -46,6 +46,10 @@ test('every plan shows the first and the last changed line', async (t) => {
   t.notRegex((await quorate('restore old.snapshot --dry-run --json')).said, /diffs/);
   await quorate('model update config web --set data.port=2222');
   t.regex((await quorate('restore old.snapshot --dry-run --list')).said, /data\.port.*-2222\s+\+1111/s);
+  write('old');
+  await quorate('apply -f web.yaml --overwrite');
+  await quorate('model update config web --set data.port=3333');
+  t.regex((await quorate('restore old.snapshot --dry-run --list')).said, /data\.port.*-3333\s+\+1111/s);
 });
 
 test('an edit that is not stored stays in a private file, which the printed command submits', async (t) => {

@@ -3,6 +3,7 @@
 import { replaceFileSync } from '../../../../messaging/files/atomic-file.js';
 import { destinationOf, replaceAt, writeStream } from '../../../../messaging/files/destination.js';
 import { reasonOf } from '../../../../messaging/files/text-file.js';
+import { systemFailureOf } from '../../../../messaging/util/system-errors.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { withoutStagedData } from '../../../../messaging/wire/kinds/config.js';
@@ -85,7 +86,7 @@ function writing<Result>(file: string, work: () => Result): Result {
     return work();
   } catch (error) {
     throw new QuorateError('invalid-config', `${file} cannot be written: ${reasonOf(error)}`, {
-      remedy: `Give another file with --file${error instanceof QuorateError ? '' : ', or free space'}.`,
+      remedy: `Give another file with --file${systemFailureOf(error)?.code === 'storage-full' ? ', or free space' : ', in a folder that you may write'}.`,
       cause: error,
     });
   }

@@ -141,6 +141,11 @@ for (const [form, wrap] of Object.entries<(key: string) => unknown>({
   indented: (key) => `key: |\n${key.replaceAll(/^/gm, '  ')}`,
   'commented out': (key) => key.replaceAll(/^/gm, '# '),
   'in JSON': (key) => JSON.stringify({ key }),
+  'behind semicolons': (key) => key.replaceAll(/^/gm, '; '),
+  'behind slashes': (key) => key.replaceAll(/^/gm, '// '),
+  'in quoted lines': (key) => key.replaceAll(/^.+$/gm, '"$&\\n",'),
+  'in a URL': (key) => key.replaceAll('\n', '%0A'),
+  'as the key of a map': (key) => ({ [key]: 1 }),
   'on one line': (key) => key.replaceAll('\n', ' '),
 }))
   test(`a changed private key shows as two fingerprints: ${form}`, (t) => {
@@ -201,4 +206,32 @@ test('an invisible character is escaped, and the console cuts no character of a 
   for (let length = 70; length < 82; length++)
     for (const row of changeOfField({ field: 'v', before: undefined, after: `${'x'.repeat(length)}1tail` }, 80))
       t.true(row.map(({ text }) => text).join('').length <= 80);
+});
+
+test('a failed check repeats no part of a key, wherever its output is cut', async (t) => {
+  const key = newKey();
+  for (const length of [3_900, 3_980, 4_040]) {
+    const input = `${key}${'.'.repeat(length)}`;
+    const result = await runShell('cat >&2; exit 1', { env: process.env, timeoutMs: 60_000, input });
+    t.notRegex(JSON.stringify(result), /[\w+/]{20}/);
+  }
+});
+
+test('a key that cannot be masked gets the warning, and a pasted fingerprint is a change', (t) => {
+  const key = newKey();
+  t.true(hasPrivateKey(key.split('\n')));
+  t.regex(planOf(key, maskedText(key)), /\+\[the literal text: private key/);
+});
+
+test('the one new value that differs is listed, whatever else differs from site to site', async (t) => {
+  const forms = fc.constantFrom<(site: number, value: string) => readonly [unknown, unknown]>(
+    (site, value) => [`10.0.0.${site}`, value],
+    (site, value) => [`site ${site}\nold\n`, `site ${site}\n${value}\n`],
+    (site, value) => [[site], [site, value]],
+  );
+  const lists = fc.property(forms, fc.nat(119), (form, odd) => {
+    const changes = Array.from({ length: 120 }, (_, site) => form(site, site === odd ? 'odd one' : 'usual'));
+    return viewOf(changes).lines(out, 50).join().includes('odd one');
+  });
+  await t.notThrowsAsync(fc.assert(lists, { seed: testSeed(), numRuns: 20 }));
 });

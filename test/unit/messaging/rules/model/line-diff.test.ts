@@ -82,5 +82,5 @@ test('a restore says that its list is cut', (t) => {
     name: `c${at}`,
   }));
   t.regex(restoredEntities({ entities }).at(-1)?.text ?? '', /only 100/);
-  t.is(restoredEntities({ entities: entities.slice(1) }).length, 99);
+  t.regex(restoredEntities({ entities: entities.slice(1) })[99]?.text ?? '', /^`quorate diff -f SNAPSHOT` shows/);
 });

@@ -414,3 +414,17 @@ test('an undo passes later changes only if they end with its values, and none ha
   });
   await t.notThrowsAsync(fc.assert(holds, { seed: testSeed() }));
 });
+
+test('the plan of a large undo lists the step that differs', async (t) => {
+  const model = begun();
+  const { requestId } = stamp();
+  for (let site = 1; site <= 300; site++) {
+    const id = `s${site}`;
+    model.create('service', id, { roleAttributes: [site === 150 ? 'odd' : 'usual'] });
+    const patch = { spec: { roleAttributes: ['new'] } };
+    model.apply({ ...stamp(partOf(requestId, site)), type: 'update', kind: 'service', id, version: 1, patch });
+  }
+  const { steps } = (await plan(model, at(model))).plan;
+  t.is(steps.length, 100);
+  t.true(steps.some(({ id }) => id === 's150'));
+});
