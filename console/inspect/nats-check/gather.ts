@@ -59,6 +59,7 @@ export async function gatherNats(options: GatherOptions): Promise<NatsFacts> {
   try {
     const logins = await Promise.all(options.connection.servers.map((url) => logIn(url, options, given.tls, entered)));
     await enterServersBehind(entered, options);
+    const serversReached = new Set(entered.map(({ connection }) => connection.info?.server_id)).size;
     const routes = await tryRoutes(entered, options);
     const isUnanswered = await isNeverAnswered(entered[0]?.connection, options);
     await Promise.allSettled(entered.map(({ connection }) => connection.close()));
@@ -71,7 +72,7 @@ export async function gatherNats(options: GatherOptions): Promise<NatsFacts> {
       role,
       name,
       servers,
-      serversReached: new Set(entered.map(({ connection }) => connection.info?.server_id)).size,
+      serversReached,
       routes,
       isUnanswered,
       ownCertificates: given.certificates,
