@@ -3,19 +3,16 @@ import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
-import { quorateOn } from '../../support/cli.js';
-import { startCluster, type TestCluster } from '../../support/cluster.js';
+import { quorateWith } from '../../support/cli.js';
+import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const folder = temporaryDirectory('prune');
-let cluster: TestCluster;
+const cluster = await startCluster({ controllers: 1 });
+await cluster.waitUntil((all) => [...all.values()].some(({ gates }) => gates.includes('typed-config')), 'gates');
 
-test.before(async () => {
-  cluster = await startCluster({ controllers: 1 });
-  await cluster.waitUntil((all) => [...all.values()].some(({ gates }) => gates.includes('typed-config')), 'gates');
-});
-
-const run = (line: string) => quorateOn(cluster, { cwd: folder, timeoutMs: 60_000 })(line);
+const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name };
+const run = quorateWith([], { env, cwd: folder, timeoutMs: 60_000 });
 
 function write(name: string, text: string): void {
   mkdirSync(path.dirname(path.join(folder, name)), { recursive: true });
