@@ -441,6 +441,12 @@ test.serial('the metrics name routers that are offline or missing, unless they a
   let isHealthy = true;
   router.onConfig('web', { apply() {}, health: () => isHealthy, healthIntervalMs: 100, probationMs: 0 });
   await untilNamed('dark away');
+  // A router that falls ill while it applies its first config goes back to none, and is then not unhealthy.
+  const hasPassed = async () =>
+    (await cluster.api.request('routers.list', {})).routers.some(
+      ({ applied }) => applied?.position != null && applied.health?.healthy,
+    );
+  await eventually(hasPassed, { what: 'the config to be applied' });
   isHealthy = false;
   await untilNamed('dark away,ill unhealthy');
   await router.close();
