@@ -127,7 +127,11 @@ function wayOut({ refusal, stopped, changed, isStageable }: Impact, write: Refus
   if (refusal?.details?.['allowedInMs'] !== undefined) return 'Repeat the command after that time.';
   if (stopped.length + changed.length <= allowance.limit)
     return 'Wait for the rollout, or abort it: see `quorate rollout status`.';
-  if (isStageable) return `Do it in stages: ${commandWithStages(write.args ?? [], stages)}`;
+  if (isStageable) {
+    const inStages = `Do it in stages: ${commandWithStages(write.args ?? [], stages)}`;
+    if (changed.some(fleetOf(write.routers).isOnline)) return inStages;
+    return `Wait until one of ${namesText(changed, changed.length)} is online, because a stage needs a router that tries it. ${inStages}`;
+  }
   return `${namesText(stopped, stopped.length)} would be disabled, deleted or left without a config, which no stage can test. ${stopRemedy(stopped, write)}`;
 }
 

@@ -193,6 +193,16 @@ for (const [title, sequence] of Object.entries({
     await t.notThrowsAsync(live(sequence));
   });
 
+test.serial('the stages that a refusal advises for offline sites pass after the wait that it names', async (t) => {
+  t.timeout(120_000);
+  await world.setOnline(liveSites.slice(3));
+  const files = { ...(await world.stored()), ...withVersion(liveSites.slice(0, 3), ++newestVersion) };
+  const { output } = await world.run(`${applyLine(files)} --stages none`);
+  t.regex(output, /Wait until one of .* is online.*Do it in stages/);
+  await followingRemedies(world, applyLine(files));
+  t.deepEqual(await world.stored(), files);
+});
+
 test.serial('the rules hold for drawn jobs', async (t) => {
   t.timeout(600_000);
   const sequences = fc.commands(jobs, { maxCommands: 16, size: 'max' });
