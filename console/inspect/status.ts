@@ -2,6 +2,7 @@
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { insecurityOf } from '../../messaging/rules/health/insecurity.js';
+import { shownCluster } from '../../messaging/rules/health/judge.js';
 import type { MemberRow } from '../../messaging/rules/health/members.js';
 import type { Reason } from '../../messaging/rules/health/reasons.js';
 import { gateText } from '../../messaging/rules/health/version-reasons.js';
@@ -84,7 +85,7 @@ export function shownStatus(
   const view = { facts, health, rows };
   const policy = policyNote(servingStatus(facts), out.aim);
   const told = operations.filter(({ id }) => reasons.some(({ operation }) => operation === id));
-  const json = { at: wallTime(facts), cluster: facts.cluster, health, operations: told, controllers };
+  const json = { at: wallTime(facts), cluster: shownCluster(facts), health, operations: told, controllers };
   return {
     json,
     lines: [
@@ -120,7 +121,7 @@ function remedyOf(context: CommandContext, { code, remedy, operation, resumable 
 function healthLines(out: Output, { health, facts }: ClusterView): readonly string[] {
   const width = out.wrapWidth - 4;
   const [sentence = '', ...more] = wrap(health.sentence, width);
-  const cluster = `cluster ${facts.cluster}`;
+  const cluster = `cluster ${shownCluster(facts)}`;
   const isOneLine = more.length === 0 && cells(sentence) + cells(cluster) <= width;
   const head = `${out.style(styleOf(health.level), glyphs[health.level])} ${out.style('bold', sentence)}`;
   const heads = isOneLine

@@ -5,6 +5,7 @@
  */
 
 import { joinPhrases, type Phrase, volatile } from '../../util/phrase.js';
+import { withoutIssuedSecrets } from '../../util/secret-shapes.js';
 import { formatClock, formatCount, formatDuration, listed, plural } from '../../util/words.js';
 import type { NodeStatus } from '../../wire/schemas/status.js';
 import { howToStart, type RemedyContext, remedyFor } from './causes.js';
@@ -131,19 +132,23 @@ function cutOffCause({ connection: { server, refusal }, now }: ClusterFacts): Pi
   };
 }
 
+/** The cluster's name for a sentence. It comes from a setting, which may hold a key by mistake. */
+export const shownCluster = ({ cluster }: ClusterFacts): string => withoutIssuedSecrets(cluster, '[hidden]');
+
 function nobodyHeard(facts: ClusterFacts): Health {
+  const cluster = shownCluster(facts);
   const waited = facts.startedAt === null ? null : facts.now - facts.startedAt;
   if (waited !== null && waited < listenMs)
-    return result('info', `Listening for controllers of cluster ${facts.cluster} ...`, [], null);
+    return result('info', `Listening for controllers of cluster ${cluster} ...`, [], null);
   const reason: Reason = {
     code: 'nobody-heard',
     level: 'bad',
-    sentence: `No controller of cluster ${facts.cluster} sends its status on this NATS server.`,
+    sentence: `No controller of cluster ${cluster} sends its status on this NATS server.`,
     remedy: 'Start the controllers that hold its data, or check --cluster and --nats.',
     node: null,
   };
   const forText = waited === null ? '' : ` for ${formatDuration(waited)}`;
-  const sentence = volatile(forText, (time) => `NO CONTROLLER of cluster ${facts.cluster} seen${time}`);
+  const sentence = volatile(forText, (time) => `NO CONTROLLER of cluster ${cluster} seen${time}`);
   return result('bad', sentence, [reason], null, noWrites);
 }
 

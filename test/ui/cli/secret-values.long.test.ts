@@ -73,6 +73,16 @@ test.serial('no check, log or support bundle repeats what a variable for a file 
     }
 });
 
+test.serial('no report repeats a key that was given as the name of the cluster or the operator', async (t) => {
+  const reports = ['status', 'members list', 'routers', 'verify', 'check nats', 'rollout status', 'operations list'];
+  for (const line of reports)
+    for (const flags of ['--cluster', '--json --cluster', '--as']) {
+      const { stdout, stderr } = await callQuorate(`${line} ${flags} ${seed}`.split(' '), { env, cwd });
+      t.notRegex(stderr, /\(usage\)/);
+      t.false((stdout + stderr).includes(seed), `${line} ${flags}: ${stdout}${stderr}`);
+    }
+});
+
 test('a mistyped path is still named', (t) => {
   for (const path of ['/run/secrets/nats', `${cwd}/Missing123`, './pw', 'password.txt'])
     t.false(mayBeSecret(path, true), path);
