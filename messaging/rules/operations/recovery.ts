@@ -90,7 +90,12 @@ function obstacleOf(
 ): RecoveryView['obstacle'] {
   if (survivors.length === 0) return { code: 'no-responders', message: 'no member of the cluster is reachable' };
   const following = survivors.find(({ leader }) => leader !== null);
-  if (following !== undefined) return { code: 'quorum-present', message: `${following.leader} leads the cluster` };
+  if (following !== undefined) {
+    const message = members.some(({ raft }) => raft?.hasQuorum)
+      ? `${following.leader} leads the cluster`
+      : `${following.node} still waits for its silent leader ${following.leader}; try again in a few seconds`;
+    return { code: 'quorum-present', message };
+  }
   const starting = members.find(({ state }) => state === 'starting');
   if (starting !== undefined)
     return { code: 'recovery-running', message: `${starting.node} is starting, or is being recovered` };

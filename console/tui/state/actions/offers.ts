@@ -8,6 +8,7 @@ import type { WorkflowParameters } from '../../../../messaging/index.js';
 import { isFresh, leaderOf, type MemberRow, mayJoin, membersOf } from '../../../../messaging/rules/health/members.js';
 import { type RepairStep, repairPlan, repairStepOf } from '../../../../messaging/rules/health/repair-plan.js';
 import { behindLostRoute } from '../../../../messaging/rules/health/route-reasons.js';
+import { followerAmong } from '../../../../messaging/rules/health/without-leader.js';
 import { viewOfRecovery } from '../../../../messaging/rules/operations/recovery.js';
 import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { successorAmong } from '../../../presentation/recovery.js';
@@ -37,8 +38,17 @@ export function offersOf(state: State): readonly Offer[] {
 const runningStatuses = (state: State) =>
   [...state.nodes.values()].filter((record) => isFresh(state, record)).map(({ status }) => status);
 
+/**
+ * Counts members as the health does, so that a recovery is offered whenever it is advised. A follower names its lost leader
+ * until its election timeout ends. The dialog's checks read the statuses again.
+ */
 function recoveryOffers(state: State): readonly Offer[] {
-  const { recommended: node, obstacle } = leaderOf(state) === null ? viewOfRecovery(runningStatuses(state)) : {};
+  const rows = membersOf(state);
+  if (leaderOf(state) !== null || followerAmong(state, rows) !== undefined) return [];
+  const statuses = rows
+    .flatMap(({ silent, record }) => (silent ? [] : (record?.status ?? [])))
+    .map((status) => ({ ...status, raft: status.raft && { ...status.raft, leader: null } }));
+  const { recommended: node, obstacle } = viewOfRecovery(statuses);
   if (node == null || obstacle !== null) return [];
   const parameters = { workflow: 'recover', node, leaveBehind: [] } satisfies OperationParameters;
   const recover = offer(null, 'recover', `Continue with ${node} alone`, 'lost quorum survivor disaster', parameters);
