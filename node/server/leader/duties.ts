@@ -71,6 +71,7 @@ export class LeaderDuties {
         events.heardPublished(status.publishedIndex);
       if (status.state === 'member' && status.clusterId === storage.model.meta()?.clusterId)
         this.#modelWatch.heard(status);
+      this.#raiseGates();
     });
     this.#stopListening = () => {
       stopHearing();
@@ -84,6 +85,17 @@ export class LeaderDuties {
     // Writes are waiting for the new leader, so defer publishing the previous leader's remaining changes.
     this.#publishSoon();
     this.#modelWatch.start();
+    this.#deps.replica.read((refusal) => {
+      if (refusal === null) this.#raiseGates();
+    });
+  }
+
+  /**
+   * Called as soon as the model is current, and for each status. A new cluster refuses configs until its gates are
+   * raised, so waiting for the timer would fail a command that follows the first election.
+   */
+  #raiseGates(): void {
+    if (this.#stopWatching !== undefined) this.#gateKeeper.look();
   }
 
   /** Compares the models of the members now. A difference raises an alarm. */

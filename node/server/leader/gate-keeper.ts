@@ -63,7 +63,7 @@ export class GateKeeper {
     this.#deps = deps;
   }
 
-  /** Proposes the next gate that can be raised, if there is one. The leader calls this periodically. */
+  /** Proposes the next gate that can be raised, if there is one. */
   look(): void {
     const { clock, storage, log, events } = this.#context;
     const { replica } = this.#deps;
