@@ -48,6 +48,12 @@ const since7 = [
   ...longWithin('system', 'router-service/deleted recovery/adoption membership/membership messaging/api-client'),
 ];
 
+/** Release 0.11.0 has moved the tests of the config file. */
+const since11 = [
+  ...since7.filter((name) => !name.startsWith('ui/cli/config')),
+  ...within('unit/console/cli/config', 'config config-keys'),
+];
+
 const commentRefused = 'A comment in the settings kept a service from starting.';
 const olderProtocol = 'The newest protocol version was that of the release.';
 const noSecondAttempt = 'A router that went back never tried the data again, so a brief outage rejected it for good.';
@@ -74,6 +80,7 @@ const ownConnection = {
 
 /** The newest release comes first. */
 export const ownTests: readonly OwnTests[] = [
+  { release: '0.11.0', files: since11, excluded: ownConnection },
   { release: '0.10.0', files: since7, excluded: { ...tooLarge, ...ownConnection } },
   { release: '0.9.0', files: since7, excluded: tooLarge },
   { release: '0.8.0', files: since7, excluded: tooLarge },

@@ -29,6 +29,7 @@ const readers: Readonly<Record<Release, readonly [string, string]>> = {
   '0.8.0': ['cli/config/file', 'model-files/formats/entity-document'],
   '0.9.0': ['cli/config/file', 'model-files/formats/entity-document'],
   '0.10.0': ['cli/config/file', 'model-files/formats/entity-document'],
+  '0.11.0': ['cli/config/file', 'model-files/formats/entity-document'],
 };
 
 const keys = [

@@ -17,6 +17,7 @@ export const commits = {
   '0.8.0': '4f285d6d',
   '0.9.0': '7f264920',
   '0.10.0': 'a26d95e1',
+  '0.11.0': '1d371389',
 } as const;
 export type Release = keyof typeof commits;
 

@@ -160,6 +160,37 @@ function tables(name, keep) {
 const type = ([, cell = '', note = '']) =>
   `${cell.replace(/\]\([^)]*\)/g, ']')}${/may be left out/.test(note) ? ', may be left out' : ''}${/default (`[^`]*`)/.exec(note)?.[0].replace(/^/, ', ') ?? ''}`;
 
+/**
+ * The definitions in docs/schemas, with a line for each field and type. A saved surface ends at each `$ref`, whose target
+ * has its own lines. The current surface follows it, so that fields may move into a shared type.
+ */
+function schemas(followsRefs) {
+  const names = existsSync(inside('docs/schemas'))
+    ? readdirSync(inside('docs/schemas')).filter((name) => name.endsWith('.json'))
+    : [];
+  const files = Object.fromEntries(
+    names.map((name) => [name, JSON.parse(readFileSync(inside('docs/schemas', name), 'utf8')).$defs]),
+  );
+  function* fields(file, schema, at, above) {
+    if (schema.$ref !== undefined) {
+      const [other, name] = schema.$ref.split('#/$defs/');
+      const target = files[other || file]?.[name] ?? {};
+      if (followsRefs && !above.includes(target)) yield* fields(other || file, target, at, [...above, target]);
+      else yield `${at} ${target.type ?? 'any'}`;
+      return;
+    }
+    for (const type of [schema.type ?? 'any'].flat()) yield `${at} ${type}`;
+    for (const choice of schema.anyOf ?? schema.oneOf ?? []) yield* fields(file, choice, at, above);
+    for (const [name, field] of Object.entries(schema.properties ?? {}))
+      yield* fields(file, field, `${at}.${name}`, above);
+    for (const item of [schema.items, schema.additionalProperties])
+      if (typeof item === 'object') yield* fields(file, item, `${at}[]`, above);
+  }
+  const definitions = (file) =>
+    Object.entries(files[file]).map(([name, schema]) => [name, [...new Set(fields(file, schema, '', []))]]);
+  return Object.fromEntries(names.map((file) => [file, Object.fromEntries(definitions(file))]));
+}
+
 /** The run-time type of each export of an entry point. It is imported through `exports` in package.json, as in a program. */
 function values(entry) {
   const types = 'Object.fromEntries(Object.entries(all).map(([name, value]) => [name, typeof value]))';
@@ -177,6 +208,7 @@ function surface() {
     testingValues: values('quorate/testing'),
     protocol: tables('protocol', type),
     json: tables('json', type),
+    schemas: schemas(true),
     configKeys: tables('cli', ([, , flag = '']) => flag),
     errorCodes: tables('errors', (cells) => cells.at(-1)),
     metrics: tables('metrics', ([, kind = '', labels = '']) => `${kind} ${labels}`.slice(0, 80)),
@@ -238,7 +270,11 @@ function* gone(before, after, where) {
 const now = surface();
 if (option === '--write') {
   mkdirSync(path.join(folder, commit), { recursive: true });
-  writeFileSync(path.join(folder, commit, 'surface.json'), `${JSON.stringify(now, null, 1)}\n`, { flag: 'wx' });
+  writeFileSync(
+    path.join(folder, commit, 'surface.json'),
+    `${JSON.stringify({ ...now, schemas: schemas(false) }, null, 1)}\n`,
+    { flag: 'wx' },
+  );
 }
 const releases = readdirSync(folder, { withFileTypes: true })
   .filter((each) => each.isDirectory())
