@@ -212,6 +212,8 @@ export interface SnapshotManifest {
   readonly countByKind: Readonly<Record<string, number>>;
   /** SHA-256 over the contents in canonical form (`content-hash.ts`), in hexadecimal. */
   readonly contentSha256: string;
+  /** SHA-256 over the table `messages`, if the file has its messages there (`backup-messages.ts`). */
+  readonly messagesSha256?: string | undefined;
 }
 
 /** The description of a snapshot that a follower needs before it requests the first chunk. */

@@ -15,6 +15,7 @@ import type { ModelMeta } from '../../model/store.js';
 import { transitionBetween } from '../../model/transition.js';
 import { type Connection, openReadOnly, translate } from '../database.js';
 import { isNoRoom, removeDatabase, sha256OfFile } from '../directory/files.js';
+import { unsealSnapshot } from '../snapshots/backup-messages.js';
 import { differenceTo, hasReadableBody } from '../snapshots/compare-restore.js';
 import { metaOf } from '../snapshots/inspect.js';
 import { editModelFile } from './edit-file.js';
@@ -100,7 +101,8 @@ function rewrite(path: string, { meta, records, replaces }: RestoredModel): void
       },
       mayUse,
     });
-    database.exec('DELETE FROM journal; DELETE FROM records; DELETE FROM meta; DROP TABLE IF EXISTS manifest');
+    database.exec('DELETE FROM journal; DELETE FROM records; DELETE FROM meta');
+    unsealSnapshot(database);
     database.prepare('INSERT INTO meta (id, body) VALUES (1, ?)').run(JSON.stringify(meta));
     const insert = database.prepare('INSERT OR REPLACE INTO records (bucket, key, value) VALUES (?, ?, ?)');
     for (const { bucket, key, value } of restored) insert.run(bucket, key, value);

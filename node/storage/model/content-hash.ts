@@ -3,6 +3,8 @@
  * table in the order of their keys. Each value is prefixed with its type and length, so that different contents never
  * produce the same hash input. The checksum shows whether a file still has the contents that were written. To compare
  * two members, use `modelHash`, which does not depend on how values are serialised, or on the version that wrote them.
+ *
+ * Released commands verify this checksum, so it must never cover another column or table. New data needs its own.
  */
 import { createHash, type Hash } from 'node:crypto';
 import { type Connection, hasColumn } from '../database.js';
@@ -21,48 +23,44 @@ const contents = [
   ['records', 'SELECT bucket, key, value FROM records ORDER BY bucket, key'],
 ] as const;
 
-/** The hash in hexadecimal. Reads everything; the caller holds a read transaction if the model may change meanwhile. */
-export function hashContents(database: Connection): string {
+export interface ContentHashes {
+  /** The checksum that is written. */
+  readonly whole: string;
+  /** The checksum that releases up to 0.10.0 write, also for a disk that holds messages. */
+  readonly withoutMessages: string;
+}
+
+/** Reads everything; the caller holds a read transaction if the model may change meanwhile. */
+export function hashContents(database: Connection): ContentHashes {
   const hash = createHash('sha256').update('quorate-snapshot-1\n');
-  const rows = new RowHasher(hash);
-  for (const [table, query] of contents) {
-    hash.update(`\n${table}\n`);
-    for (const row of database.prepare<[], unknown[]>(query).raw().iterate()) rows.add(row);
-    rows.flush();
-  }
-  // These are added columns. Hash only their non-null values, so that a file without any has the same checksum in
-  // every version.
-  for (const column of ['part_of', 'message'].filter((each) => hasColumn(database, 'journal', each))) {
-    const values = database.prepare<[], unknown[]>(
-      `SELECT idx, ${column} FROM journal WHERE ${column} IS NOT NULL ORDER BY idx`,
-    );
-    for (const row of values.raw().iterate()) rows.add(row);
-    rows.flush();
-  }
-  return hash.digest('hex');
+  for (const [table, query] of contents) addRows(hash.update(`\n${table}\n`), database, query);
+  // Only the non-null values of an added column count, so that a file without any has the same checksum in every version.
+  const addColumn = (column: string): string => {
+    if (hasColumn(database, 'journal', column))
+      addRows(hash, database, `SELECT idx, ${column} FROM journal WHERE ${column} IS NOT NULL ORDER BY idx`);
+    return hash.copy().digest('hex');
+  };
+  const withoutMessages = addColumn('part_of');
+  return { withoutMessages, whole: addColumn('message') };
+}
+
+export function hashRows(database: Connection, query: string): string {
+  return addRows(createHash('sha256'), database, query).digest('hex');
 }
 
 const flushBytes = 1 << 16;
 
 /** Gathers rows in a buffer, because updating the hash for each row would cost more than the hashing itself. */
-class RowHasher {
-  readonly #hash: Hash;
-  #text = '';
-
-  constructor(hash: Hash) {
-    this.#hash = hash;
+function addRows(hash: Hash, database: Connection, query: string): Hash {
+  let text = '';
+  for (const row of database.prepare<[], unknown[]>(query).raw().iterate()) {
+    for (const value of row) text += tagged(value);
+    text += ';';
+    if (text.length <= flushBytes) continue;
+    hash.update(text, 'utf8');
+    text = '';
   }
-
-  add(row: readonly unknown[]): void {
-    for (const value of row) this.#text += tagged(value);
-    this.#text += ';';
-    if (this.#text.length > flushBytes) this.flush();
-  }
-
-  flush(): void {
-    this.#hash.update(this.#text, 'utf8');
-    this.#text = '';
-  }
+  return hash.update(text, 'utf8');
 }
 
 function tagged(value: unknown): string {

@@ -24,6 +24,7 @@ import { type Connection, openDatabase, settingsOf, toStorageError, translate } 
 import { sizeOf } from '../directory/files.js';
 import type { RecordRow } from '../model-swap/restored-records.js';
 import { modelSchema } from '../schema.js';
+import { unsealSnapshot } from '../snapshots/backup-messages.js';
 import { metaOf } from '../snapshots/inspect.js';
 import type { SelfDurableModelStore } from '../types.js';
 import { EntityTable } from './entity-table.js';
@@ -318,8 +319,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
   #reload(): void {
     this.#isMetaUnwritten = false;
     translate(this.#path, () => {
-      // An installed snapshot still contains its manifest, which becomes outdated as soon as the model changes.
-      this.#database.exec('DROP TABLE IF EXISTS manifest');
+      unsealSnapshot(this.#database);
       this.#meta = metaOf(this.#database);
       this.#entities = new EntityTable(this.#database);
       this.#sizeCache();

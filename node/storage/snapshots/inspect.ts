@@ -5,7 +5,8 @@
  * A snapshot is one SQLite file: a copy of the model, with a description in the table `manifest`. Two checksums protect
  * it. The SHA-256 of the file verifies transfers, and cannot be stored inside the file. The checksum in the manifest
  * covers the model's contents in canonical form (`content-hash.ts`), so it stays the same when the file is copied or
- * compacted. Together with SQLite's integrity check and the manifest's own checksum, it protects all data in the file.
+ * compacted. Together with SQLite's integrity check and the checksums of the manifest and of the messages
+ * (`backup-messages.ts`), it protects all data in the file.
  */
 import { createHash } from 'node:crypto';
 import { copyFileSync, rmSync } from 'node:fs';
@@ -30,6 +31,7 @@ import { sha256OfFile, sideFiles, sizeOf } from '../directory/files.js';
 import { hashContents } from '../model/content-hash.js';
 import { modelSchema } from '../schema.js';
 import { type SnapshotFile, type SnapshotManifest, snapshotOrigins } from '../types.js';
+import { areMessagesWhole } from './backup-messages.js';
 
 export const snapshotFormatVersion = 1;
 
@@ -86,6 +88,7 @@ const manifestSchema = z.looseObject({
   meta: modelMetaSchema,
   countByKind: z.record(z.string(), z.int()),
   contentSha256: z.string(),
+  messagesSha256: z.string().optional(),
 });
 
 export function writeManifest(database: Connection, manifest: SnapshotManifest): void {
@@ -189,8 +192,10 @@ function verify(database: Connection, name: string): SnapshotManifest {
   }
   verifyStructure(database, name);
   const manifest = readManifest(database, name);
-  if (hashContents(database) !== manifest.contentSha256)
-    throw invalid(name, 'its contents do not match their checksum');
+  const { whole, withoutMessages } = hashContents(database);
+  const accepted = manifest.messagesSha256 === undefined ? [whole, withoutMessages] : [whole];
+  if (!accepted.includes(manifest.contentSha256)) throw invalid(name, 'its contents do not match their checksum');
+  if (!areMessagesWhole(database, manifest)) throw invalid(name, 'its messages do not match their checksum');
   if (JSON.stringify(metaOf(database)) !== JSON.stringify(manifest.meta))
     throw invalid(name, 'its position does not match its manifest');
   return manifest;

@@ -9,6 +9,7 @@ import { removeDatabase, sha256OfFile, sizeOf } from '../directory/files.js';
 import { hashContents } from '../model/content-hash.js';
 import { Database } from '../sqlite.js';
 import type { SnapshotFile, SnapshotManifest } from '../types.js';
+import { moveMessagesOut } from './backup-messages.js';
 import { countByKindOf, metaOf, snapshotFormatVersion, writeManifest } from './inspect.js';
 import { makeBackupFolder } from './make-backup-folder.js';
 
@@ -50,13 +51,16 @@ function sealCopy(path: string, author: SnapshotAuthor): SnapshotManifest {
     const meta = metaOf(copy);
     if (meta === undefined)
       throw new QuorateError('invalid-request', 'The model is blank, so no snapshot can be created.');
+    // A member of 0.11.0 installs a snapshot as its model, and expects the messages in the journal.
+    const messages = author.origin === 'transfer' ? {} : moveMessagesOut(copy);
     const manifest: SnapshotManifest = {
       formatVersion: snapshotFormatVersion,
       schemaVersion: schemaVersionOf(copy),
       ...author,
       meta,
       countByKind: countByKindOf(copy),
-      contentSha256: hashContents(copy),
+      contentSha256: hashContents(copy).whole,
+      ...messages,
     };
     writeManifest(copy, manifest);
     return manifest;

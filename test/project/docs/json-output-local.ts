@@ -120,6 +120,8 @@ export const snapshotFileSchema = z.object({
     }),
     countByKind: countsSchema,
     contentSha256: z.string(),
+    /** Absent if the file has no table of messages. */
+    messagesSha256: z.string().optional(),
   }),
 });
 
