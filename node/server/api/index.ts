@@ -54,9 +54,16 @@ export const inFlightBytesMax = 48 * 1024 * 1024;
 
 export type LeaderSubject = 'untested' | 'works' | 'denied';
 
+export interface ApiGuards {
+  /** Throws if the requests of this sender must be refused. */
+  admit(from: string): void;
+  /** Requests to the leader wait for this. That includes its status, in which commands look for a gate. */
+  whenGatesRaised(): Promise<void> | undefined;
+}
+
 export class ApiServer {
   readonly #context: Context;
-  readonly #admit: ((from: string) => void) | undefined;
+  readonly #guards: ApiGuards | undefined;
   readonly #subscriptions: Subscription[] = [];
   #handlers: DispatchOptions['handlers'] | undefined;
   #leader: Subscription | undefined;
@@ -74,9 +81,8 @@ export class ApiServer {
   /** Refused requests by error code. */
   readonly refusedBy: Record<string, number> = {};
 
-  /** @param admit throws if the requests of this sender must be refused */
-  constructor(context: Context, admit?: (from: string) => void) {
-    this.#admit = admit;
+  constructor(context: Context, guards?: ApiGuards) {
+    this.#guards = guards;
     this.#context = context;
     const now = () => context.clock.monotonicMs();
     const perSecondMax = context.config.requestsPerSecondMax ?? requestsPerSecondMaxDefault;
@@ -173,7 +179,7 @@ export class ApiServer {
 
   #dispatch(body: unknown, asked: Asked): unknown {
     if (this.#handlers === undefined) throw new QuorateError('behind', 'this controller is still starting');
-    this.#admit?.(asked.from);
+    this.#guards?.admit(asked.from);
     return dispatch(body, asked, { handlers: this.#handlers, protocol: this.#context.protocol });
   }
 
@@ -243,6 +249,8 @@ export class ApiServer {
 
   async #run(body: unknown, asked: Asked, recipients: Recipients<Msg>): Promise<void> {
     const isBatch = typeof body === 'object' && body !== null && 'requests' in body && !('requestId' in body);
+    const whenGatesRaised = asked.to === 'leader' ? this.#guards?.whenGatesRaised() : undefined;
+    if (whenGatesRaised !== undefined) await whenGatesRaised;
     try {
       const result = await (isBatch ? this.#handleBatch(body, asked) : this.#dispatch(body, asked));
       const due = { from: asked.from, recipients, verb: isBatch ? 'batch' : asked.verb, result };

@@ -10,7 +10,7 @@ import { compareModels } from '../../../messaging/rules/model/comparison.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { AppliedEntry, Replica } from '../../member/replica.js';
 import type { SnapshotServer } from '../../member/snapshot-transfer.js';
-import type { ChangeRow } from '../../model/index.js';
+import type { ChangeRow, Outcome } from '../../model/index.js';
 import type { Leadership } from '../../raft/index.js';
 import type { ApiServer } from '../api/index.js';
 import type { Context } from '../context/index.js';
@@ -34,6 +34,12 @@ import { RouteTest } from '../watch/route-test.js';
 const republishedMax = 1_000;
 /** Time limit for comparing the models of all members. */
 const compareMaxMs = 300_000;
+const outcomesThatFreeGates: ReadonlySet<Outcome['type']> = new Set([
+  'described',
+  'configured',
+  'operation',
+  'restored',
+]);
 
 export interface ServiceDeps {
   readonly replica: LocalReplica;
@@ -83,6 +89,10 @@ export class Services {
     return this.#operations;
   }
 
+  get whenGatesRaised(): Promise<void> | undefined {
+    return this.#duties?.whenGatesRaised;
+  }
+
   get #leading(): boolean {
     return this.#context.state.isLeading;
   }
@@ -117,7 +127,7 @@ export class Services {
     this.#leaderTasks = [lateJoins, lostHistory, succession];
     this.#routersSinceMs = clock.monotonicMs();
     this.#routers = this.#createRouterService(replica, lostHistory);
-    this.#duties = new LeaderDuties(this.#context, { replica, board, compare });
+    this.#duties = new LeaderDuties(this.#context, { replica, board, compare, isCurrent: () => this.#catchUp.leads });
     api.setServing(!rivals.standsAside);
   }
 
@@ -197,6 +207,7 @@ export class Services {
   #caughtUp(): void {
     this.#askForMissedRouters();
     this.#routers?.refresh();
+    this.#duties?.raiseGates();
     if (this.#catchUp.leads) this.#news.writable(this.#deps.replica.member?.heardLeader);
   }
 
@@ -214,6 +225,7 @@ export class Services {
       if (outcome.type === 'timeline') this.historyChanged(outcome.index);
       if (outcome.type === 'configured' || outcome.type === 'described' || outcome.type === 'succeeded') this.refresh();
     }
+    if (entries.some(({ outcome }) => outcomesThatFreeGates.has(outcome.type))) this.#duties?.raiseGates();
     this.#routers?.changed(changes);
     if (this.#leading && changes.length > 0) this.#duties?.publishApplied(changes);
   }

@@ -57,8 +57,11 @@ export function createDeps(context: Context, { begin, pause, resume }: Lifecycle
   const serverAudit = new ServerAudit(context, auditSources(context, keyRegister));
   if (config.nats.credsFile !== undefined) board.onStatus(() => void serverAudit.look());
   if (config.place?.platform === 'systemd') watchOldAddresses(context, board, keyRegister);
-  const api = new ApiServer(context, (from) => keyRegister.refuseRevoked(from));
-  const services = new Services(context, { watches, replica, snapshotServer, restoreFiles, api });
+  const api = new ApiServer(context, {
+    admit: (from) => keyRegister.refuseRevoked(from),
+    whenGatesRaised: () => services.whenGatesRaised,
+  });
+  const services: Services = new Services(context, { watches, replica, snapshotServer, restoreFiles, api });
   const stagedRollouts = new StagedRollouts(context);
   const leftovers = new Leftovers(context, keyRegister);
   const reported = { watches, replica, snapshotServer, backups, api, services, stagedRollouts, serverAudit, leftovers };

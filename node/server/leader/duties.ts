@@ -21,7 +21,7 @@ import { isActive, memberRecordOf } from '../publish/status.js';
 import type { StatusBoard } from '../watch/status-board.js';
 import { hasDiverged } from './diverged-log.js';
 import { foreignAlarm } from './foreign-alarm.js';
-import { GateKeeper } from './gate-keeper.js';
+import { GateKeeper, type GateKeeperDeps } from './gate-keeper.js';
 import { JournalTrimmer } from './journal-trimmer.js';
 import { ModelWatch, type ModelWatchDeps } from './model-comparison.js';
 
@@ -29,6 +29,7 @@ export interface LeaderDutiesDeps {
   readonly replica: Replica;
   readonly board: StatusBoard;
   readonly compare: ModelWatchDeps['compare'];
+  readonly isCurrent: GateKeeperDeps['isCurrent'];
 }
 
 /** Number of changes to publish at a time, so that a long backlog blocks other work for only about a millisecond. */
@@ -71,7 +72,7 @@ export class LeaderDuties {
         events.heardPublished(status.publishedIndex);
       if (status.state === 'member' && status.clusterId === storage.model.meta()?.clusterId)
         this.#modelWatch.heard(status);
-      this.#raiseGates();
+      this.raiseGates();
     });
     this.#stopListening = () => {
       stopHearing();
@@ -85,17 +86,17 @@ export class LeaderDuties {
     // Writes are waiting for the new leader, so defer publishing the previous leader's remaining changes.
     this.#publishSoon();
     this.#modelWatch.start();
-    this.#deps.replica.read((refusal) => {
-      if (refusal === null) this.#raiseGates();
-    });
+    this.raiseGates();
   }
 
-  /**
-   * Called as soon as the model is current, and for each status. A new cluster refuses configs until its gates are
-   * raised, so waiting for the timer would fail a command that follows the first election.
-   */
-  #raiseGates(): void {
+  /** Call this after each event that may make a gate due. Requests that arrive later then wait for that gate. */
+  raiseGates(): void {
     if (this.#stopWatching !== undefined) this.#gateKeeper.look();
+  }
+
+  /** See {@link GateKeeper.whenRaised}. */
+  get whenGatesRaised(): Promise<void> | undefined {
+    return this.#gateKeeper.whenRaised;
   }
 
   /** Compares the models of the members now. A difference raises an alarm. */
@@ -107,6 +108,7 @@ export class LeaderDuties {
   stop(): void {
     this.#modelWatch.stop();
     this.#trimmer.stop();
+    this.#gateKeeper.stop();
     this.#stopWatching?.();
     this.#stopWatching = undefined;
     // Clear the alarms about other controllers, which nothing else would clear. The next leader raises its own.

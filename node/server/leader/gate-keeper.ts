@@ -1,6 +1,7 @@
 /**
  * On the leader, proposes to raise a feature gate when every member supports the feature, according to both its status
  * and its record in the model. The state machine then decides whether the gate is raised (`node/model/gates.ts`).
+ * Requests to the leader wait for the gates that are due, so that their outcome does not depend on timing.
  */
 import {
   type FeatureGate,
@@ -11,7 +12,7 @@ import {
 import type { VersionRange } from '../../../messaging/wire/protocol.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import type { Replica } from '../../member/replica.js';
-import { encodeCommand, isUnderWay } from '../../model/index.js';
+import { encodeCommand, GateCache, isUnderWay } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
@@ -19,12 +20,16 @@ import type { StatusBoard } from '../watch/status-board.js';
 export interface GateKeeperDeps {
   readonly replica: Replica;
   readonly board: StatusBoard;
+  /** Whether this leader has applied all entries that earlier leaders have committed. */
+  readonly isCurrent: () => boolean;
 }
 
 /** Statuses older than this are ignored, because the member may be restarting with another version. */
 const heardWithinMs = 5_000;
 /** Delay before another attempt after a proposal was refused or timed out. */
 const againAfterMs = 5_000;
+/** A leader that cannot commit must still answer, so requests wait for gates at most this long. */
+export const gateWaitMaxMs = 5_000;
 
 export interface GateFacts {
   readonly raised: readonly string[];
@@ -41,54 +46,108 @@ export interface GateFacts {
   readonly operationRunning: boolean;
 }
 
-/** The first gate that is not raised and that every member understands. Pure. */
-export function gateToRaise({ raised, members, operationRunning }: GateFacts): FeatureGate | null {
-  if (operationRunning || members.length === 0) return null;
-  if (members.some(({ isUpgradePending }) => isUpgradePending === true)) return null;
+/** The gates that are not raised and that every member understands. Pure. */
+export function gatesToRaise({ raised, members, operationRunning }: GateFacts): readonly FeatureGate[] {
+  if (operationRunning || members.length === 0) return [];
+  if (members.some(({ isUpgradePending }) => isUpgradePending === true)) return [];
   const understoodByAll = (gate: FeatureGate): boolean =>
     members.every(({ described, said }) =>
       [described, said].every((range) => range !== null && understandsGate(range, gate)),
     );
-  return featureGateNames.find((gate) => !raised.includes(gate) && understoodByAll(gate)) ?? null;
+  return featureGateNames.filter((gate) => !raised.includes(gate) && understoodByAll(gate));
+}
+
+/**
+ * Whether a gate will be raised without anybody's help. The leader updates a member's record from its status, and a
+ * leader that `isStarting` has yet to hear the statuses of members that are alive. Pure.
+ */
+export function isGateDue(facts: GateFacts, isStarting: boolean): boolean {
+  const members = facts.members.map((member) => {
+    const expected = member.said ?? (isStarting ? member.described : null);
+    return { ...member, described: expected, said: expected };
+  });
+  return gatesToRaise({ ...facts, members }).length > 0;
+}
+
+interface Wait {
+  /** Undefined once the wait has ended. */
+  ended: Promise<void> | undefined;
+  end(): void;
 }
 
 export class GateKeeper {
   readonly #context: Context;
   readonly #deps: GateKeeperDeps;
-  #proposing = false;
+  readonly #gates: GateCache;
+  readonly #startedAtMs: number;
+  #proposals = 0;
   #notBeforeMs = 0;
+  /** Set while a gate is due. It stays after the wait has run out of time, so that requests wait only once. */
+  #wait: Wait | undefined;
 
   constructor(context: Context, deps: GateKeeperDeps) {
     this.#context = context;
     this.#deps = deps;
+    this.#gates = new GateCache(context.storage.model);
+    this.#startedAtMs = context.clock.monotonicMs();
   }
 
-  /** Proposes the next gate that can be raised, if there is one. */
+  /** Resolves when the gates that are due have been raised. Undefined if there is nothing to wait for. */
+  get whenRaised(): Promise<void> | undefined {
+    return this.#wait?.ended;
+  }
+
+  /** Proposes all gates that can be raised, so that they need only one write to the disk. */
   look(): void {
+    const nowMs = this.#context.clock.monotonicMs();
+    const raised = featureGateNames.filter((gate) => this.#gates.isRaised(gate));
+    // Gathering the facts reads the records of all operations, which delays writes.
+    const facts = raised.length === featureGateNames.length ? undefined : this.#facts(raised);
+    if (facts === undefined || !isGateDue(facts, nowMs - this.#startedAtMs < heardWithinMs)) return this.stop();
+    this.#wait ??= this.#beginWait();
+    if (this.#proposals > 0 || nowMs < this.#notBeforeMs || !this.#deps.isCurrent()) return;
+    const gates = gatesToRaise(facts);
+    this.#proposals = gates.length;
+    for (const gate of gates) this.#propose(gate);
+  }
+
+  /** Lets the waiting requests continue. */
+  stop(): void {
+    this.#wait?.end();
+    this.#wait = undefined;
+  }
+
+  #beginWait(): Wait {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const end = (): void => {
+      cancel();
+      wait.ended = undefined;
+      resolve();
+    };
+    const wait: Wait = { ended: promise, end };
+    const cancel = this.#context.clock.after(gateWaitMaxMs, end);
+    return wait;
+  }
+
+  #propose(gate: FeatureGate): void {
     const { clock, storage, log, events } = this.#context;
-    const { replica } = this.#deps;
-    if (this.#proposing || clock.monotonicMs() < this.#notBeforeMs) return;
-    // Return early if all gates are raised. Gathering the facts reads the records of all operations, which delays
-    // writes.
-    const raised = storage.model.records('gate').map(({ key }) => key);
-    if (featureGateNames.every((name) => raised.includes(name))) return;
-    const gate = gateToRaise(this.#facts(raised));
-    if (gate === null) return;
-    this.#proposing = true;
     const { since: version, summary } = featureGates[gate];
-    unlessPaused(replica, storage.model).propose(
+    unlessPaused(this.#deps.replica, storage.model).propose(
       encodeCommand({ type: 'gate.raise', gate, version, at: clock.now() }),
       (result) => {
-        this.#proposing = false;
-        if (result.ok && result.entry.outcome.type === 'gate') {
-          if (!result.entry.outcome.raised) return;
+        this.#proposals -= 1;
+        if (!result.ok || result.entry.outcome.type !== 'gate') {
+          this.#notBeforeMs = clock.monotonicMs() + againAfterMs;
+          return this.#wait?.end();
+        }
+        if (result.entry.outcome.raised) {
           log.info('raised a feature gate', { gate, version });
           events.cluster('gate.raised', {
             index: result.entry.index,
             message: `all members understand version ${version}: the feature ${gate} is enabled. ${summary}`,
           });
-          this.look();
-        } else this.#notBeforeMs = clock.monotonicMs() + againAfterMs;
+        }
+        if (this.#proposals === 0 && this.#deps.isCurrent()) this.look();
       },
     );
   }

@@ -7,7 +7,7 @@ import test from 'ava';
 import type { Member, Operation, VersionRange } from '../../../../messaging/index.js';
 import { featureGateNames } from '../../../../messaging/wire/feature-gates.js';
 import { applyBatch, type Command, GateCache, modelHash, UnappliableEntry } from '../../../../node/model/index.js';
-import { gateToRaise } from '../../../../node/server/leader/gate-keeper.js';
+import { gatesToRaise } from '../../../../node/server/leader/gate-keeper.js';
 import { begun, Model, normal } from '../../../core/model/support.js';
 import { MemoryModelStore } from '../../../support/memory-model-store.js';
 
@@ -123,6 +123,7 @@ test('the leader proposes a gate only if both the record and the status of every
     operationRunning: false,
     members: ranges.map((range, at) => ({ id: `n${at}`, ...range })),
   });
+  const gateToRaise = (given: Parameters<typeof gatesToRaise>[0]) => gatesToRaise(given)[0] ?? null;
   t.is(gateToRaise(facts(both(newer), both(newer))), 'model-import');
   t.is(gateToRaise({ ...facts(both(newer)), raised: ['model-import'] }), 'model-restore');
   t.is(gateToRaise({ ...facts(both(newer)), raised: featureGateNames }), null);

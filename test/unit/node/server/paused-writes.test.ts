@@ -29,8 +29,10 @@ const attempts: Readonly<Record<string, Attempt>> = {
   'raise a gate': (context, replica) => {
     const member = { id: 'a', name: 'a', version: 'test', protocol: supportedVersions, addresses: [], addedAt: 1 };
     context.storage.model.putRecord('member', 'a', member);
-    const deps: Given<GateKeeperDeps> = { replica, board: { all: () => [] } };
-    new GateKeeper(context, deps as GateKeeperDeps).look();
+    const deps: Given<GateKeeperDeps> = { replica, board: { all: () => [] }, isCurrent: () => true };
+    const keeper = new GateKeeper(context, deps as GateKeeperDeps);
+    keeper.look();
+    keeper.stop();
   },
   'trim the journal': (context, replica) => {
     const large = new LargeChanges();
@@ -41,7 +43,11 @@ const attempts: Readonly<Record<string, Attempt>> = {
   'describe a member': (context, replica) => {
     const { clusterId } = requireMeta(context.storage.model);
     const heard = { status: { ...nodeStatus('a', 'member', null), clusterId }, heardAtMs: 0, strays: 0, strayAtMs: 0 };
-    const deps: Given<LeaderDutiesDeps> = { replica, board: { all: () => [heard], onStatus: listenToNothing } };
+    const deps: Given<LeaderDutiesDeps> = {
+      replica,
+      board: { all: () => [heard], onStatus: listenToNothing },
+      isCurrent: () => true,
+    };
     const timers: (() => void)[] = [];
     const every = (_intervalMs: number, fire: () => void) => {
       timers.push(fire);

@@ -28,7 +28,7 @@ import { type Members, recoveryProblem } from '../../../../../console/deploy/rol
 import { installThroughSsh, runSsh } from '../../../../../console/deploy/ssh.js';
 import { withRenewalIn } from '../../../../../messaging/nats/credentials/authority-renewal.js';
 import { worseFindings } from '../../../../../messaging/rules/operations/confirmed-plan.js';
-import { gateToRaise } from '../../../../../node/server/leader/gate-keeper.js';
+import { gatesToRaise } from '../../../../../node/server/leader/gate-keeper.js';
 import { temporaryDirectory } from '../../../../support/temporary-directory.js';
 
 const dayMs = 86_400_000;
@@ -279,8 +279,8 @@ test('an upgrade becomes final only if all members keep running the same version
 test('no gate is raised while the upgrade of any member is pending', (t) => {
   const member = { id: 'a', described: { min: 1, max: 2 }, said: { min: 1, max: 2 } };
   const gate = (isUpgradePending: boolean) =>
-    gateToRaise({ raised: [], operationRunning: false, members: [member, { ...member, id: 'b', isUpgradePending }] });
-  t.deepEqual([gate(true), gate(false)], [null, 'model-import']);
+    gatesToRaise({ raised: [], operationRunning: false, members: [member, { ...member, id: 'b', isUpgradePending }] });
+  t.deepEqual([gate(true), gate(false)[0]], [[], 'model-import']);
 });
 
 test('a certificate must be valid by the clock of the host', (t) => {

@@ -31,7 +31,8 @@ async function alarmsAfter(failure: ErrorCode, isDeposed = false): Promise<reado
     transport: { request: () => Promise.reject(new QuorateError(failure)) },
   });
   const parts: Given<LeaderDutiesDeps> = {
-    replica: { status: () => null, propose: () => undefined, read: () => undefined },
+    replica: { status: () => null, propose: () => undefined },
+    isCurrent: () => true,
     board: { all: () => [{ status: blank, heardAtMs: 0, strays: 0, strayAtMs: 0 }], onStatus: never },
   };
   const duties = new LeaderDuties(context, parts as LeaderDutiesDeps);
