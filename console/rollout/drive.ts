@@ -30,9 +30,10 @@ export async function driveRollout(
   const { signal, timeoutMs, detach, untilStage } = options;
   const request = { signal, timeoutMs: requestTimeoutMs };
   let rollout = given;
+  let hasRepeated = false;
   try {
     // With a leader that drives, this loop ends in its first round.
-    for (let stage = Math.max(1, rollout.stage); rollout.state === 'running'; stage = rollout.stage + 1) {
+    for (let stage = Math.max(1, rollout.stage); rollout.state === 'running'; ) {
       signal.throwIfAborted();
       try {
         rollout = await client.request(
@@ -43,14 +44,13 @@ export async function driveRollout(
         if (rollout.state !== 'running') break;
         if (rollout.drive !== undefined) return detach ? rollout : await followLeader(client, rollout, options);
         rollout = await driveStage(client, rollout, options);
+        stage = rollout.stage + 1;
       } catch (error) {
         if (!isRefusedWrite(error)) throw error;
-        rollout = await failRollout(
-          client,
-          rollout,
-          `a write of stage ${stage} was refused: ${toQuorateError(error).message}`,
-          options,
-        );
+        const { code, message } = toQuorateError(error);
+        // A leader before 0.12.0 also gives this code if its predecessor was faster. A real refusal occurs again.
+        if (code === 'version-mismatch' && !hasRepeated) hasRepeated = true;
+        else rollout = await failRollout(client, rollout, `a write of stage ${stage} was refused: ${message}`, options);
       }
     }
     return isUnfinished(rollout) ? await client.request('rollout.end', { id, as: 'undone' }, request) : rollout;

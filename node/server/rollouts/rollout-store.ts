@@ -17,6 +17,13 @@ interface Leader {
   readonly replica: Replica;
 }
 
+/**
+ * A deposed leader finishes the request that it has begun, so two controllers can take the same step. The one that comes
+ * second must not report a refusal, for which a command would undo the rollout. Every release repeats this error.
+ */
+const overtaken = (): QuorateError =>
+  new QuorateError('leadership-lost', 'another controller has taken a step of the rollout at the same time');
+
 export class RolloutStore {
   readonly #storage: { readonly model: ModelStore };
   readonly #events: Pick<EventPublisher, 'cluster'>;
@@ -70,7 +77,10 @@ export class RolloutStore {
   async put({ replica }: Leader, rollout: StagedRollout, plan: RolloutPlan | null): Promise<StagedRollout> {
     const before = this.current();
     const entry = await propose(unlessPaused(replica, this.#storage.model), { type: 'rollout.put', rollout, plan });
-    if (entry.outcome.type !== 'rollout') throw refusalOf(entry.outcome);
+    if (entry.outcome.type !== 'rollout') {
+      const refusal = refusalOf(entry.outcome);
+      throw plan === null && refusal.code === 'version-mismatch' ? overtaken() : refusal;
+    }
     const stored = this.named(rollout.id);
     const event = rolloutEventOf(before, stored);
     if (event !== null)
@@ -80,6 +90,12 @@ export class RolloutStore {
         message: event.message,
       });
     return stored;
+  }
+
+  /** Passes on the failure of a write of this rollout, unless the rollout has ended or begun its undo since. */
+  failureOfWrite(rollout: StagedRollout, error: unknown): unknown {
+    const now = this.current();
+    return now?.id === rollout.id && now.state === rollout.state ? error : overtaken();
   }
 
   #lastRow(writer: string) {

@@ -501,7 +501,9 @@ export class StagedRollouts {
   }
 
   #writesOf({ schemas, write, by }: LeaderContext, rollout: StagedRollout): StageWrites {
-    const deps = { model: this.#storage.model, schemas, write };
+    const writeOwn: typeof write = (command) =>
+      write(command).catch((error: unknown) => Promise.reject(this.#store.failureOfWrite(rollout, error)));
+    const deps = { model: this.#storage.model, schemas, write: writeOwn };
     return new StageWrites(deps, rollout, this.#store.planOf(rollout), { at: this.#clock.now(), by });
   }
 

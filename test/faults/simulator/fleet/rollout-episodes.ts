@@ -100,6 +100,28 @@ export const rolloutUnderFaults: Episode = async (fleet) => {
 };
 
 /**
+ * A deposed leader carries on with a request to advance, and forwards its writes, while the new leader gets the
+ * repetition of that request. The disks are slow, so that both write the same revision of the record.
+ */
+export const advancedByTwo: Episode = async (fleet) => {
+  const { api } = fleet.clients;
+  const trial = new RolloutTrial(fleet, undefined);
+  await trial.start();
+  for (const each of fleet.members) each.setSyncMs(120);
+  // The members notice the slow disks, and sync in the background from then on.
+  for (let count = 0; count < 10; count += 1) await fleet.clients.write();
+  const id = (await api.request('rollout.get', {})).rollout?.id ?? '';
+  const node = fleet.members.find((each) => each !== fleet.leader)?.id;
+  const deposed = api.request('rollout.advance', { id, stage: 1 }, { node, retry: false }).catch(() => undefined);
+  await fleet.site.time.sleep(30);
+  trial.drive();
+  await deposed;
+  await fleet.wait(3, 3);
+  for (const each of fleet.members) each.setSyncMs(undefined);
+  await trial.finish();
+};
+
+/**
  * Runs the episode of an operation in the middle of a rollout, whose command may have been killed.
  * @param excuse set if the operation ends the rollout
  */

@@ -10,6 +10,7 @@ import { lossHiddenBy, sameCopiesTwice, scopeChanges, slowLeader } from './histo
 import { loseWritesUnnoticed } from './member-episodes.js';
 import { busyMachines } from './pause-episode.js';
 import { restoreDuringLoad, secondSite, unheardRouter } from './remote-episodes.js';
+import { advancedByTwo } from './rollout-episodes.js';
 
 export interface Script {
   readonly title: string;
@@ -197,6 +198,18 @@ export const scripts: readonly Script[] = [
       find: "case 'heartbeat-again':",
       replace: "case 'heartbeat-again': return;",
       why: 'A disabled router serves until its next keepalive.',
+    },
+  },
+  {
+    title: 'an election during a stage does not undo a healthy rollout',
+    play: advancedByTwo,
+    check: 'command fails',
+    bug: {
+      name: 'a lost race for the record is a refused write',
+      file: 'node/server/rollouts/rollout-store.js',
+      find: "plan === null && refusal.code === 'version-mismatch'",
+      replace: 'false',
+      why: 'The command takes the refusal of a repeated step for a fault of the change.',
     },
   },
 ];
