@@ -7,7 +7,7 @@ import { formatPosition } from '../../messaging/wire/position.js';
 import type { PastChange } from '../../messaging/wire/schemas/changes.js';
 import type { CompletedParts } from '../../messaging/wire/schemas/stages.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
-import { historyOf, isUntouchedSince } from '../model-files/apply/continuation.js';
+import { historyOf, mayResume } from '../model-files/apply/continuation.js';
 import type { RolloutState } from './plan-delivery.js';
 
 export interface BegunSeries {
@@ -16,7 +16,10 @@ export interface BegunSeries {
   readonly done: number;
 }
 
-/** The series of this input whose rest these steps are. A finished series has no rest. */
+/**
+ * The series of this input whose rest these steps are. A finished series has no rest, and a series is over once another
+ * change, such as an undo, has written an entity of its completed parts.
+ */
 export async function seriesContinuedBy(
   { client, leader }: RolloutState,
   input: string,
@@ -30,12 +33,12 @@ export async function seriesContinuedBy(
   if (newest === undefined || id === undefined) return undefined;
   const reverts = await Array.fromAsync(historyOf(client, revertIdOf(id)));
   const revertOf = (part: string) => reverts.find(({ requestId }) => requestId.startsWith(revertIdOf(part)));
-  const written = await Array.fromAsync(historyOf(client, id), partOf);
-  const completed = [...new Set(written)].filter((part) => revertOf(part) === undefined);
-  if (parsePartId(completed[0] ?? '')?.after !== steps.length) return undefined;
-  return (await isUntouchedSince(client, steps, revertOf(partOf(newest)) ?? newest))
-    ? { id, done: completed.length }
-    : undefined;
+  const written = await Array.fromAsync(historyOf(client, id));
+  const staying = written.filter((change) => revertOf(partOf(change)) === undefined);
+  const [completed] = staying;
+  if (completed === undefined || parsePartId(completed.requestId)?.after !== steps.length) return undefined;
+  const isRest = await mayResume(client, steps, { completed, last: revertOf(partOf(newest)) ?? newest });
+  return isRest ? { id, done: new Set(staying.map(partOf)).size } : undefined;
 }
 
 const partOf = ({ requestId }: PastChange): string => parseApplyRequestId(requestId).id;

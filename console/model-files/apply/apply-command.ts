@@ -13,7 +13,7 @@ import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { WriteCommand } from '../cluster/run-writes.js';
 import type { ApplyOptions, Step } from './apply-plan.js';
-import { isUntouchedSince } from './continuation.js';
+import { mayResume } from './continuation.js';
 import type { Manifest } from './manifests.js';
 
 export interface ApplyInput extends Pick<ApplyOptions, 'set' | 'prune'> {
@@ -46,7 +46,7 @@ export async function commandOfApply(
     const { id, planned, number: lastNumber } = parseApplyRequestId(last.requestId);
     const written = last.counts.reduce((sum, { count }) => sum + count, 0);
     // If the numbers do not add up, the apply was finished or undone, or the model has since changed in other ways.
-    if (written + input.writes.length === planned && (await isUntouchedSince(client, input.writes, last)))
+    if (written + input.writes.length === planned && (await mayResume(client, input.writes, { completed: last, last })))
       return { id, numbersUsed: lastNumber + planned + randomInt(skippedMax), written };
   }
   return { id: newApplyId(prefix, input.writes.length), numbersUsed: 0, written: 0 };

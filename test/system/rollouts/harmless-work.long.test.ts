@@ -7,12 +7,12 @@ import { checkUndo, driveAll, prepareEdit, startPrepared } from '../../../consol
 import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
 import { temporaryDirectory } from '../../../messaging/testing/temporary-directory.js';
 import { eventually } from '../../../messaging/testing/wait.js';
-import { applyLine, liveSites, newSites, startPipelineWorld, withVersion } from './pipeline-world.js';
+import { applyLine, liveConfigs, liveSites, newSites, startPipelineWorld, withVersion } from './pipeline-world.js';
 
 const test = ava.serial;
 const { cluster, run, succeed, refused, setOnline, interrupt, stored, end } = await startPipelineWorld(1);
 ava.after.always(end);
-const all = (version: number): string => applyLine(withVersion(liveSites, version));
+const all = (version: number): string => applyLine(withVersion(liveConfigs, version));
 const undoIn = (output: string): string => /[Uu]ndo it(?: with)?: quorate (model undo \S+)/.exec(output)?.[1] ?? '';
 
 test('twelve new sites and a live one go out in parts, and have one undo', async (t) => {
@@ -60,7 +60,7 @@ test('the console rolls a large undo out in parts', async (t) => {
     bakeMs: 100,
   });
   await driveAll(planning, await startPrepared(client, prepared), prepared.series);
-  t.deepEqual(await stored(), withVersion(liveSites, 4));
+  t.deepEqual(await stored(), withVersion(liveConfigs, 4));
 });
 
 test('an undo in stages gives a pruned entity its name back, also after a failed canary', async (t) => {
@@ -133,9 +133,9 @@ test('a run without changes fails only for a router of its own files', async (t)
 
 test('a large correction begins at once on the canary that has failed', async (t) => {
   await succeed('rollout policy set --stages 10,100% --bake 1ms --yes');
-  await succeed(applyLine({ ...withVersion(liveSites, 4), s9: 6 }));
+  await succeed(applyLine({ ...withVersion(liveConfigs, 4), s9: 6 }));
   await succeed('rollout policy set --stages 1,100% --bake 1h --yes');
   refused.set('s9', 7);
-  t.regex((await run(applyLine({ ...withVersion(liveSites, 4), s9: 7 }))).output, /rollout-failed/);
+  t.regex((await run(applyLine({ ...withVersion(liveConfigs, 4), s9: 7 }))).output, /rollout-failed/);
   t.like(JSON.parse(await succeed(`${all(8)} --dry-run --json`)).stages[0], { routers: ['s9'], part: 1 });
 });

@@ -1,7 +1,8 @@
 /**
  * Draws the jobs of a pipeline, and what goes wrong with them. A plain map is the model, and four rules must hold:
  * 1. After exit code 0, every online router runs what the files say.
- * 2. An undo restores exactly what its change replaced.
+ * 2. The undo of any earlier or stopped change restores exactly what that change replaced. It overwrites a later change
+ *    only with `--overwrite`.
  * 3. After a failure, the output names every router that keeps a part of the change.
  * 4. Following the printed remedy makes progress, without an override.
  * After each job, `routers configs` must also name the change that each site really runs.
@@ -13,11 +14,14 @@ import * as fc from 'fast-check';
 import { eventually } from '../../../messaging/testing/wait.js';
 import { callWorkflow } from '../../support/cli.js';
 import { testSeed } from '../../support/seed.js';
+import { type Change, PipelineHistory } from './pipeline-history.js';
 import {
   applyLine,
+  liveConfigs,
   liveSites,
   newSites,
   type PipelineWorld,
+  routersOf,
   type Sites,
   startPipelineWorld,
   withVersion,
@@ -26,24 +30,21 @@ import {
 interface Model {
   sites: Sites;
   readonly commits: Sites[];
-  /** The last completed change. */
-  last?: { readonly undo: string; readonly replaced: Sites } | undefined;
+  readonly history: PipelineHistory;
   /** A change that has stopped, and that nothing has followed. */
-  stopped?: { readonly files: Sites; readonly replaced: Sites } | undefined;
+  stopped?: Change | undefined;
 }
 
 const mishaps = ['none', 'canary fails', 'late router fails', 'cancelled', 'aborted', 'paused'] as const;
 type Mishap = (typeof mishaps)[number];
-type Job = fc.AsyncCommand<Model, PipelineWorld>;
+interface Job {
+  readonly run: (model: Model, world: PipelineWorld) => Promise<void>;
+  toString(): string;
+}
 
-const job = (name: string, run: Job['run'], check: Job['check'] = () => true): Job => ({
-  check,
-  async run(model, world) {
-    await run(model, world);
-    await world.tellsTruth();
-  },
-  toString: () => name,
-});
+const job = (name: string, run: Job['run']): Job => ({ run, toString: () => name });
+/** The kinds of jobs that have had their effect, and the outcomes of undos. */
+const seen = new Set<string>();
 let newestVersion = 0;
 
 /** Rule 4. */
@@ -67,19 +68,30 @@ function followingRemedies(world: PipelineWorld, line: string): Promise<string> 
   return attempt(2);
 }
 
+/** Records what a command has written. If it began with a later part, it has continued a stopped change. */
+function record(model: Model, sites: Sites, output: string, files?: Sites): Change {
+  const { history, stopped } = model;
+  const undo = /[Uu]ndo (?:it|the completed parts)(?: with)?: quorate (model undo [\w@]+)/.exec(output)?.[1] ?? '';
+  const isSame = (change: Change | undefined) => files !== undefined && isDeepStrictEqual(change?.unfinished, files);
+  const isContinued = /Part [2-9] of/.test(output) && !/Part 1 of/.test(output);
+  const continued = isContinued ? history.changes.findLast(isSame) : undefined;
+  if (isSame(stopped)) assert.equal(continued, stopped, output);
+  if (continued !== undefined) assert.ok(!history.isOverwritten(continued), output);
+  const change = Object.assign(continued ?? {}, { undo, unfinished: undefined });
+  history.record(change, model.sites, sites);
+  if (history.changes.includes(change)) assert.notEqual(undo, '', output);
+  Object.assign(model, { sites, stopped: undefined });
+  return change;
+}
+
 /** Rules 1 and 2. */
-async function complete(
-  model: Model,
-  world: PipelineWorld,
-  line: string,
-  wanted: Sites,
-  replaced: Sites,
-): Promise<void> {
+async function complete(model: Model, world: PipelineWorld, line: string, wanted: Sites): Promise<void> {
   const output = await followingRemedies(world, `${line} --wait`);
   assert.deepEqual(await world.stored(), wanted, output);
-  for (const id of world.online.keys()) assert.equal(world.running.get(id), wanted[id], `${id}: ${output}`);
-  const undo = /[Uu]ndo it(?: with)?: quorate (model undo \S+)/.exec(output)?.[1];
-  Object.assign(model, { sites: wanted, stopped: undefined, last: undo && { undo, replaced } });
+  for (const config of liveConfigs)
+    for (const id of routersOf(config).filter((each) => world.online.has(each)))
+      assert.equal(world.versionOn(id, config), wanted[config], `${id}: ${output}`);
+  record(model, wanted, output, line.startsWith('apply') ? wanted : undefined);
 }
 
 /** Returns the output if the change has stopped for good. Otherwise, the same command is to finish it. */
@@ -108,15 +120,14 @@ function push(name: string, filesOf: (model: Model) => Sites, mishap: Mishap = '
   return job(`${name} (${mishap})`, async (model, world) => {
     const files = filesOf(model);
     model.commits.push(files);
-    const replaced =
-      model.stopped && isDeepStrictEqual(model.stopped.files, files) ? model.stopped.replaced : model.sites;
     const changed = liveSites.filter((id) => world.online.has(id) && files[id] !== model.sites[id]);
     const failure = await suffer(world, mishap, files, changed);
-    if (failure === undefined) return complete(model, world, applyLine(files), files, replaced);
+    if (failure === undefined) return complete(model, world, applyLine(files), files);
     const sites = await world.stored();
     // Rule 3.
-    for (const id of liveSites) if (sites[id] !== replaced[id]) assert.match(failure, new RegExp(`\\b${id}\\b`));
-    Object.assign(model, { sites, stopped: { files, replaced }, last: undefined });
+    for (const id of liveSites) if (sites[id] !== model.sites[id]) assert.match(failure, new RegExp(`\\b${id}\\b`));
+    const change = Object.assign(record(model, sites, failure), { unfinished: files });
+    if (model.history.changes.includes(change)) model.stopped = change;
   });
 }
 
@@ -133,11 +144,49 @@ const openOrPrune = push('open or prune sites', (model) => {
   const live = Object.fromEntries(Object.entries(head(model)).filter(([id]) => liveSites.includes(id)));
   return 'new0' in head(model) ? live : { ...live, ...withVersion(newSites(5), 0) };
 });
-const undo = job(
-  'undo',
-  (model, world) => complete(model, world, `${model.last?.undo} --yes`, model.last?.replaced ?? {}, model.sites),
-  ({ last }) => last !== undefined,
-);
+const changeShared = (mishap?: Mishap): Job =>
+  push(
+    'change the shared config',
+    (model) => ({ ...head(model), ...withVersion(['shared', 's0'], ++newestVersion) }),
+    mishap,
+  );
+/** Counts back from the newest. */
+const earlier = ({ history: { undoable } }: Model, back: number) => undoable.at(-1 - (back % undoable.length));
+const cherryPick = (back: number): Job =>
+  push(`cherry-pick ${back}`, (model) => {
+    const picked = earlier(model, back);
+    return picked === undefined ? model.sites : model.history.with(model.sites, picked, 'after');
+  });
+const undo = (back = 0): Job =>
+  job(`undo ${back}`, async (model, world) => {
+    const change = earlier(model, back);
+    if (change === undefined) return;
+    const wanted = model.history.with(model.sites, change, 'before');
+    const isOverwritten = model.history.isOverwritten(change);
+    if (isOverwritten) {
+      const { code, output } = await world.run(`${change.undo} --yes`);
+      assert.equal(code, 1, output);
+      assert.match(output, /after that change/);
+      assert.deepEqual(await world.stored(), model.sites);
+    }
+    if (!isDeepStrictEqual(wanted, model.sites)) seen.add('an undo with an effect');
+    await complete(model, world, `${change.undo} --yes${isOverwritten ? ' --overwrite' : ''}`, wanted);
+  });
+/** Without stages, the model keeps data that a site rejects. */
+const rejectAndCorrect = job('reject and correct', async (model, world) => {
+  const files = { ...model.sites, s9: ++newestVersion };
+  world.refused.set('s9', files.s9);
+  record(model, files, await followingRemedies(world, `${applyLine(files)} --stages none`));
+  const isRejecting = async () => (await world.cluster.api.request('routers.rejections', {})).routers > 0;
+  await eventually(isRejecting, { what: 'the rejection' });
+  await world.tellsTruth();
+  world.refused.clear();
+  await push('correct', () => ({ ...files, s9: ++newestVersion })).run(model, world);
+});
+const switchKey = (access: 'admin' | 'deploy'): Job =>
+  job(`use the key ${access}`, async (_model, { key }) => {
+    key.isDeploy = access === 'deploy';
+  });
 const away = (count: number): Job => job(`${count} away`, (_model, world) => world.setOnline(liveSites.slice(count)));
 const newLeader = job('new leader', async (_model, { cluster, setOnline, online }) => {
   const { node, members } = await cluster.api.request('status.get', {}, { node: 'leader' });
@@ -160,33 +209,63 @@ const newLeader = job('new leader', async (_model, { cluster, setOnline, online 
 const changes = fc
   .tuple(fc.constantFrom([0, 10], [0, 5], [5, 10], [0, 2]), fc.constantFrom('none', ...mishaps))
   .map(([[from, to], mishap]) => change(from, to, mishap));
-const jobs = [
-  changes,
-  changes,
-  fc.nat(3).map(revert),
-  fc.constant(undo),
-  fc.constantFrom(openOrPrune, newLeader, away(0), away(2)),
-];
+const jobs = {
+  change: changes,
+  shared: fc.constantFrom(...mishaps).map(changeShared),
+  revert: fc.nat(3).map(revert),
+  cherryPick: fc.nat(3).map(cherryPick),
+  undo: fc.nat(3).map(undo),
+  away: fc.constantFrom(away(0), away(2)),
+  key: fc.constantFrom(switchKey('deploy'), switchKey('deploy'), switchKey('admin')),
+  openOrPrune: fc.constant(openOrPrune),
+  newLeader: fc.constant(newLeader),
+  reject: fc.constant(rejectAndCorrect),
+};
+const kinds = Object.keys(jobs) as (keyof typeof jobs)[];
+const drawn = (kind: keyof typeof jobs) =>
+  jobs[kind].map((each) => job(`${each}`, (model, world) => each.run(model, world).then(() => void seen.add(kind))));
+/** Each sequence has every kind of job, in a drawn order. */
+const deck = [...kinds, 'change', 'change', 'undo', 'undo', 'undo', 'revert'] as const;
+const sequences = fc.tuple(...deck.map(drawn)).chain((all) => fc.shuffledSubarray(all, { minLength: all.length }));
 
 const world = await startPipelineWorld(3);
 test.after.always(world.end);
 
 async function live(sequence: Iterable<Job>): Promise<void> {
   await world.setOnline(liveSites);
+  world.key.isDeploy = false;
   const sites = await world.stored();
-  await fc.asyncModelRun(() => ({ model: { sites, commits: [sites] }, real: world }), sequence);
+  const model = { sites, commits: [sites], history: new PipelineHistory() };
+  for (const each of sequence) {
+    await each.run(model, world);
+    await world.tellsTruth();
+  }
 }
 
 for (const [title, sequence] of Object.entries({
-  'a revert does not continue a finished change': [change(0, 10), change(0, 5), revert(1), undo],
-  'an abort names what stays, and the rest shares its undo': [change(0, 10, 'aborted'), revert(0), undo],
+  'a revert does not continue a finished change': [change(0, 10), change(0, 5), revert(1), undo()],
+  'an abort names what stays, and the rest shares its undo': [change(0, 10, 'aborted'), revert(0), undo()],
   'a revert does not continue a change that was corrected': [
     change(0, 10, 'late router fails'),
     change(5, 10),
     revert(1),
-    undo,
+    undo(),
   ],
-  'a change of offline sites waits for one of them': [away(2), change(0, 2), newLeader, undo],
+  'a change that has stopped and was undone is over': [
+    change(0, 10, 'late router fails'),
+    undo(),
+    cherryPick(1),
+    revert(1),
+    undo(),
+  ],
+  'a deploy key overwrites a later change only on request': [
+    switchKey('deploy'),
+    changeShared(),
+    change(0, 2),
+    undo(1),
+  ],
+  'a site that rejects its data is not current': [rejectAndCorrect],
+  'a change of offline sites waits for one of them': [away(2), change(0, 2), newLeader, undo()],
 }))
   test.serial(title, async (t) => {
     t.timeout(240_000);
@@ -205,9 +284,11 @@ test.serial('the stages that a refusal advises for offline sites pass after the 
 
 test.serial('the rules hold for drawn jobs', async (t) => {
   t.timeout(600_000);
-  const sequences = fc.commands(jobs, { maxCommands: 16, size: 'max' });
+  seen.clear();
   // The runs share the cluster, so a shorter sequence would not begin where the failed one did.
-  await t.notThrowsAsync(
-    fc.assert(fc.asyncProperty(sequences, live), { seed: testSeed(), numRuns: 4, endOnFailure: true }),
-  );
+  const parameters = { seed: testSeed(), numRuns: 3, endOnFailure: true };
+  await fc
+    .assert(fc.asyncProperty(sequences, live), parameters)
+    .catch(({ message, cause }: Error) => t.fail(`${message}\n${cause instanceof Error ? cause.stack : cause}`));
+  t.deepEqual([...seen].sort(), [...kinds, 'an undo with an effect'].sort());
 });

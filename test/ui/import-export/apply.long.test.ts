@@ -258,6 +258,15 @@ test.serial('an apply that was finished or undone is not continued', async (t) =
   t.deepEqual(counts, [{ type: 'deleted', kind: 'service', count: 1 }]);
 });
 
+test.serial('an apply that was undone is not continued after another change has repeated its writes', async (t) => {
+  await run('model create router --name again-1 --tag v=1');
+  write('again.csv', 'kind,name,tags.v\nrouter,again-1,2\nservice,again-2,2\n');
+  await run(undoIn(await interruptedAt(t, 'again-2', 'again.csv')));
+  await run('model update router again-1 --tag v=2');
+  const { counts } = await json(undoIn((await run('apply -f again.csv')).stdout));
+  t.deepEqual(counts, [{ type: 'deleted', kind: 'service', count: 1 }]);
+});
+
 test.serial('the undo of two runs keeps what somebody else changed between them', async (t) => {
   write('shared.csv', 'kind,name,tags.by\nrouter,shared-1,file\nservice,shared-2,file\n');
   await interruptedAt(t, 'shared-2', 'shared.csv');
