@@ -141,7 +141,7 @@ const change = (from: number, to: number, mishap?: Mishap): Job =>
 const revert = (back: number): Job =>
   push(`revert ${back}`, ({ commits }) => commits.at(-1 - back) ?? commits[0] ?? {});
 const openOrPrune = push('open or prune sites', (model) => {
-  const live = Object.fromEntries(Object.entries(head(model)).filter(([id]) => liveSites.includes(id)));
+  const live = Object.fromEntries(Object.entries(head(model)).filter(([id]) => liveConfigs.includes(id)));
   return 'new0' in head(model) ? live : { ...live, ...withVersion(newSites(5), 0) };
 });
 const changeShared = (mishap?: Mishap): Job =>
