@@ -89,7 +89,7 @@ export function planWithinPolicy(input: StageInput & Attempt): StagePlan | null 
   const repetition = repetitionRefusal(repeated, { ...input, stages: planned.plan.stages, isWell: isWellIn(fleet) });
   if (repetition !== null) throw repetition;
   if (!policy) return planned;
-  const { canaries, stopped } = admitRollout(policy, { ...input, plan: planned.plan }, fleet);
+  const { canaries, stopped } = admitted(planned, () => admitRollout(policy, { ...input, plan: planned.plan }, fleet));
   const ids = [...canaries, ...stopped];
   const refusal = allowanceRefusal(policy.allowance, ids, nounOf(ids, input.routers));
   if (refusal === null) return planned;
@@ -101,6 +101,21 @@ export function planWithinPolicy(input: StageInput & Attempt): StagePlan | null 
     remedy: `Nothing was changed. ${remedy} In an emergency, add \`${shellOption('stages', policy.stages)} --i-understand CLUSTER\`. ${needsAdmin}`,
     details: refusal.details,
   });
+}
+
+/** Routers without a rule all go last, so the policy's own stages can be too large. Advising those would not help. */
+function admitted<Admission>({ unable }: StagePlan, admit: () => Admission): Admission {
+  try {
+    return admit();
+  } catch (error) {
+    if (!(error instanceof QuorateError) || error.details?.['fault'] !== 'stages' || unable.length === 0) throw error;
+    const names = namesText(unable, unable.length);
+    throw new QuorateError(
+      'policy-violation',
+      `${error.message}, because ${names} cannot take part in stages without a rule or handler for each changed config type`,
+      'Nothing was changed. Give those routers a rule first, or leave them out of this change. In an emergency, add `--stages LIST --i-understand CLUSTER`.',
+    );
+  }
 }
 
 interface RefusedWrite extends Pick<FleetChange, 'after' | 'routers'> {

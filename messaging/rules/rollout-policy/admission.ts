@@ -63,9 +63,9 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
   if (limited.size === 0 && hidden === undefined) return { limit, canaries: [], stopped: [] };
   const holders = new Set(rollout.holders);
   const held = onlineOf(stages[0] ?? []).filter(({ id }) => holders.has(id)).length;
+  const lax = hidden ?? laxSetting(policy, rollout);
   const fault =
-    hidden ??
-    laxSetting(policy, rollout) ??
+    lax ??
     unwatched(rollout.plan, stages) ??
     oversized(policy, rollout.plan, stages.map(onlineOf), { ...fleet, model: models.flat() }, held) ??
     untried(stages, Math.max(limit, held)) ??
@@ -74,6 +74,7 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
     const flags = `${shellOption('stages', policy.stages)} ${shellOption('bake', exactDuration(policy.bakeMs))}`;
     throw new QuorateError('policy-violation', `the rollout is laxer than the rollout policy: ${fault}`, {
       remedy: `Nothing was changed. Use the policy's settings (\`${flags}\`), or roll the change out in parts. In an emergency, add \`--i-understand CLUSTER\` (quorate 0.5.0 or later).`,
+      ...(lax === undefined && { details: { fault: 'stages' } }),
     });
   }
   const reached = new Set(idsOf(stages.flat()));
