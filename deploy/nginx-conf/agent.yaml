@@ -6,9 +6,9 @@ router:
       check: nginx -t -q -c "$QUORATE_FILE"
       # nginx starts new workers only if it has loaded the new file.
       reload: |
-        workers() { grep -ls "^PPid:.$(cat /run/nginx.pid)$" /proc/[0-9]*/status; }
+        workers() { grep -ls "^PPid:.$(cat /run/nginx.pid 2>/dev/null)$" /proc/[0-9]*/status; }
         before=$(workers)
-        systemctl reload nginx || exit
+        systemctl reload-or-restart nginx || exit
         for try in $(seq 40); do
           workers | grep -qvxF "$before" && exit
           sleep 0.25

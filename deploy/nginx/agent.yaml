@@ -4,6 +4,6 @@ router:
       file: /etc/nginx/conf.d/site.conf
       render: jq -rf /etc/quorate/site.jq
       check: /etc/quorate/check-site "$QUORATE_FILE"
-      reload: systemctl reload nginx
+      reload: systemctl reload-or-restart nginx
       health: /etc/quorate/site-health http://127.0.0.1:8080/healthz
       onRemove: keep

@@ -8,7 +8,7 @@ router:
         | gsub("{{ *(?<key>[a-z0-9_]+) *}}"; $values[.key] // error("no value for " + .key))
         | if contains("{{") then error("cannot fill in " + match("{{[^\n}]*}*").string) else . end'
       check: nginx -t -q -c "$QUORATE_FILE"
-      reload: systemctl reload nginx
+      reload: systemctl reload-or-restart nginx
       # nginx keeps its old config if it cannot load the new one, so ask for the revision. A hand-written file has none.
       health: |
         answer=$(curl -fsS --noproxy '*' --max-time 3 http://127.0.0.1:8080/healthz) || exit

@@ -10,7 +10,7 @@ import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { byText } from '../../../messaging/util/words.js';
 import { checkoutRoot, findTool, toolPath } from '../../support/checkout.js';
-import { endWithUs, hasEnded } from '../../support/children.js';
+import { endWithUs } from '../../support/children.js';
 import { startCluster } from '../../support/cluster.js';
 import { reservePort } from '../../support/ports.js';
 import { runProcess, startProcess, startQuorate } from '../../support/process.js';
@@ -22,7 +22,8 @@ const harms = [
   'a reload without effect',
   'a missing value',
   'a hostile value',
-  'a stopped program',
+  'a restart that fails',
+  'a masked program',
 ] as const;
 
 interface Example {
@@ -52,7 +53,8 @@ const examples: Readonly<Record<string, Example>> = {
         `sed -i 's/{{hours}}/{{notice}}/' fleet/nginx.conf; sed -i '1s/$/,Notice/; 2,$s/$/,x; } location y {/' sites.csv`,
         /shop-1 has ';' in the column 'Notice'/,
       ],
-      'a stopped program': ['sed -i s/9.to/7-to/ sites.csv', /reload failed/],
+      'a restart that fails': ['touch kills; sed -i s/18/19/ sites.csv', /reload failed/],
+      'a masked program': ['sed -i s/9.to/7-to/ sites.csv', /reload failed/],
       none: ['sed -i s/18/20/ sites.csv', /1 applied/],
     },
   },
@@ -65,7 +67,8 @@ const examples: Readonly<Record<string, Example>> = {
       'a reload without effect': [listenOnBusy, /no new workers/],
       'a missing value': ["sed -i 's/conf: !file/other: !file/' fleet/shops.yaml", /conf/],
       'a hostile value': [`echo '"; touch harmed; $(touch harmed)' >>fleet/nginx.conf`, /check failed/],
-      'a stopped program': ['sed -i s/Open/Shut/ fleet/nginx.conf', /reload failed/],
+      'a restart that fails': ['touch kills; sed -i s/Open/Here/ fleet/nginx.conf', /reload failed/],
+      'a masked program': ['sed -i s/Open/Shut/ fleet/nginx.conf', /reload failed/],
       none: ['sed -i s/from/since/ fleet/nginx.conf', /1 applied/],
     },
   },
@@ -78,7 +81,8 @@ const examples: Readonly<Record<string, Example>> = {
       'a reload without effect': ["touch deaf; echo '    serverName: a' >>fleet/web.yaml", /has not loaded revision/],
       'a missing value': ['sed -i s/upstream:.*/serverName:\\ a/ fleet/web.yaml', /upstream/],
       'a hostile value': [`echo '    serverName: "a; root /"' >>fleet/web.yaml`, /serverName/],
-      'a stopped program': ["sed -i 's/serverName: c/serverName: b/' fleet/web.yaml", /reload failed/],
+      'a restart that fails': ["touch kills; echo '    serverName: d' >>fleet/web.yaml", /reload failed/],
+      'a masked program': ["sed -i 's/serverName: c/serverName: b/' fleet/web.yaml", /reload failed/],
       none: ["echo '    serverName: c' >>fleet/web.yaml", /1 applied/],
     },
   },
@@ -94,7 +98,11 @@ const examples: Readonly<Record<string, Example>> = {
       'a reload without effect': ['sed -i "s/port: .*/port: $BUSY/" fleet/proxy.yaml', /has not loaded revision/],
       'a missing value': ["sed -i 's/, berlin//' fleet/routers.yaml", /no config of the type site\.v1|site\.crt/],
       'a hostile value': [`sed -i 's/backend: .*/backend: "a:1\\\\n  stats enable"/' fleet/proxy.yaml`, /backend/],
-      'a stopped program': [`sed -i 's/^      "name": .*/"name": "b",/' fleet/berlin.yaml`, /reload failed/],
+      'a restart that fails': [
+        `touch kills; sed -i 's/^      "name": .*/      "name": "d",/' fleet/berlin.yaml`,
+        /reload failed/,
+      ],
+      'a masked program': [`sed -i 's/^      "name": .*/"name": "b",/' fleet/berlin.yaml`, /reload failed/],
       none: [`sed -i 's/^      "name": .*/      "name": "c",/' fleet/berlin.yaml`, /1 applied/],
     },
   },
@@ -137,9 +145,28 @@ async function install(name: string, backend: number) {
   const write = (file: string, text: string) => writeFileSync(path.join(cwd, file), text, { mode: 0o755 });
   write('quorate', `#!/bin/sh\nexec ${process.execPath} ${checkoutRoot}/dist/packed/quorate.js "$@"`);
   write('nginx', `#!/bin/sh\nexec ${toolPath('nginx')} -e stderr -p ${cwd} "$@"`);
+  const start =
+    name === 'haproxy'
+      ? `${toolPath('haproxy')} -W -f haproxy.cfg -p pid`
+      : `./nginx -c ${cwd}/nginx.conf -g 'daemon off;'`;
+  // The file `kills` stands for a restart at which the program cannot load the new files, however often it is tried.
   write(
     'systemctl',
-    `#!/bin/sh\n[ -e ${cwd}/deaf ] || kill -${name === 'haproxy' ? 'USR2' : 'HUP'} "$(cat ${cwd}/pid)"`,
+    `#!/bin/sh
+    cd ${cwd}; [ ! -e masked ] || exit 1; [ ! -e deaf ] || exit 0
+    files=$(cat nginx.conf haproxy.cfg conf.d/* 2>/dev/null | cksum)
+    if [ -e kills ]; then rm kills; echo "$files" >fatal; fi
+    if [ "$files" = "$(cat fatal 2>/dev/null)" ]; then ./stop; exit 1; fi
+    [ -s pid ] && kill -${name === 'haproxy' ? 'USR2' : 'HUP'} "$(cat pid)" && exit
+    [ "$1" = reload-or-restart ] || exit 1
+    setsid ${start} >/dev/null 2>&1 &
+    until [ -s pid ]; do sleep 0.05; done`,
+  );
+  write(
+    'stop',
+    `#!/bin/sh
+    cd ${cwd}; [ -s pid ] || exit 0; pid=$(cat pid); kill "$pid"
+    while [ -e "/proc/$pid/fd/1" ]; do sleep 0.05; done; rm -f pid`,
   );
   write('nginx.conf', `pid ${cwd}/pid; events {} http { access_log off; ${temporary} include ${cwd}/conf.d/*; }`);
   write('haproxy.cfg', `frontend by-hand\n  bind 127.0.0.1:${secure}\n`);
@@ -174,7 +201,7 @@ async function meetsHarms(t: ExecutionContext, name: string, example: Example): 
   const file = example.program === 'nginx' ? path.join(cwd, 'nginx') : toolPath('haproxy');
   const program = await startProcess(file, words[example.program], { name: example.program, cwd, detached: true });
   endWithUs(-program.pid);
-  const stop = () => program.stop().then(() => hasEnded(-program.pid));
+  const stop = async () => void (await runProcess('./stop', [], { cwd, env, timeoutMs }));
   t.teardown(stop);
   await eventually(() => existsSync(path.join(cwd, 'pid')), { what: 'the program', show: program.logs });
   shell(example.prepare ?? 'true');
@@ -188,19 +215,19 @@ async function meetsHarms(t: ExecutionContext, name: string, example: Example): 
   const keep = () => shell('rm -rf good; mkdir good; cp -r fleet good; [ ! -e sites.csv ] || cp sites.csv good');
   keep();
 
-  for (const harm of [...harms.slice(0, -1), 'none', 'a stopped program'] as const) {
+  for (const harm of [...harms.slice(0, -1), 'none', 'a masked program'] as const) {
     const [edit, reason] = example.harms[harm];
     const before = await served();
-    if (harm === 'a stopped program') await stop();
+    if (harm === 'a masked program') shell('touch masked; ./stop');
     shell(edit);
-    const { code, stdout } = await apply(harm === 'a stopped program' ? '--wait' : '--undo-on-reject');
+    const { code, stdout } = await apply(harm === 'a masked program' ? '--wait' : '--undo-on-reject');
     t.is(code === 0, harm === 'none', `${harm}: ${stdout}`);
     t.regex(stdout, reason, harm);
     if (harm === 'none') t.not(await served(), before);
-    else if (harm !== 'a stopped program')
+    else if (harm !== 'a masked program')
       await eventually(async () => (await served()) === before, { what: `the site after ${harm}` });
     if (harm === 'none') keep();
-    rmSync(path.join(cwd, 'deaf'), { force: true });
+    for (const file of ['deaf', 'fatal']) rmSync(path.join(cwd, file), { force: true });
     shell('cp -r good/. .');
   }
   t.false(existsSync(path.join(cwd, 'harmed')));

@@ -161,7 +161,7 @@ export class Edge {
       '/etc/quorate/site.jq': this.#at('site.jq'),
       '/etc/quorate/check-site': `cat "$QUORATE_FILE" >>${this.#at('checked')}; ${path.join(guideFolder, 'check-site')}`,
       '/etc/quorate/site-health': path.join(guideFolder, 'site-health'),
-      'systemctl reload nginx': reload.join('; '),
+      'systemctl reload-or-restart nginx': reload.join('; '),
       '127.0.0.1:8080': address,
     });
     writeFileSync(this.#at('agent.yaml'), rules);
