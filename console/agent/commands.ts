@@ -43,6 +43,7 @@ interface Call extends Omit<ShellOptions, 'env' | 'timeoutMs'> {
 
 /** The least time that `render` gets while the program runs harmful files. */
 const urgentRenderMinMs = 3_000;
+const slowReloadText = "; if the program needs longer, raise the rule's `timeout`";
 const newFileMode = 0o644;
 /** Leaves room for the words around the output, within the 256 characters of a reason. */
 const saidCharactersMax = 170;
@@ -51,7 +52,7 @@ export class CommandError extends StepError {
   readonly ending: Ending;
 
   constructor(message: string, ending: Ending, step?: ApplyStep) {
-    super(message, step);
+    super(message, step, step === 'reload' && ending.type === 'timeout' ? ending.afterMs : undefined);
     this.ending = ending;
   }
 }
@@ -170,7 +171,8 @@ export class RuleCommands {
   async #run(step: ApplyStep, line: string, call: Call, name: string = step): Promise<Buffer> {
     const result = await this.#shell(line, call);
     if (result.isOk) return result.output;
-    const failure = `${name} failed (${endingText(result.ending)})`;
+    const isSlowReload = step === 'reload' && result.ending.type === 'timeout';
+    const failure = `${name} failed (${endingText(result.ending)})${isSlowReload ? slowReloadText : ''}`;
     this.#context.log('info', failure, { type: this.#context.name, output: result.said });
     const said = endOf(result.said.replaceAll(`${call.directory ?? this.#directory}${sep}`, ''));
     throw new CommandError(said === '' ? failure : `${failure}: ${said}`, result.ending, step);

@@ -64,6 +64,8 @@ export class ManagedFiles {
   #isInDoubt = false;
   /** Set while new files stay in place although their reload has failed, because the previous ones do not work either. */
   #deadProgram: Error | undefined;
+  /** Set if going back within a change has run out of time. The next call must not restart the program again. */
+  #slowRestore: { readonly key: string; readonly error: StepError } | undefined;
   /** The set that the program has, from the start of a change until its first reload. */
   #untouched: Pick<RuleRecord, 'loaded'> | undefined;
   #lastDrift: { readonly stamp: string; readonly paths: readonly string[] } | undefined;
@@ -91,6 +93,9 @@ export class ManagedFiles {
     return this.#inTurn(async () => {
       call.signal.throwIfAborted();
       if (this.#deadProgram !== undefined && call.reason === 'revert') throw this.#deadProgram;
+      const slow = this.#slowRestore;
+      this.#slowRestore = undefined;
+      if (slow?.key === call.key && call.reason === 'revert') throw slow.error;
       this.#untouched = this.#record.isReloadDue || call.reason === 'revert' ? undefined : this.#record;
       if (data === undefined) return this.#release(call);
       const { sets } = this.#record;
@@ -220,7 +225,7 @@ export class ManagedFiles {
       const hasReacted =
         isUnknown && (await endingOf(reload()).then((again) => again !== null && !isDeepStrictEqual(again, ending)));
       // If this reload fails too, it stays due, and the next call repeats it.
-      const revertHelped = await succeeds(this.#restore(previousKey, previous, signal));
+      const revertHelped = await this.#goBack(previousKey, previous, signal);
       const hasDied =
         hasReacted || (isUnknown && !hadFiles && !isDeepStrictEqual(health, await endingOf(this.#health(signal))));
       if (ending === undefined || signal.aborted) throw error;
@@ -228,6 +233,16 @@ export class ManagedFiles {
       const isFix = blame({ workedBefore: !this.#isUnhealthy, wasSuspected: isSuspected() }, revertHelped) === 'none';
       throw isFix ? await this.#leaveAsFix(set, error, signal) : error;
     }
+  }
+
+  #goBack(key: string, set: SavedSet, signal: AbortSignal): Promise<boolean> {
+    return this.#restore(key, set, signal).then(
+      () => true,
+      (error: unknown) => {
+        if (error instanceof StepError && error.reloadLimitMs !== undefined) this.#slowRestore = { key, error };
+        return false;
+      },
+    );
   }
 
   /** Finds out whether the program runs just before a change. */

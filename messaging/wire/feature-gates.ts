@@ -114,6 +114,10 @@ export const featureGates = {
     since: 13,
     summary: 'The journal stores the `--message` of a change.',
   },
+  'program-health': {
+    since: 14,
+    summary: 'A rollout judges each program of a router by itself.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

@@ -10,7 +10,7 @@ import { QuorateError } from './errors.js';
 /** Version carried by JSON messages that have not changed since the first release (API, status, events, router messages). */
 export const protocolVersion = 1;
 /** The versions that this build understands. */
-export const supportedVersions: VersionRange = { min: 1, max: 13 };
+export const supportedVersions: VersionRange = { min: 1, max: 14 };
 
 export const versionRangeSchema = z
   .object({ min: z.int().min(1), max: z.int().min(1) })

@@ -98,6 +98,10 @@ export const routerLimits = {
   /** A rejected change is offered again after a wait that doubles from the minimum to the maximum. */
   applyRetryMinMs: 1_000,
   applyRetryMaxMs: 30_000,
+  /** The pauses after a reload that has run out of time begin with its time limit, and grow up to this. */
+  slowReloadPauseMaxMs: 30 * 60_000,
+  /** A health check that is this late is reported as held up. */
+  heldUpAfterMs: 1_000,
   /** After going back, an agent gives its program this long to recover before it tries the same data again. */
   recoveryWaitMs: 60_000,
   /** An agent remembers this many contents that have failed on a healthy program. */

@@ -3,11 +3,18 @@
  * console. Pure.
  */
 
-import { formatCount } from '../../util/words.js';
+import { formatCount, listed } from '../../util/words.js';
 import { canonicalJson } from '../../wire/model/entity-hash.js';
 import { comparable, type Position } from '../../wire/position.js';
 import type { Content } from '../../wire/schemas/changes.js';
-import type { Applied, LostRouter, ReportSummary, Rollout, UnhealthyRouters } from '../../wire/schemas/rollout.js';
+import type {
+  Applied,
+  LostRouter,
+  Program,
+  ReportSummary,
+  Rollout,
+  UnhealthyRouters,
+} from '../../wire/schemas/rollout.js';
 import type { RouterView } from '../../wire/schemas/router.js';
 
 /**
@@ -73,8 +80,16 @@ export function isUnhealthyAgent(applied: RouterView['applied']): boolean {
   return applied?.ignoresOtherTypes === true && applied.health?.healthy === false;
 }
 
+/** Empty unless the router reports on several programs. */
+export function unhealthyPrograms(applied: RouterView['applied']): readonly Program[] {
+  return applied?.programs?.filter(({ health }) => health?.healthy === false) ?? [];
+}
+
+/** Of several programs, each reason begins with the types. These come first too, because a long text may be cut. */
 export function healthReasonOf(applied: RouterView['applied']): string {
-  return applied?.health?.reason || 'no reason was given';
+  const ill = unhealthyPrograms(applied);
+  if (ill.length < 2) return applied?.health?.reason || 'no reason was given';
+  return `${listed(ill.map(({ types }) => types.join(', ')))} (${ill.map(({ health }) => health?.reason).join('; ')})`;
 }
 
 const namedMax = 3;
@@ -141,8 +156,8 @@ export interface RouterReason {
  * Groups routers by reason, and counts those of `count` that it does not name: `edge-1, edge-2: port in use; edge-7 went
  * back to its previous config: health check failed; and 4 more`.
  */
-export function reasonsText(listed: readonly RouterReason[], count: number): string {
-  const groups = [...Map.groupBy(listed, ({ reason, reverted }) => `${reverted === true} ${reason}`).values()]
+export function reasonsText(all: readonly RouterReason[], count: number): string {
+  const groups = [...Map.groupBy(all, ({ reason, reverted }) => `${reverted === true} ${reason}`).values()]
     .slice(0, namedMax)
     .map((same) => same.slice(0, namedMax));
   const texts = groups.map((same) => {

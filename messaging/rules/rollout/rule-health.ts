@@ -9,11 +9,15 @@ import { touchedTypesIn } from './router-effects.js';
 /** The report with the health that counts for a change of these config types. */
 export function reportFor(applied: Applied, changed: readonly string[]): Applied {
   const { health, ...rest } = applied;
-  const { idle = [], configTypes = [] } = applied;
+  const { idle = [], configTypes = [], programs } = applied;
   const concerned = idle.filter(({ types }) => types.some((type) => changed.includes(type)));
   if (concerned.length === 0) return applied;
   const hasActive = idle.flatMap(({ types }) => types).length < configTypes.length;
-  return { ...rest, ...worstHealthOf(hasActive ? [{ health }, ...concerned] : concerned) };
+  return {
+    ...rest,
+    ...worstHealthOf(hasActive ? [{ health }, ...concerned] : concerned),
+    ...(programs && { programs: hasActive ? [...programs, ...concerned] : concerned }),
+  };
 }
 
 export type InChange = <Router extends { readonly id: string; readonly applied?: Applied | undefined }>(

@@ -106,12 +106,14 @@ export const routerEventSchema = z.object({
   namespace: z.literal('router'),
   /**
    * One of `router-online`, `router-offline`, `router-hello-refused`, `router-endpoints-refused`, `router-change-rejected`,
-   * `router-rejection-cleared`, `router-unhealthy` (at most once a minute for a router) and `router-healthy`.
+   * `router-rejection-cleared`, `router-unhealthy` (at most once a minute for each program of a router) and `router-healthy`.
    */
   event_type: z.string(),
   router_id: z.string(),
   router_online: z.boolean(),
   message: z.string().optional(),
+  /** For `router-unhealthy`, if the router has several programs: the config types of each unhealthy one. */
+  programs: z.array(z.array(z.string())).optional(),
   /** For `router-change-rejected`: the versions that the router has newly rejected. */
   rejected: z.array(z.object({ kind: z.string(), id: z.string(), version: z.number(), reason: z.string() })).optional(),
 });

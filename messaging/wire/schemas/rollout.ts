@@ -31,7 +31,10 @@ export const rejectionSchema = z.object({
   step: applyStepSchema.optional(),
   /** True if the router had begun to use this version, and went back to its previous config. */
   reverted: z.boolean().optional(),
-  /** True if this version is in place, but the health check, which failed before it too, has not passed yet. */
+  /**
+   * True if this version is in place, but unproven: the health check, which failed before it too, has not passed yet, or
+   * its reload has run out of time.
+   */
   unverified: z.boolean().optional(),
   /** True if the router will not try this version again until it receives a `retry` message. */
   final: z.boolean().optional(),
@@ -64,6 +67,18 @@ export const routerHealthSchema = z.object({
 });
 export type RouterHealth = z.infer<typeof routerHealthSchema>;
 
+/** One of several rules or handlers of a router. */
+export const programSchema = z.object({
+  types: z.array(entityIdSchema).max(configTypesReportedMax),
+  /** The reason begins with the types. Absent if the result is not known. */
+  health: routerHealthSchema.optional(),
+  /** True if it has no health check. Absent before 0.12.0. */
+  unchecked: z.boolean().optional(),
+  /** The ids of its entries in the report's `rejected`. Absent before 0.12.0. */
+  rejects: z.array(entityIdSchema).max(rejectionsReportedMax).optional(),
+});
+export type Program = z.infer<typeof programSchema>;
+
 /** How far a router's program has applied the changes that it received, and which ones it rejected. */
 export const appliedSchema = z.object({
   /** The program has applied or rejected every change up to this position. Null until it has processed its first model. */
@@ -82,12 +97,11 @@ export const appliedSchema = z.object({
   /** Absent if the router has no health check. */
   health: routerHealthSchema.optional(),
   /** Of a program with several rules or handlers: those without a config. `health` includes them only if all are idle. */
-  idle: z
-    .array(
-      z.object({ types: z.array(entityIdSchema).max(configTypesReportedMax), health: routerHealthSchema.optional() }),
-    )
-    .max(configTypesReportedMax)
-    .optional(),
+  idle: z.array(programSchema).max(configTypesReportedMax).optional(),
+  /** Of a program with several rules or handlers: those that `health` includes. Absent before 0.12.0. */
+  programs: z.array(programSchema).max(configTypesReportedMax).optional(),
+  /** The types whose health check is overdue, because other work holds it up. Absent before 0.12.0. */
+  heldUp: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /** The config types for which the program uses the staged data in `spec.next`. Only such routers get it early. */
   configTypes: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /** True if the program does nothing with configs of other types, so that those do not count as applied. */

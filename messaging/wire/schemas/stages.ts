@@ -104,6 +104,16 @@ export const failedChangeSchema = z.object({
 });
 export type FailedChange = z.infer<typeof failedChangeSchema>;
 
+/** A program is named by its first config type. */
+const programFaultsSchema = z.object({
+  router: z.string(),
+  unhealthy: z.array(z.string()),
+  unhealthyAtStage: z.array(z.string()),
+  /** Each program is followed by hashes of its reasons. */
+  rejecting: z.array(z.array(z.string())),
+});
+export type ProgramFaults = z.infer<typeof programFaultsSchema>;
+
 export const stagedRolloutSchema = z.object({
   id: z.string(),
   title: z.string(),
@@ -149,6 +159,11 @@ export const stagedRolloutSchema = z.object({
   rejecting: z.array(z.array(z.string())).optional(),
   /** The routers that were unhealthy when their stage began. If they are healthy now, the change may be their fix. */
   unhealthyAtStage: z.array(z.string()).optional(),
+  /**
+   * Until the rollout ends, for routers with several programs: which of those had the faults in `unhealthy`,
+   * `unhealthyAtStage` and `rejecting`. Needs the feature `program-health`.
+   */
+  programFaults: z.array(programFaultsSchema).optional(),
   /** Until the rollout ends: up to 1,000 routers outside its plan that were healthy when it started. */
   healthyElsewhere: z.array(z.string()).optional(),
   /** Until the rollout ends: up to 1,000 routers that were online when it started. Those lost in a pause are only counted. */

@@ -129,6 +129,7 @@ export class Report {
         longest: state.isLeading
           ? (trouble) => routers.reports.longest(trouble, routers.roster.missingFor())
           : undefined,
+        unhealthyPrograms: state.isLeading ? () => routers.reports.unhealthyPrograms() : undefined,
         rejections: routers.reports.rejections,
       },
       servesRouters: services.servesRouters(),

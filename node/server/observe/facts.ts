@@ -49,6 +49,8 @@ export interface ControllerFacts {
         readonly health?: Readonly<Record<'healthy' | 'unhealthy', number>>;
         /** Leader only: seconds by router. */
         readonly longest?: (state: 'away' | 'unhealthy') => Readonly<Record<string, number>>;
+        /** Leader only. */
+        readonly unhealthyPrograms?: () => readonly Readonly<Record<'router' | 'types', string>>[];
         readonly rejections?: number;
       }
     | undefined;

@@ -153,6 +153,11 @@ export const routerMetrics: MetricTable = {
     of(({ routers }) => (routers?.longest === undefined ? null : byLabel('router', routers.longest('unhealthy')))),
     ['router'],
   ),
+  quorate_router_program_unhealthy: gauge(
+    'Leader only: 1 for each program of an online router whose health check fails, named by its config types. At most 500 have a series',
+    of(({ routers }) => routers?.unhealthyPrograms?.().map((labels) => ({ labels, value: 1 })) ?? null),
+    ['router', 'types'],
+  ),
   quorate_router_rejections_total: counter(
     'Number of new rejections that routers reported while this controller was the leader',
     of(({ routers }) => routers?.rejections ?? null),

@@ -25,7 +25,7 @@ export function backgroundIn({ given, fleetSize, illAhead }: StageFacts): readon
   const witnesses = given.filter(({ isExcused }) => !isExcused);
   const covered = new Set(
     witnesses.flatMap((each) => {
-      if (each.state.type === 'good') return [...each.tests, ...each.renders];
+      if (each.state.type === 'good' || each.isPartlyGood) return [...each.tests, ...each.renders];
       return each.state.type === 'pending' && !failing.includes(each) ? each.subjects : [];
     }),
   );

@@ -1,8 +1,9 @@
 /** Classifies a router that was given a change, by what the rollout has recorded of it and by its reports. Pure. */
 
 import { createHash } from 'node:crypto';
-import type { Applied, LostRouter, Rejection } from '../../../messaging/wire/schemas/rollout.js';
-import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import { unhealthyPrograms } from '../../../messaging/rules/rollout/reports.js';
+import type { Applied, LostRouter, Program, Rejection } from '../../../messaging/wire/schemas/rollout.js';
+import type { ProgramFaults, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 import type { RouterVerdict } from './command-changes.js';
 import { watchedAtStart } from './cut-off.js';
@@ -17,6 +18,8 @@ export interface Condition {
   readonly rejectedFor: readonly string[];
   readonly offlineAtStage: boolean;
   readonly unhealthyAtStage: boolean;
+  /** Which of several programs had those faults. Absent if that is not known. */
+  readonly programFaults?: ProgramFaults | undefined;
 }
 
 export interface RouterReport extends Pick<Progress, 'presence' | 'applied'> {
@@ -90,6 +93,10 @@ function causeOf({ reason }: Rejection): string {
 /** A change can harm routers that do not get it. The record has room for this many of them. */
 const elsewhereMax = 1_000;
 
+export const programKeyOf = ({ types }: Program): string => types[0] ?? '';
+
+const noFaultsOf = (router: string): ProgramFaults => ({ router, unhealthy: [], unhealthyAtStage: [], rejecting: [] });
+
 /** A router that the record does not name, such as a new one, is ready. */
 export function conditionsIn(rollout: StagedRollout): (router: string) => Condition {
   const unhealthy = new Set(rollout.unhealthy);
@@ -97,7 +104,13 @@ export function conditionsIn(rollout: StagedRollout): (router: string) => Condit
   const rejecting = new Map(rollout.rejecting?.map(([router, ...causes]) => [router, causes]));
   // Releases before 0.7.0 kept both kinds of unhealthy routers in one list.
   const unhealthyAtStage = new Set(rollout.unhealthyAtStage ?? rollout.unhealthy);
+  const faults = new Map(rollout.programFaults?.map((each) => [each.router, each]));
+  const programFaultsOf = (router: string): ProgramFaults | undefined => {
+    const hadFault = unhealthy.has(router) || unhealthyAtStage.has(router) || rejecting.has(router);
+    return faults.get(router) ?? (hadFault || rollout.programFaults === undefined ? undefined : noFaultsOf(router));
+  };
   return (router) => ({
+    programFaults: programFaultsOf(router),
     wasUnhealthy: unhealthy.has(router),
     rejectedFor: rejecting.get(router) ?? [],
     offlineAtStage: offline.has(router),
@@ -109,15 +122,17 @@ export function conditionsIn(rollout: StagedRollout): (router: string) => Condit
  * The fields of the record once the routers `joining` get the change.
  * @param all the last reports of all routers, also of those that are offline
  * @param exposed the routers that had the same change before. It cannot plead the harm of its own earlier attempt.
+ * @param byProgram whether the record may name programs
  */
 export function conditionsWith(
   rollout: StagedRollout,
   { planned, joining }: Readonly<Record<'planned' | 'joining', readonly string[]>>,
-  all: readonly Pick<Progress, 'id' | 'presence' | 'applied'>[],
+  all: readonly Report[],
   exposed: readonly string[],
+  byProgram = false,
 ): Pick<
   StagedRollout,
-  'offline' | 'unhealthy' | 'rejecting' | 'unhealthyAtStage' | 'healthyElsewhere' | 'onlineAtStart'
+  'offline' | 'unhealthy' | 'rejecting' | 'unhealthyAtStage' | 'programFaults' | 'healthyElsewhere' | 'onlineAtStart'
 > {
   const ids = new Set(planned);
   const { reports = [], others = [] } = Object.groupBy(all, ({ id }) => (ids.has(id) ? 'reports' : 'others'));
@@ -133,18 +148,62 @@ export function conditionsWith(
   const atStage = { offline, unhealthyAtStage: [...earlier, ...unhealthy.filter((id) => joined.has(id))] };
   const sick = new Set(unhealthy);
   if (rollout.stage > 0)
-    return { ...atStage, unhealthy: rollout.unhealthy?.filter((id) => sick.has(id) || !joined.has(id)) };
+    return {
+      ...atStage,
+      unhealthy: rollout.unhealthy?.filter((id) => sick.has(id) || !joined.has(id)),
+      ...(rollout.programFaults && { programFaults: faultsAtStage(rollout, reports, joined, exposed) }),
+    };
   const rejecting = reports.flatMap(({ id, applied }) =>
     applied?.rejectedCount && !exposed.includes(id) ? [[id, ...new Set(applied.rejected.map(causeOf))]] : [],
   );
-  const healthy = others.flatMap(({ id, presence, applied }) =>
-    presence === 'online' && applied?.health?.healthy ? id : [],
-  );
+  const isWatched = ({ presence, applied }: Report): boolean =>
+    presence === 'online' && ((byProgram && applied?.programs) || [applied]).some((each) => each?.health?.healthy);
+  const watched = others.filter(isWatched).slice(0, elsewhereMax);
+  const started = { ...rollout, programFaults: faultsAtStart([...reports, ...watched], exposed) };
   return {
     ...atStage,
     onlineAtStart: rollout.onlineAtStart ?? watchedAtStart(all),
     ...(unhealthy.length > 0 && { unhealthy }),
     ...(rejecting.length > 0 && { rejecting }),
-    ...(healthy.length > 0 && { healthyElsewhere: healthy.slice(0, elsewhereMax) }),
+    ...(watched.length > 0 && { healthyElsewhere: watched.map(({ id }) => id) }),
+    ...(byProgram && { programFaults: faultsAtStage(started, reports, joined, exposed) }),
   };
+}
+
+type Report = Pick<Progress, 'id' | 'presence' | 'applied'>;
+
+function faultsAtStart(reports: readonly Report[], exposed: readonly string[]): ProgramFaults[] {
+  return reports.flatMap(({ id, applied }) => {
+    if (applied?.programs === undefined || exposed.includes(id)) return [];
+    const unhealthy = unhealthyPrograms(applied).map(programKeyOf);
+    const rejecting = applied.programs.flatMap((program) => {
+      const own = applied.rejected.filter((each) => program.rejects?.includes(each.id));
+      return own.length > 0 ? [[programKeyOf(program), ...new Set(own.map(causeOf))]] : [];
+    });
+    return unhealthy.length + applied.rejectedCount > 0 ? { ...noFaultsOf(id), unhealthy, rejecting } : [];
+  });
+}
+
+/** A program that has recovered before its stage has no excuse any more. */
+function faultsAtStage(
+  rollout: StagedRollout,
+  reports: readonly Report[],
+  joined: ReadonlySet<string>,
+  exposed: readonly string[],
+): ProgramFaults[] {
+  const faults = new Map(rollout.programFaults?.map((each) => [each.router, each]));
+  const conditionOf = conditionsIn(rollout);
+  for (const { id, applied } of reports) {
+    const known = conditionOf(id).programFaults;
+    if (!joined.has(id) || exposed.includes(id) || known === undefined) continue;
+    const ill = unhealthyPrograms(applied).map(programKeyOf);
+    if (applied?.programs === undefined) faults.delete(id);
+    else if (ill.length > 0 || faults.has(id))
+      faults.set(id, {
+        ...known,
+        unhealthy: known.unhealthy.filter((key) => ill.includes(key)),
+        unhealthyAtStage: ill,
+      });
+  }
+  return [...faults.values()];
 }

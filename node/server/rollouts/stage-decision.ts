@@ -7,6 +7,7 @@ import { toleratedAmong } from '../../../messaging/rules/rollout-policy/settings
 import { backgroundIn } from './background.js';
 import { isCutOff } from './cut-off.js';
 import {
+  confirms,
   type GivenRouter,
   isAsBefore,
   isUndecided,
@@ -65,7 +66,7 @@ function withoutBackground(facts: StageFacts): StageFacts {
 
 function evidenceIn(facts: StageFacts): Evidence {
   const judged = facts.given.filter(({ isExcused }) => !isExcused);
-  const good = judged.filter(({ state }) => state.type === 'good');
+  const good = judged.filter(confirms);
   const tested = new Set(good.flatMap(({ tests }) => tests));
   const rendered = new Set(good.flatMap(({ renders }) => renders));
   const untestedOf = ({ subjects }: Router) => subjects.filter((each) => !tested.has(each));

@@ -7,6 +7,7 @@ import type { Progress } from '../routers/index.js';
 import type { RouterVerdict } from './command-changes.js';
 import { silentWithoutChange } from './cut-off.js';
 import type { Participant, Participants, Stage } from './participants.js';
+import { isIllWithoutChange, type JudgedProgram, newIllnessOf, programsOf, worstOf } from './program-state.js';
 import { conditionsIn, type RouterReport, stateOf } from './router-state.js';
 import type { GivenRouter, LaterRouter, StageFacts } from './stage-state.js';
 import type { StageWatch } from './stage-watch.js';
@@ -51,49 +52,78 @@ export function factsOf(
     ),
   );
 
-  const givenOf = (participant: Participant): ReportedRouter | [] => {
-    const router = routerOf(participant);
-    const seen = reports.get(participant.id);
-    const { id, condition } = router;
-    const verdict = seen ? checkedVerdict(verdictOf(seen), participant, seen, reservation !== undefined) : pending;
-    // A ready router that was online for its stage is awaited, even if this leader has not heard of it yet.
-    const isAway = (condition.offlineAtStage || condition.wasUnhealthy) && !mayBeOnline(id);
-    const report: RouterReport = {
-      verdict,
-      applied: seen?.applied,
-      presence: seen?.presence ?? (isAway ? 'offline' : 'unheard'),
-      ...watch.observe(seen ?? { id, ended: [] }, verdict, condition.wasUnhealthy || condition.unhealthyAtStage, nowMs),
-      hasTime: hasTime && router.stage === stage,
-    };
-    if (participant.isNew && report.presence !== 'online' && report.ended === undefined) return [];
-    const { same = [], changed = [] } = Object.groupBy(participant.configs, ({ type }) =>
-      report.applied?.unchanged?.includes(type) ? 'same' : 'changed',
+  const judgedPrograms = (participant: Participant): readonly JudgedProgram[] => {
+    const { id, configs } = participant;
+    const seen = withOverdueChecks(reports.get(id), watch.overdueChecks(id, timeoutMs ?? Infinity, nowMs));
+    const views = programsOf(
+      conditionOf(id),
+      seen?.applied,
+      configs.map(({ type }) => type),
     );
-    const tested = changed.filter(({ type }) => handlesType(report.applied, type) || !handled.has(type));
-    const hasConfirmedOwnStage = router.stage <= (rollout.passed ?? 0) && !condition.offlineAtStage && !excused.has(id);
+    return views.map((view) => {
+      const { key, condition, applied } = view;
+      const own = seen && { ...seen, applied };
+      const verdict = own ? checkedVerdict(verdictOf(own), participant, own, reservation !== undefined) : pending;
+      // A ready router that was online for its stage is awaited, even if this leader has not heard of it yet.
+      const isAway = (condition.offlineAtStage || condition.wasUnhealthy) && !mayBeOnline(id);
+      const wasUnhealthy = condition.wasUnhealthy || condition.unhealthyAtStage;
+      const report: RouterReport = {
+        verdict,
+        applied,
+        presence: seen?.presence ?? (isAway ? 'offline' : 'unheard'),
+        ...watch.observe(own ?? { id, ended: [] }, verdict, wasUnhealthy, nowMs, key),
+        hasTime: hasTime && participant.stage === stage,
+      };
+      return { ...view, report, state: stateOf(condition, report) };
+    });
+  };
+
+  const givenOf = (participant: Participant): ReportedRouter | [] => {
+    const { id, configs, subjects } = participant;
+    const programs = judgedPrograms(participant);
+    const worst = worstOf(programs);
+    const { condition, report, state } = worst;
+    const { verdict } = report;
+    if (participant.isNew && report.presence !== 'online' && report.ended === undefined) return [];
+    const isSame = ({ type }: { readonly type: string }) => report.applied?.unchanged?.includes(type) === true;
+    const goodTypes = programs.flatMap((each) => (each.state.type === 'good' ? each.types : []));
+    const isPartlyGood = state.type !== 'good' && goodTypes.length > 0;
+    const shown = configs.filter(({ type }) => !isPartlyGood || goodTypes.includes(type));
+    const tested = shown.filter(
+      (each) => !isSame(each) && (handlesType(report.applied, each.type) || !handled.has(each.type)),
+    );
+    const hasConfirmedOwnStage =
+      participant.stage <= (rollout.passed ?? 0) && !condition.offlineAtStage && !excused.has(id);
     const hasMissedIt = report.presence === 'offline' && verdict.state === 'pending';
     return {
-      ...router,
+      ...routerOf(participant),
+      condition,
       report,
-      state: stateOf(condition, report),
+      state,
+      isPartlyGood,
+      isHealthy: report.applied?.health?.healthy,
       isExcused: excused.has(id),
-      isIllWithoutChange: (condition.wasUnhealthy || condition.unhealthyAtStage) && report.hasRecovered !== true,
+      isIllWithoutChange: isIllWithoutChange(worst),
       hasTime: report.hasTime,
       isCatchingUp: hasConfirmedOwnStage && verdict.state === 'pending',
-      runsChange: !hasMissedIt && (participant.configs.length === 0 ? router.subjects : changed).length > 0,
+      runsChange: !hasMissedIt && (configs.length === 0 ? subjects.length > 0 : !configs.every(isSame)),
       lacksChange: verdict.state === 'rejected' ? verdict.rejection.unverified !== true : verdict.state === 'pending',
-      tests: participant.configs.length === 0 ? router.subjects : tested.flatMap(({ subjects }) => subjects),
-      renders: same.flatMap(({ subjects }) => subjects),
+      tests: configs.length === 0 ? subjects : tested.flatMap((each) => each.subjects),
+      renders: shown.filter(isSame).flatMap((each) => each.subjects),
     };
+  };
+  const illnessOf = (id: string) => {
+    const seen = reports.get(id);
+    return seen?.presence === 'online' ? newIllnessOf(conditionOf(id), seen.applied) : undefined;
   };
   const given = routers.filter((each) => each.stage <= stage).flatMap(givenOf);
   // Before the rollout completes, routers outside it must be as healthy as they were.
   const judged = new Set(given.map(({ id }) => id));
   for (const id of stage < plan.stages.length ? [] : (rollout.healthyElsewhere ?? [])) {
-    const seen = reports.get(id);
-    if (!isOnlineAndIll(seen) || judged.has(id)) continue;
+    const applied = illnessOf(id);
+    if (applied === undefined || judged.has(id)) continue;
     const condition = { ...conditionOf(id), unhealthyAtStage: true };
-    const report: RouterReport = { presence: 'online', applied: seen?.applied, hasTime, verdict: { state: 'applied' } };
+    const report: RouterReport = { presence: 'online', applied, hasTime, verdict: { state: 'applied' } };
     const router = { id, stage, condition, report, subjects: [], tests: [], renders: [], isHealthy: false };
     given.push({
       ...router,
@@ -126,7 +156,7 @@ export function factsOf(
     untriedMax,
     tolerate: rollout.tolerate,
     fleetSize: reached.size + othersOnline.length,
-    illAhead: ahead.filter((id) => isOnlineAndIll(reports.get(id)) && !conditionOf(id).wasUnhealthy),
+    illAhead: ahead.filter((id) => illnessOf(id) !== undefined),
     silent: silentWithoutChange(rollout, reports, reached),
     onlineAtStart: rollout.onlineAtStart?.count ?? 0,
     later: others.map((each) => ({ ...routerOf(each), presence: presenceOf(each) })),
@@ -140,8 +170,14 @@ export function factsOf(
   };
 }
 
-function isOnlineAndIll(router: Progress | undefined): boolean {
-  return router?.presence === 'online' && router.applied?.health?.healthy === false;
+/** A program whose health nobody could check within the timeout counts as unhealthy. */
+function withOverdueChecks(router: Progress | undefined, overdue: readonly string[]): Progress | undefined {
+  if (router?.applied === undefined || overdue.length === 0) return router;
+  const health = { healthy: false, reason: `the health check of ${overdue.join(', ')} is held up by other work` };
+  const programs = router.applied.programs?.map((each) =>
+    each.types.some((type) => overdue.includes(type)) ? { ...each, health } : each,
+  );
+  return { ...router, applied: { ...router.applied, health, programs } };
 }
 
 const pending: RouterVerdict = { state: 'pending' };

@@ -111,12 +111,13 @@ export class StageJudge {
     const { failed = [], returned = [] } = Object.groupBy(seen, (each) => returnStateOf(each, verdictOf(each)));
     const answered = new Set([...failed, ...returned].map(({ id }) => id));
     const awaited = [...returning].filter((id) => !answered.has(id) && reports.presence.mayBeOnline(id));
-    if (awaited.length > 0 && nowMs - watch.startedAtMs < (rollout.drive?.timeoutMs ?? 0)) {
+    const timeoutMs = rollout.drive?.timeoutMs ?? 0;
+    if (awaited.length > 0 && nowMs - watch.startedAtMs < timeoutMs) {
       watch.wait(nowMs);
       if (watch.shouldPrompt(awaited.length, nowMs)) reports.prompt(awaited, 'heartbeat');
       return null;
     }
-    const { leftMs, unheard } = watch.bake(rollout.bakeMs, [...failed, ...returned], nowMs);
+    const { leftMs, unheard } = watch.bake(rollout.bakeMs, [...failed, ...returned], nowMs, timeoutMs);
     reports.prompt(unheard, 'heartbeat');
     return leftMs > 0 || unheard.length > 0 ? null : new Set(failed.map(({ id }) => id));
   }
@@ -171,8 +172,9 @@ export function judgeStage(
   const online = counted.flatMap(({ id, report }) => (report.presence === 'online' && reports.get(id)) || []);
   const isBaking = decision.type === 'add' || decision.type === 'pass';
   const bakeMs = facts.hasPassed || isLeftEmpty(stage, participants) ? 0 : rollout.bakeMs;
+  const timeoutMs = rollout.drive?.timeoutMs ?? 0;
   if (!isBaking) watch.wait(nowMs);
-  const { leftMs, unheard } = isBaking ? watch.bake(bakeMs, online, nowMs) : { leftMs: bakeMs, unheard: [] };
+  const { leftMs, unheard } = isBaking ? watch.bake(bakeMs, online, nowMs, timeoutMs) : { leftMs: bakeMs, unheard: [] };
   const isBaked = leftMs === 0 && unheard.length === 0;
   const progress = {
     state: ({ wait: 'waiting', fail: 'failed', add: 'baking', pass: isBaked ? 'passed' : 'baking' } as const)[
@@ -192,7 +194,6 @@ export function judgeStage(
       state.type === 'unknown' ||
       (state.type === 'pending' && report.verdict.state === 'rejected'),
   );
-  const timeoutMs = rollout.drive?.timeoutMs ?? 0;
   const late = overdueText(facts, progress.routers, timeoutMs);
   const current = {
     progress,

@@ -35,6 +35,8 @@ export interface GivenRouter extends Router {
   /** Those of its subjects that it tests if it is good, and those that it has rendered to the same files as before. */
   readonly tests: readonly string[];
   readonly renders: readonly string[];
+  /** Set if the router is not good, but some of its programs are. `tests` and `renders` then have only their subjects. */
+  readonly isPartlyGood?: boolean;
 }
 
 /** A router of a later stage. `able` means that it is online, and can get its data early. */
@@ -100,4 +102,9 @@ export function isWorse(router: GivenRouter): boolean {
 
 export function isAsBefore({ state }: GivenRouter, by?: 'rejection'): boolean {
   return state.type === 'as before' && (by === undefined || state.by === by);
+}
+
+/** Whether the router is evidence for its `tests`. */
+export function confirms(router: GivenRouter): boolean {
+  return router.state.type === 'good' || (router.isPartlyGood === true && isAsBefore(router));
 }

@@ -29,7 +29,7 @@ export class StageWatch {
   excused: readonly ExcusedRouter[] | undefined;
   /** The sessions of routers that had ended before this watch began. */
   readonly #endedBefore: WeakSet<object>;
-  /** The routers that were unhealthy before the change, and have been healthy since. */
+  /** The programs that were unhealthy before the change, and have been healthy since. */
   readonly #recovered = new Set<string>();
   readonly #rejectingSinceMs = new Map<string, number>();
   #progressedAtMs: number;
@@ -37,8 +37,10 @@ export class StageWatch {
   #pending = 0;
   #waitingSinceMs: number | undefined;
   #bakingSinceMs: number | undefined;
-  /** The time of each router's last message, recorded when the bake time ended. */
-  #heardAtEnd: ReadonlyMap<string, number> | undefined;
+  /** The end of the bake time, with the time of each router's last message before it. */
+  #end: { readonly atMs: number; readonly heardAt: ReadonlyMap<string, number> } | undefined;
+  /** By router, the types whose check has been held up in every report since the bake time ended. */
+  readonly #heldUp = new Map<string, readonly string[]>();
 
   constructor(key: string, routers: Iterable<Progress>, start: { readonly atMs: number; readonly position: Position }) {
     this.key = key;
@@ -59,11 +61,13 @@ export class StageWatch {
 
   /** Takes note of a router's report, and returns what the earlier ones add to it. */
   observe(
-    { id, applied, ended }: Pick<Progress, 'id' | 'applied' | 'ended'>,
+    { id: router, applied, ended }: Pick<Progress, 'id' | 'applied' | 'ended'>,
     verdict: RouterVerdict,
     wasUnhealthy: boolean,
     nowMs: number,
+    program = '',
   ): Pick<RouterReport, 'isSettled' | 'ended' | 'hasRecovered'> {
+    const id = `${router} ${program}`;
     if (wasUnhealthy && applied?.health?.healthy === true && !this.#recovered.has(id)) {
       // From now on the router is judged like any other, and needs its own bake time.
       this.#recovered.add(id);
@@ -105,19 +109,38 @@ export class StageWatch {
     this.#bakingSinceMs = undefined;
   }
 
-  /** Returns the bake time that is left, and after it the routers that have not been heard from since. */
+  /**
+   * Returns the bake time that is left, and after it the routers that have not given a current report since.
+   * @param timeoutMs how long to wait for a health check that is held up
+   */
   bake(
     bakeMs: number,
-    online: readonly Pick<Progress, 'id' | 'heardAt'>[],
+    online: readonly Pick<Progress, 'id' | 'heardAt' | 'applied'>[],
     nowMs: number,
+    timeoutMs: number,
   ): { readonly leftMs: number; readonly unheard: readonly string[] } {
     this.#waitingSinceMs = undefined;
     this.#bakingSinceMs ??= nowMs;
     const leftMs = Math.max(0, Math.ceil(bakeMs - (nowMs - this.#bakingSinceMs)));
+    if (leftMs > 0 || bakeMs === 0) {
+      this.#end = undefined;
+      this.#heldUp.clear();
+      return { leftMs, unheard: [] };
+    }
     // A router that has died counts as online for three more heartbeats, so its silence proves nothing.
-    if (leftMs > 0 || bakeMs === 0) this.#heardAtEnd = undefined;
-    else this.#heardAtEnd ??= new Map(online.map(({ id, heardAt }) => [id, heardAt]));
-    const unheard = online.filter(({ id, heardAt }) => heardAt === this.#heardAtEnd?.get(id));
+    this.#end ??= { atMs: nowMs, heardAt: new Map(online.map(({ id, heardAt }) => [id, heardAt])) };
+    const unheard = online.filter(({ id, heardAt, applied }) => {
+      if (heardAt === this.#end?.heardAt.get(id)) return true;
+      const now = applied?.heldUp ?? [];
+      const still = (this.#heldUp.get(id) ?? now).filter((type) => now.includes(type));
+      this.#heldUp.set(id, still);
+      return still.length > 0 && this.overdueChecks(id, timeoutMs, nowMs).length === 0;
+    });
     return { leftMs, unheard: unheard.map(({ id }) => id) };
+  }
+
+  /** The types of a router whose check has been held up for `forMs` after the bake time. */
+  overdueChecks(router: string, forMs: number, nowMs: number): readonly string[] {
+    return nowMs - (this.#end?.atMs ?? Infinity) >= forMs ? (this.#heldUp.get(router) ?? []) : [];
   }
 }

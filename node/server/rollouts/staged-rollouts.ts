@@ -364,6 +364,7 @@ export class StagedRollouts {
       endedBy: leading.by,
       halted: undefined,
       healthyElsewhere: undefined,
+      programFaults: undefined,
       onlineAtStart: undefined,
       failures: failuresAfter(written),
     });
@@ -393,6 +394,7 @@ export class StagedRollouts {
       state: 'undone',
       returning: undefined,
       healthyElsewhere: undefined,
+      programFaults: undefined,
       onlineAtStart: undefined,
       position,
       failures,
@@ -480,7 +482,14 @@ export class StagedRollouts {
     const plan = this.#store.planOf(rollout);
     const planned = plan.stages.flat();
     const exposed = rollout.stage <= 1 && !rollout.passed ? exposedTo(rollout.repeats) : [];
-    return conditionsWith(rollout, { planned, joining }, this.#judge.reportsOn(leading, rollout, plan), exposed);
+    const byProgram = isGateRaised(this.#storage.model, 'program-health');
+    return conditionsWith(
+      rollout,
+      { planned, joining },
+      this.#judge.reportsOn(leading, rollout, plan),
+      exposed,
+      byProgram,
+    );
   }
 
   async #judged(leading: LeaderContext, rollout: StagedRollout, drives: boolean): Promise<JudgedStage | null> {

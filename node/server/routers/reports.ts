@@ -8,6 +8,7 @@ import {
   isUnhealthyAgent,
   needsRetry,
   unhealthyOf,
+  unhealthyPrograms,
 } from '../../../messaging/rules/rollout/reports.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
 import { formatCount } from '../../../messaging/util/words.js';
@@ -119,6 +120,18 @@ export class RouterReports {
     return counts;
   }
 
+  /** The unhealthy programs of the online routers, each named by its config types. */
+  unhealthyPrograms(): readonly Readonly<Record<'router' | 'types', string>>[] {
+    const all = [...this.#options.presence.views.reporting('troubled')].flatMap(({ id, applied }) => {
+      const only = applied.health?.healthy === false ? [{ types: applied.configTypes ?? [] }] : [];
+      return (applied.programs ? unhealthyPrograms(applied) : only).map(({ types }) => ({
+        router: id,
+        types: types.join(),
+      }));
+    });
+    return all.slice(0, namedInMetricsMax);
+  }
+
   /** The enabled routers that have been in this state longest, with the seconds. */
   longest(state: 'away' | 'unhealthy', missing: readonly [router: string, forMs: number][]): Record<string, number> {
     const { presence, model, now } = this.#options;
@@ -167,7 +180,8 @@ export class RouterReports {
     // A program that is still applying its first model has not yet reported whether its earlier rejections persist.
     if (applied === undefined || applied.position === null) return;
     const event = this.healthEvents.take(router, applied, this.#options.now());
-    if (event !== undefined) this.#publish(router, event.type, event.message);
+    if (event !== undefined)
+      this.#publish(router, event.type, event.message, event.programs && { programs: event.programs });
     const before = this.#published.get(router);
     if (applied.rejected.length === 0) {
       if (before === undefined) return;
@@ -186,7 +200,12 @@ export class RouterReports {
     this.#publish(router, 'router-change-rejected', message, { rejected });
   }
 
-  #publish(router: string, type: string, message: string, details: Pick<RouterEvent, 'rejected'> = {}): void {
+  #publish(
+    router: string,
+    type: string,
+    message: string,
+    details: Pick<RouterEvent, 'rejected' | 'programs'> = {},
+  ): void {
     this.#options.publishEvent({
       namespace: 'router',
       event_type: type,

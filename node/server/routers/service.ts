@@ -285,7 +285,7 @@ export class RouterService {
       event.success && (event.data.event_type === 'router-online' || event.data.event_type === 'router-offline');
     if (isPresence) this.#presence.published(event.data.router_id, event.data.router_online);
     else if (event.success && !this.#options.isLeader())
-      this.reports.healthEvents.note(event.data.router_id, event.data.event_type, this.#now());
+      this.reports.healthEvents.note(event.data.router_id, event.data.event_type, this.#now(), event.data.programs);
   }
 
   #onHello(message: Msg): void {

@@ -23,7 +23,7 @@ export interface Scene {
   readonly folder: string;
   /** Runs a command of this build, which must succeed. */
   run(line: string): Promise<string>;
-  /** Connects a router that applies the configs of the type `site.v1`. */
+  /** Connects a router that has two programs. That of `exporter.v1` is unhealthy. */
   connect(id: string, dataDirectory?: string): ReturnType<typeof connectRouter>;
 }
 
@@ -39,7 +39,8 @@ export async function sceneOf(cluster: TestCluster): Promise<Scene> {
     run: (line) => outputOf(quorate(line)),
     async connect(id, dataDirectory = temporaryDirectory(id)) {
       const router = await connectRouter({ cluster: name, servers: [cluster.natsUrl], id, dataDirectory });
-      router.onConfig('site.v1', { apply: () => undefined, probationMs: 0 });
+      router.onConfig('site.v1', { apply: () => undefined, health: () => true, probationMs: 0 });
+      router.onConfig('exporter.v1', { apply: () => undefined, health: () => false });
       return router;
     },
   };
@@ -95,9 +96,10 @@ function configFile({ folder }: Scene, version: number): string {
 /** In the order of use. Those that empty the history come first. */
 export const gateUses: Readonly<Record<FeatureGate, Use>> = {
   'model-restore': async (scene) => {
-    await scene.run(`snapshot save ${scene.folder}/empty.snapshot`);
+    await scene.run('model create service --name first');
+    await scene.run(`snapshot save ${scene.folder}/first.snapshot`);
     await scene.run('model create router --id lapsed --name lapsed --set disabled=true');
-    await scene.run(`restore ${scene.folder}/empty.snapshot --yes --i-understand ${scene.cluster.name}`);
+    await scene.run(`restore ${scene.folder}/first.snapshot --yes --i-understand ${scene.cluster.name}`);
     return (await scene.api.request('model.list', { kind: 'router' })).entities.length === 0;
   },
   'restored-refusals': (scene) => isRefused(scene, 'lapsed'),
@@ -120,7 +122,7 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
   },
   rollback: async (scene) => {
     await scene.run('model create service --name lasting');
-    await scene.run(`migrate --rollback --yes --i-understand ${scene.cluster.name}`);
+    await scene.run(`migrate --rollback --yes --i-understand ${scene.node}`);
     const { state } = await scene.api.request('status.get', {}, { node: scene.node });
     await scene.run('migrate --yes');
     return state === 'standalone';
@@ -225,6 +227,25 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     await eventually(hasStalled, { what: 'a stalled rollout', timeoutMs: 120_000 });
     await scene.run(`apply -f ${configFile(scene, 4)}`);
     return (await api.request('rollout.get', {})).rollout?.replaced !== undefined;
+  },
+  'program-health': async (scene) => {
+    const { api } = scene;
+    await api.request('model.create', { kind: 'configType', name: 'exporter.v1', spec: { schema: {} } });
+    await api.request('model.create', { kind: 'config', name: 'exporter', spec: { type: 'exporter.v1', data: {} } });
+    await scene.run(
+      `model update router edge-1 --set configs=[site,exporter] --stages none --i-understand ${scene.cluster.name}`,
+    );
+    const isIll = async () =>
+      (await api.request('routers.list', {})).routers.some(
+        ({ applied }) => applied?.programs?.[1]?.health?.healthy === false,
+      );
+    await eventually(isIll, { what: 'the report' });
+    await eventually(() => scene.run(`apply -f ${configFile(scene, 6)} --until-stage 1`).catch(() => undefined), {
+      what: 'the rollout',
+    });
+    const { rollout } = await api.request('rollout.get', {});
+    await scene.run('rollout resume');
+    return rollout?.programFaults?.length === 1;
   },
   'change-messages': async (scene) => {
     await scene.run(`apply -f ${configFile(scene, 5)} --message Öffnet`);

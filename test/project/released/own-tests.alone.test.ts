@@ -58,10 +58,10 @@ async function prepare(release: Release): Promise<string> {
     );
     writeFileSync(restore, corrected);
   }
-  // Releases 0.7.0 to 0.10.0 expect their own highest protocol version.
+  // Releases since 0.7.0 expect their own highest protocol version.
   const version = path.join(cwd, 'dist/test/ui/cli/process.long.test.js');
   if (existsSync(version))
-    writeFileSync(version, readFileSync(version, 'utf8').replace('min: 1, max: 12', 'min: 1, max: 13'));
+    writeFileSync(version, readFileSync(version, 'utf8').replace(/min: 1, max: 1[23]/, 'min: 1, max: 14'));
   symlinkSync(path.join(checkoutRoot, 'dist/packed'), path.join(cwd, 'dist/packed'));
   for (const name of replaced) {
     const today = moved[name] ?? name;

@@ -4,11 +4,18 @@
  */
 import test from 'ava';
 import { planWithinPolicy } from '../../../console/rollout/policy.js';
+import { healthOfRules } from '../../../messaging/clients/router/config/rule-health.js';
 import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
 import { exposedTo, failuresWith } from '../../../messaging/rules/rollout-policy/failed-changes.js';
 import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
 import type { FailedChange, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
-import { conditionsIn, conditionsWith, stateOf } from '../../../node/server/rollouts/router-state.js';
+import { isIllWithoutChange, newIllnessOf, programsOf, worstOf } from '../../../node/server/rollouts/program-state.js';
+import {
+  conditionsIn,
+  conditionsWith,
+  type RouterReport,
+  stateOf,
+} from '../../../node/server/rollouts/router-state.js';
 import { decideStage } from '../../../node/server/rollouts/stage-decision.js';
 import { type StageDecision, wholeChange } from '../../../node/server/rollouts/stage-state.js';
 import { firstStage, written } from '../../support/reports.js';
@@ -21,6 +28,8 @@ interface Kind {
   readonly before: Status;
   readonly after: Status;
   readonly effect?: 'hub' | 'same';
+  /** A second program, which is `down` throughout, or is the one that the change makes sick. */
+  readonly exporter?: 'down' | 'breaks';
 }
 
 const statuses = ['well', 'sick', 'rejecting', 'offline'] as const;
@@ -29,6 +38,8 @@ const kinds: readonly Kind[] = [
   { before: 'well', after: 'well', effect: 'same' },
   { before: 'well', after: 'well', effect: 'hub' },
   { before: 'sick', after: 'well', effect: 'hub' },
+  ...statuses.map((after) => ({ before: 'well', after, exporter: 'down' }) as const),
+  { before: 'well', after: 'sick', exporter: 'breaks' },
 ];
 
 const isHarmful = ({ before, after, effect }: Kind): boolean =>
@@ -53,6 +64,19 @@ const appliedBy = Object.fromEntries(
     },
   ]),
 );
+const withExporter = (exporter: 'down' | 'breaks') =>
+  Object.fromEntries(
+    statuses.map((status): [Status, Applied] => {
+      const [isSick, rejects] = [status === 'sick', status === 'rejecting' ? [rejection.id] : []];
+      const programs = healthOfRules([
+        { types: ['web.v1'], isIdle: false, health: { healthy: !isSick || exporter === 'breaks' }, rejects },
+        { types: ['exporter.v1'], isIdle: false, health: { healthy: exporter === 'breaks' && !isSick } },
+      ]);
+      return [status, { ...reporting, ...appliedBy[status], configTypes: ['web.v1', 'exporter.v1'], ...programs }];
+    }),
+  );
+const appliedWith = { none: appliedBy, down: withExporter('down'), breaks: withExporter('breaks') };
+const appliedOf = (kind: Kind | undefined, status: Status) => appliedWith[kind?.exporter ?? 'none'][status];
 const presenceOf = (status: Status | undefined) => (status === 'offline' ? 'offline' : 'online');
 const subjects = [wholeChange];
 const plans = new Map<string, { stages: string[][]; exposed: readonly string[] } | null>();
@@ -64,10 +88,10 @@ function changeFor(size: number) {
 
 /** Null if the change is refused. */
 function planOf(fleet: readonly Kind[], stages: string, failures: readonly FailedChange[]) {
-  const key = JSON.stringify([fleet.map(({ before }) => before), stages, failures]);
+  const key = JSON.stringify([fleet.map(({ before, exporter }) => [before, exporter]), stages, failures]);
   if (plans.has(key)) return plans.get(key);
   const routers = fleet.map(({ before }, at) =>
-    able(String(at), { online: before !== 'offline', lastContactMs: 0, applied: appliedBy[before] }),
+    able(String(at), { online: before !== 'offline', lastContactMs: 0, applied: appliedOf(fleet[at], before) }),
   );
   const policy = { stages, bakeMs: 1, allowance: { limit: Number.parseInt(stages, 10), used: [] } };
   try {
@@ -111,11 +135,12 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
     });
   const joining = (run: Run, stage: number, latest: readonly string[]): Run => {
     const reports = run.known.map(
-      (status, at) => ({ id: String(at), presence: presenceOf(status), applied: appliedBy[status] }) as const,
+      (status, at) =>
+        ({ id: String(at), presence: presenceOf(status), applied: appliedOf(fleet[at], status) }) as const,
     );
     const rollout = {
       ...run.rollout,
-      ...conditionsWith(run.rollout, { planned: ids, joining: latest }, reports, stage === 1 ? plan.exposed : []),
+      ...conditionsWith(run.rollout, { planned: ids, joining: latest }, reports, stage === 1 ? plan.exposed : [], true),
       stage,
     };
     const stageOf = run.stageOf.map((own, at) => (latest.includes(String(at)) ? stage : own));
@@ -138,28 +163,33 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
     const given = routers
       .filter((each) => each.stage <= stage)
       .map((each) => {
-        const verdict =
-          each.status === 'rejecting'
+        const hasTime = run.time === 'early' && each.stage === stage;
+        const views = programsOf(each.condition, appliedOf(fleet[each.at], each.status), ['web.v1']);
+        const programs = views.map((view) => {
+          const { applied } = view;
+          const verdict = applied?.rejectedCount
             ? ({ state: 'rejected', rejection, final: true } as const)
             : ({ state: 'applied' } as const);
-        const hasTime = run.time === 'early' && each.stage === stage;
-        const state = stateOf(each.condition, {
-          presence: presenceOf(each.status),
-          applied: appliedBy[each.status],
-          verdict: run.hasReported[each.at] ? verdict : { state: 'pending' },
-          isSettled: true,
-          ended: undefined,
-          hasRecovered: each.status !== 'sick',
-          hasTime,
+          const report: RouterReport = {
+            presence: presenceOf(each.status),
+            applied,
+            verdict: run.hasReported[each.at] ? verdict : { state: 'pending' },
+            isSettled: true,
+            hasRecovered: applied?.health?.healthy === true,
+            hasTime,
+          };
+          return { ...view, report, state: stateOf(view.condition, report) };
         });
+        const worst = worstOf(programs);
         const [tests, renders] = fleet[each.at]?.effect === 'same' ? [[], subjects] : [subjects, []];
         return Object.assign(each, {
-          state,
+          state: worst.state,
+          condition: worst.condition,
           tests,
           renders,
           hasTime,
           isExcused: run.excused.includes(each.id),
-          isIllWithoutChange: each.condition.unhealthyAtStage && each.status === 'sick',
+          isIllWithoutChange: isIllWithoutChange(worst),
           runsChange: tests.length > 0,
         });
       });
@@ -174,7 +204,9 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
       fleetSize:
         given.filter(({ state }) => state.type !== 'offline').length +
         later.filter(({ presence }) => presence === 'able').length,
-      illAhead: later.filter(({ isHealthy, condition }) => !isHealthy && !condition.wasUnhealthy).map(({ id }) => id),
+      illAhead: later.flatMap(({ id, at, status, condition }) =>
+        newIllnessOf(condition, appliedOf(fleet[at], status)) ? id : [],
+      ),
       silent: [],
       onlineAtStart: 0,
       latest: run.latest,
@@ -189,7 +221,18 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
   };
   const visit = (run: Run): void => {
     const { rollout, stageOf, known, hasReported, latest, excused, time } = run;
-    const key = [rollout.stage, rollout.unhealthyAtStage, stageOf, known, hasReported, latest, excused, time].join('|');
+    const atStage = rollout.programFaults?.map(({ unhealthyAtStage }) => unhealthyAtStage.length);
+    const key = [
+      rollout.stage,
+      rollout.unhealthyAtStage,
+      atStage,
+      stageOf,
+      known,
+      hasReported,
+      latest,
+      excused,
+      time,
+    ].join('|');
     if (visited.has(key)) return;
     visited.add(key);
     const [decision, truth] = [decide(run), truthOf(run)];
@@ -264,9 +307,11 @@ function isHarmNoticed(fleet: readonly Kind[], { run, statuses }: End): boolean 
   const harmed = fleet
     .flatMap(({ before }, at) => (before !== 'sick' && statuses[at] === 'sick' ? String(at) : []))
     .filter((id) => !run.excused.includes(id));
-  return (
-    harmed.length <= (fleet.length > 2 ? 1 : 0) && harmed.every((id) => run.rollout.unhealthyAtStage?.includes(id))
-  );
+  const wasIllAtStage = (id: string): boolean =>
+    fleet[Number(id)]?.exporter === 'down'
+      ? conditionsIn(run.rollout)(id).programFaults?.unhealthyAtStage.includes('web.v1') === true
+      : run.rollout.unhealthyAtStage?.includes(id) === true;
+  return harmed.length <= (fleet.length > 2 ? 1 : 0) && harmed.every(wasIllAtStage);
 }
 
 /** Returns the promises that a rollout breaks on this fleet, and counts in `tried` those that it could have broken. */
@@ -289,7 +334,9 @@ function brokenPromises(
         ? undefined
         : ends.length > 0 && completed.length === ends.length,
   };
-  const name = fleet.map(({ before, after, effect }) => `${before}>${effect ?? after}`).join(' ');
+  const name = fleet
+    .map(({ before, after, effect, exporter }) => `${before}>${effect ?? after}${exporter ? `/${exporter}` : ''}`)
+    .join(' ');
   return Object.entries(promises).flatMap(([promise, isKept]) => {
     if (isKept !== undefined) tried[promise] = (tried[promise] ?? 0) + 1;
     return isKept === false ? `${promise}: ${name}` : [];

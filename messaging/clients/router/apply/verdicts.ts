@@ -161,6 +161,8 @@ function mergeTwo(one: Applied, other: Applied): Applied {
     ...(one.completeAfter &&
       other.completeAfter && { completeAfter: [one.completeAfter, other.completeAfter, ...dropped].reduce(later) }),
     ...(one.idle && { idle: one.idle }),
+    ...(one.programs && { programs: one.programs }),
+    ...(one.heldUp && { heldUp: one.heldUp }),
     ...(one.notServing && { notServing: one.notServing }),
     ...(one.runs && { runs: one.runs }),
     ...(one.configTypes && { configTypes: one.configTypes }),

@@ -36,6 +36,9 @@ export class ConfigGuard {
   #state: GuardState;
   #drift: readonly string[] = [];
   #ran: Content | null = null;
+  /** Set during a task that has begun after the health check was overdue. */
+  #isCatchingUp = false;
+  #hasReportedHeldUp = false;
 
   constructor(options: ConfigGuardOptions) {
     this.#options = options;
@@ -67,6 +70,20 @@ export class ConfigGuard {
   get hasLostConfig(): boolean {
     const { record, running } = this.#state;
     return record.hasRun === true && running?.data === null && !this.#options.store.disabled;
+  }
+
+  /** Whether the reported health is older than its interval allows. If so, the end of that is reported too. */
+  reportsHeldUpCheck(): boolean {
+    const { phase } = this.#state;
+    this.#hasReportedHeldUp = this.#isCatchingUp || (phase.name !== 'checking' && this.#isCheckOverdue());
+    return this.#hasReportedHeldUp;
+  }
+
+  #isCheckOverdue(): boolean {
+    const { running, phase, checkAtMs } = this.#state;
+    const { calls, clock } = this.#options;
+    const isChecked = calls.hasHealthCheck && !this.isIdle && (running !== null || phase.name !== 'idle');
+    return isChecked && clock.now() > checkAtMs + limits.heldUpAfterMs;
   }
 
   /** Sets the data that the model asks for. */
@@ -104,13 +121,14 @@ export class ConfigGuard {
 
   #enter(state: GuardState): void {
     this.#state = state;
-    if (state.phase.name === 'idle') this.#ran = state.running;
+    if (state.phase.name === 'idle') this.#ran = state.unproven === undefined ? state.running : null;
     const latest = state.resumed ?? state.probation.at(-1)?.content ?? null;
     Object.assign(this.#options.record, state.record, { latest });
   }
 
   async #run(task: Task): Promise<void> {
     const { settle, onChange } = this.#options;
+    this.#isCatchingUp = this.#isCheckOverdue();
     this.#enter(task.begin(this.#state, this.#context()));
     while (this.#state.phase.name !== 'idle') {
       const before = this.health;
@@ -123,6 +141,8 @@ export class ConfigGuard {
       for (const { key, outcome } of verdicts) settle(dataKeyOf(key), outcome);
       if (!isDeepStrictEqual(before, this.health)) onChange();
     }
+    this.#isCatchingUp = false;
+    if (this.#hasReportedHeldUp) onChange();
     const known = this.#drift;
     const found = await this.#options.calls.drift();
     this.#drift = found;
@@ -152,6 +172,10 @@ export class ConfigGuard {
         return this.#apply(phase.trial.content, phase.reason, phase.trial.mayHaveHarmed);
       case 'restoring':
         return this.#apply(phase.base, phase.reason);
+      case 'awaiting-start': {
+        const found = await calls.health(false, revisionOf(phase.base.key));
+        return { health: found, hasContact: found?.healthy === true && (await probe(true)) };
+      }
       case 'testing-contact':
       case 'confirming-cut-off':
         return { hasContact: await this.#regainsContact() };

@@ -94,10 +94,13 @@ const timerMaxMs = 2 ** 31 - 1;
 /** Thrown by a handler that knows which step of `apply` has failed. */
 export class StepError extends Error {
   readonly step: ApplyStep | undefined;
+  /** The time limit, if the step is a reload that has only run out of time, so that its outcome is unknown. */
+  readonly reloadLimitMs: number | undefined;
 
-  constructor(message: string, step: ApplyStep | undefined) {
+  constructor(message: string, step: ApplyStep | undefined, reloadLimitMs?: number) {
     super(message);
     this.step = step;
+    this.reloadLimitMs = reloadLimitMs;
   }
 }
 
@@ -105,6 +108,7 @@ export interface CallFailure {
   readonly step?: ApplyStep | undefined;
   readonly reason: string;
   readonly cause: 'threw' | 'timeout';
+  readonly reloadLimitMs?: number | undefined;
 }
 
 export interface HandlerTraits {
@@ -152,6 +156,10 @@ export class HandlerCalls {
       hasFiles,
       keepsRemoved,
     };
+  }
+
+  get hasHealthCheck(): boolean {
+    return this.#handler.health !== undefined;
   }
 
   get isStopped(): boolean {
@@ -238,7 +246,7 @@ export class HandlerCalls {
       (error: unknown) => ({
         reason: reasonOf(error),
         cause: 'threw' as const,
-        ...(error instanceof StepError && { step: error.step }),
+        ...(error instanceof StepError && { step: error.step, reloadLimitMs: error.reloadLimitMs }),
       }),
     );
     let outcome: CallFailure | null | undefined;

@@ -120,12 +120,15 @@ export class ConfigRunner {
     const runs = all.flatMap(([types, { guard, versions }]) =>
       versions.report().rejectedCount > 0 ? hashesByType(types, guard?.ran ?? null) : [],
     );
+    const heldUp = all.flatMap(([types, { guard }]) => (guard?.reportsHeldUpCheck() === true ? types : []));
     const isAgent = all.some(([, { calls }]) => calls.rendering);
     const checked = healthOfRules(
-      all.map(([types, { guard }]) => ({
+      all.map(([types, { guard, calls, versions }]) => ({
         types: [types].flat(),
         health: guard?.health,
         isIdle: guard?.isIdle ?? true,
+        isUnchecked: !calls.hasHealthCheck,
+        rejects: versions.report().rejected.map(({ id }) => id),
       })),
     );
     return {
@@ -143,6 +146,7 @@ export class ConfigRunner {
       }),
       ...(editsKeptIn.length > 0 && { editsKeptIn }),
       ...(notServing.length > 0 && { notServing }),
+      ...(heldUp.length > 0 && { heldUp }),
     };
   }
 

@@ -64,7 +64,8 @@ const trialOf = ({ probation }: GuardState, key?: string) => probation.find(({ c
 /** An operator's request. Unverified data is tried from the earlier data again, which shows whether that works by now. */
 export function retry(state: GuardState): GuardState {
   const due = { isRefreshDue: true, checkAtMs: 0, restore: { ...state.restore, atMs: 0 } };
-  return { ...withoutFailures(state), ...due, probation: verifiedTrials(state) };
+  const running = state.unproven === undefined ? state.running : null;
+  return { ...withoutFailures(state), ...due, running, probation: verifiedTrials(state) };
 }
 
 function beginCheck(state: GuardState, candidate: Content | null): GuardState {
@@ -80,6 +81,9 @@ function beginRefresh(state: GuardState): GuardState {
 export function nextTask(state: GuardState, context: GuardContext): Task | undefined {
   const base = baseOf(state, context);
   const tasks: Task[] = [];
+  const { lookAtMs } = state.restore;
+  if (base !== null && lookAtMs !== undefined)
+    tasks.push({ begin: (now) => ({ ...now, phase: { name: 'awaiting-start', base } }), atMs: lookAtMs });
   if (base !== null && base.key !== state.running?.key) tasks.push({ begin: beginRestore, atMs: state.restore.atMs });
   if (context.renders && mayRefresh(state)) tasks.push({ begin: beginRefresh, atMs: 0 });
   for (const content of context.isDisabled ? [] : [state.resumed, state.wanted])
@@ -137,7 +141,7 @@ export function plan(given: GuardState, context: GuardContext): Step {
   const key = (isDisabled ? noConfig : state.wanted)?.key;
   if (key === undefined) return [state];
   if (state.demand === 'kept' && !isDisabled) return [state, { key: noConfig.key, outcome: null }];
-  const whileRunning = key === state.record.unverified ? trialOf(state, key)?.outcome : null;
+  const whileRunning = state.unproven ?? (key === state.record.unverified ? trialOf(state, key)?.outcome : null);
   const outcome = key === state.running?.key ? whileRunning : state.rejected.get(key)?.outcome;
   return outcome === undefined ? [state] : [state, { key, outcome }];
 }
@@ -182,6 +186,8 @@ export function takeResult(given: GuardState, result: CallResult, context: Guard
     case 'restoring':
       if (failure !== null) return failRestore(state, phase, failure, context);
       return endRestore(withRunning(state, phase.base, health, context), phase.revert, context);
+    case 'awaiting-start':
+      return [idle(takeLateStart(state, phase.base, result, context))];
     case 'confirming-cut-off':
       return reject(state, phase.revert.failure, blame(phase.revert, hasContact) === 'proven' ? Infinity : undefined);
   }
@@ -256,7 +262,8 @@ function beginTrial(
 }
 
 function apply(state: GuardState, { key }: Content, phase: Phase): GuardState {
-  return { ...withRecord(state, { suspect: { key, isApplying: true } }), phase, running: null, isOverwritten: false };
+  const unknown = { running: null, unproven: undefined, restore: { ...state.restore, lookAtMs: undefined } };
+  return { ...withRecord(state, { suspect: { key, isApplying: true } }), ...unknown, phase, isOverwritten: false };
 }
 
 function pass(given: GuardState, trial: Trial, health: RouterHealth | undefined, context: GuardContext): Step {
@@ -333,12 +340,16 @@ function goBack(
 }
 
 /** The withdrawn data stays on probation, so that an operator's abort or undo can still take it away. */
-function returnToWithdrawn(state: GuardState, { withdrawn, key, reason }: Relapse, context: GuardContext): GuardState {
+function returnToWithdrawn(
+  state: GuardState,
+  { withdrawn, key, reason, wasUndone }: Relapse,
+  context: GuardContext,
+): GuardState {
   // Failing health must not be blamed on this data, because going back from it is known not to help.
   const unblamed = { wasHealthy: false, hadContact: false, isRetry: false, mayHaveHarmed: false, parts: [] };
   const others = verifiedTrials(state).filter(({ content }) => content.key !== withdrawn.key);
   const probation = withdrawn.key === state.record.good?.key ? [] : [...others, { content: withdrawn, ...unblamed }];
-  const failed = { key, cause: 'unhealthy', reason: keepsUndoneText(reason) } as const;
+  const failed = { key, cause: 'unhealthy', reason: wasUndone ? keepsUndoneText(reason) : reason } as const;
   const [next, failure] = withFailure({ ...state, probation, resumed: null }, failed, context);
   return beginRestore(next, context, { failure, workedBefore: true, wasSuspected: true, hasHarmedAgain: false });
 }
@@ -353,20 +364,46 @@ function beginRestore(state: GuardState, context: GuardContext, revert: Revert |
   return apply({ ...state, isRefreshDue }, base, { name: 'restoring', base, reason, revert });
 }
 
-/** The base is tried for ever. */
+/** The base is tried for ever. A reload may restart the program, so one that was too slow gets ever longer to end. */
 function failRestore(
   state: GuardState,
   { base, reason, revert }: Extract<Phase, { name: 'restoring' }>,
-  { reason: error, step }: CallFailure,
+  { reason: error, step, reloadLimitMs }: CallFailure,
   context: GuardContext,
 ): Step {
   const { attempts } = state.restore;
-  const atMs = context.nowMs + backoffMs(attempts, limits.applyRetryMinMs, limits.applyRetryMaxMs);
-  const failed = { ...withRecord(state, { suspect: null }), restore: { atMs, attempts: attempts + 1, reason, error } };
-  const [next, ...verdicts] = endRestore(failed, revert, context);
+  const isSlow = reloadLimitMs !== undefined;
+  const pauseMs = isSlow
+    ? backoffMs(attempts, reloadLimitMs, Math.max(reloadLimitMs, limits.slowReloadPauseMaxMs))
+    : backoffMs(attempts, limits.applyRetryMinMs, limits.applyRetryMaxMs);
+  const lookAtMs = isSlow ? context.nowMs : undefined;
+  const restore = { atMs: context.nowMs + pauseMs, attempts: attempts + 1, reason, error, lookAtMs };
+  const failed = { ...withRecord(state, { suspect: null }), restore };
+  // A further attempt at the rejected data would interrupt the start too.
+  const [next, ...verdicts] =
+    isSlow && revert !== null ? reject(failed, revert.failure, Infinity) : endRestore(failed, revert, context);
   const onBase =
     base.key === state.wanted?.key ? [{ key: base.key, outcome: { reason: error, ...(step && { step }) } }] : [];
   return [next, ...onBase, ...verdicts];
+}
+
+/** Ends the reloads if the program is healthy and a controller answers. Nothing shows which data the program has loaded. */
+function takeLateStart(
+  state: GuardState,
+  base: Content,
+  { health, hasContact }: CallResult,
+  context: GuardContext,
+): GuardState {
+  const { restore } = state;
+  if (hasContact !== true) {
+    const nextMs = context.nowMs + context.times.healthIntervalMs;
+    // One look comes just before the next reload.
+    const lookAtMs = health === undefined || context.nowMs >= restore.atMs ? undefined : Math.min(nextMs, restore.atMs);
+    return { ...state, restore: { ...restore, lookAtMs } };
+  }
+  const reason = reasonOf(`unproven, although the health check passes: ${restore.error}`);
+  const unproven = { reason, step: 'reload', unverified: true, final: true } as const;
+  return { ...withRunning(state, base, health, context), unproven, isRefreshDue: false };
 }
 
 /** Failing health and lost contact may be coincidences, such as an outage of a backend or of the network. */

@@ -54,6 +54,8 @@ export type Phase =
   | { readonly name: 'testing-contact'; readonly trial: Trial; readonly health: RouterHealth | undefined }
   /** Applies the base: the newest data on probation, or else the last good data. */
   | { readonly name: 'restoring'; readonly base: Content; readonly reason: ApplyReason; readonly revert: Revert | null }
+  /** Finds out whether the program works with the base, although its reload has run out of time. */
+  | { readonly name: 'awaiting-start'; readonly base: Content }
   /** Finds out whether going back has ended a loss of contact. */
   | { readonly name: 'confirming-cut-off'; readonly revert: Revert };
 
@@ -86,6 +88,8 @@ export interface GuardState {
   readonly isRefreshDue: boolean;
   /** The data that the program runs; null if that is unknown. */
   readonly running: Content | null;
+  /** The verdict on the running data if its reload has run out of time, and only its health speaks for it. */
+  readonly unproven?: Outcome | undefined;
   /** Set if a call of `apply` has ended long after its time limit, and may have overwritten later data. */
   readonly isOverwritten: boolean;
   readonly health: RouterHealth | undefined;
@@ -104,6 +108,8 @@ export interface GuardState {
     readonly attempts: number;
     readonly reason: ApplyReason;
     readonly error?: string;
+    /** If that attempt has only run out of time: when to look whether the program has started after all. */
+    readonly lookAtMs?: number | undefined;
   };
 }
 

@@ -1,23 +1,38 @@
 /** Reports the health of several rules or handlers. Those without a config are listed apart. Pure. */
-import { type Applied, type RouterHealth, reasonCharactersMax, worstHealthOf } from '../../../wire/schemas/rollout.js';
+import {
+  type Applied,
+  type Program,
+  type RouterHealth,
+  reasonCharactersMax,
+  worstHealthOf,
+} from '../../../wire/schemas/rollout.js';
 
 export interface RuleHealth {
   readonly types: readonly string[];
   readonly health: RouterHealth | undefined;
   readonly isIdle: boolean;
+  readonly isUnchecked?: boolean;
+  /** The ids of the entities that it rejects. */
+  readonly rejects?: readonly string[];
 }
 
 /** The fields of a router's report. */
-export function healthOfRules(rules: readonly RuleHealth[]): Pick<Applied, 'health' | 'idle'> {
+export function healthOfRules(rules: readonly RuleHealth[]): Pick<Applied, 'health' | 'idle' | 'programs'> {
   if (rules.length === 1) return worstHealthOf(rules);
   const { idle = [], active = idle } = Object.groupBy(rules, ({ isIdle }) => (isIdle ? 'idle' : 'active'));
-  return { ...worstHealthOf(active.map(named)), ...(idle.some(({ health }) => health) && { idle: idle.map(named) }) };
+  const programs = active.map(named);
+  const isListed = idle.some(({ health, rejects }) => health || rejects?.length);
+  return { ...worstHealthOf(programs), programs, ...(isListed && { idle: idle.map(named) }) };
 }
 
-function named({ types, health }: RuleHealth): NonNullable<Applied['idle']>[number] {
-  if (health?.healthy !== false) return { types: [...types], ...(health && { health }) };
-  const reason = withTypes(types, health.reason ?? 'unhealthy');
-  return { types: [...types], health: { healthy: false, reason } };
+function named({ types, health, isUnchecked, rejects = [] }: RuleHealth): Program {
+  const reason = withTypes(types, health?.reason ?? 'unhealthy');
+  return {
+    types: [...types],
+    ...(health && { health: health.healthy ? health : { healthy: false, reason } }),
+    ...(isUnchecked && { unchecked: true }),
+    ...(rejects.length > 0 && { rejects: [...rejects] }),
+  };
 }
 
 /** Also names the rule in the rejections that its health check has caused. */

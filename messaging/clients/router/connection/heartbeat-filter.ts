@@ -17,8 +17,9 @@ function viewsOf(text: string): readonly [string, string, string, string] {
 }
 
 function isWorse(before: Heartbeat['applied'], now: Heartbeat['applied']): boolean {
-  const fellSick = now?.health?.healthy === false && before?.health?.healthy !== false;
-  return fellSick || (now?.rejectedCount ?? 0) > (before?.rejectedCount ?? 0);
+  const illCount = (applied: Heartbeat['applied']): number =>
+    (applied?.programs ?? [applied]).filter((each) => each?.health?.healthy === false).length;
+  return illCount(now) > illCount(before) || (now?.rejectedCount ?? 0) > (before?.rejectedCount ?? 0);
 }
 
 export class HeartbeatFilter {

@@ -165,13 +165,16 @@ export function newRecord(id: string, heardAt: number, silentSince: number): See
 
 export function withShortReasons(applied: Applied | undefined): Applied | undefined {
   if (applied === undefined) return applied;
-  const { rejected, rejectedCount, replaced, health } = applied;
+  const { rejected, rejectedCount, replaced, health, programs } = applied;
   return {
     ...applied,
     rejected: rejected.map(withShortReason),
     rejectedCount: Math.max(rejectedCount, rejected.length),
     ...(replaced && { replaced: replaced.map(withShortReason) }),
     ...(health && { health: withShortReason(health) }),
+    ...(programs && {
+      programs: programs.map((each) => (each.health ? { ...each, health: withShortReason(each.health) } : each)),
+    }),
   };
 }
 

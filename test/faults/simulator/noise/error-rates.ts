@@ -123,7 +123,13 @@ async function play(
   let stage = 1;
   let joining = plan.stages[0] ?? [];
   while (stage <= plan.stages.length) {
-    const conditions = conditionsWith(rollout, { planned: plan.stages.flat(), joining }, fleet.reports(time.nowMs), []);
+    const conditions = conditionsWith(
+      rollout,
+      { planned: plan.stages.flat(), joining },
+      fleet.reports(time.nowMs),
+      [],
+      true,
+    );
     rollout = { ...rollout, ...conditions, stage, written: stage };
     fleet.give(joining, time.nowMs);
     const step = awaitStep({ rollout, plan, model: setup.model }, fleet, time);

@@ -14,7 +14,7 @@ interface Fault {
 }
 
 const troubleChance = 0.01;
-/** The chance of a whole fleet for a recent loss, and for a rule whose program is switched off. */
+/** The chance of a whole fleet for a recent loss, for a program that is switched off, and for one that is down. */
 const fleetTroubleChance = 0.1;
 const silenceShowsMs = 15_000;
 const rejection = { kind: 'config', id: 'web', version: 2, reason: 'bad', final: true };
@@ -28,13 +28,19 @@ const well: Applied = {
 const ill: Applied = { ...well, health: { healthy: false } };
 const rejecting: Applied = { ...well, rejected: [rejection], rejectedCount: 1 };
 
-const withIdleRule = (applied: Applied): Applied => ({
+/** Adds a second program, which is down. It is switched off if its rule `isIdle`. */
+const withSecondProgram = (applied: Applied, isIdle: boolean): Applied => ({
   ...applied,
   configTypes: ['web.v1', 'vpn.v1'],
   ...healthOfRules([
-    { types: ['web.v1'], health: applied.health, isIdle: false },
-    { types: ['vpn.v1'], health: { healthy: false }, isIdle: true },
+    { types: ['web.v1'], health: applied.health, isIdle: false, rejects: applied.rejected.map(({ id }) => id) },
+    { types: ['vpn.v1'], health: { healthy: false }, isIdle },
   ]),
+});
+const reportsWith = (isIdle: boolean) => ({
+  well: withSecondProgram(well, isIdle),
+  ill: withSecondProgram(ill, isIdle),
+  rejecting: withSecondProgram(rejecting, isIdle),
 });
 
 export class NoisyFleet {
@@ -68,8 +74,8 @@ export class NoisyFleet {
 
   /** @param outside the routers that the change does not concern; most of them may have died a moment ago */
   addEarlierTrouble(outside: readonly string[], random: Random): void {
-    if (random.chance(fleetTroubleChance))
-      this.#applied = { well: withIdleRule(well), ill: withIdleRule(ill), rejecting: withIdleRule(rejecting) };
+    const drawn = random.next();
+    if (drawn < 2 * fleetTroubleChance) this.#applied = reportsWith(drawn < fleetTroubleChance);
     if (!random.chance(fleetTroubleChance)) return;
     for (const id of outside.filter(() => random.chance(0.7))) {
       this.#dead.add(id);

@@ -3,13 +3,15 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Agent } from '../../../../../console/agent/index.js';
 import type { ApplyRule } from '../../../../../console/agent/rule.js';
+import type { Shell } from '../../../../../console/agent/shell.js';
 import type { RouterClient } from '../../../../../messaging/clients/router/client.js';
 import { RouterProcess } from '../router-process.js';
 import type { Site } from '../site.js';
-import { Program, type ProgramFile, types } from './program.js';
+import { exporterType, failure, Program, type ProgramFile, success, types } from './program.js';
 
 interface Setup {
   readonly isMetered: boolean;
+  readonly hasExporter: boolean;
   readonly handWritten: ProgramFile | undefined;
   readonly deadBackends: ReadonlySet<string>;
 }
@@ -18,14 +20,16 @@ const meteredKeepaliveMs = 20_000;
 
 export class AgentRouter extends RouterProcess {
   readonly program: Program;
-  readonly #rule: ApplyRule;
+  /** The second program, which no change concerns. */
+  isExporterDown = false;
+  readonly #rules: Record<string, ApplyRule>;
 
-  constructor(site: Site, id: string, { isMetered, handWritten, deadBackends }: Setup) {
+  constructor(site: Site, id: string, { isMetered, hasExporter, handWritten, deadBackends }: Setup) {
     super(site, id, isMetered ? { keepaliveMs: meteredKeepaliveMs } : {});
     const path = join(site.directory, `${id}.conf`);
     if (handWritten !== undefined) writeFileSync(path, JSON.stringify(handWritten));
     this.program = new Program(site, path, deadBackends);
-    this.#rule = {
+    const proxy = {
       types,
       files: [{ path, render: 'render' }],
       check: 'check',
@@ -37,11 +41,19 @@ export class AgentRouter extends RouterProcess {
       // The probation ends before the bake time on some routers, and after it on others.
       probation: site.random.pick([6_000, 15_000]),
     };
+    const files = [{ path: join(site.directory, `${id}.exporter`) }];
+    const exporter = { ...proxy, types: exporterType, files, check: undefined, reload: 'exporter', health: 'exporter' };
+    this.#rules = { proxy, ...(hasExporter && { exporter }) };
   }
 
   protected attach(client: RouterClient): void {
     const { id: routerId, dataDirectory, log, program } = this;
-    const shell = program.run.bind(program);
-    new Agent({ proxy: this.#rule }, { routerId, dataDirectory, env: {}, log, shell }).attach(client);
+    const shell: Shell = async (line, options) =>
+      line === 'exporter'
+        ? this.isExporterDown
+          ? failure('the exporter is down')
+          : success()
+        : program.run(line, options);
+    new Agent(this.#rules, { routerId, dataDirectory, env: {}, log, shell }).attach(client);
   }
 }

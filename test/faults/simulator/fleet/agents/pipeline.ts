@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runCli } from '../../../../../console/cli/index.js';
 import { clusterName, type Site } from '../site.js';
-import { type Part, types } from './program.js';
+import { exporterType, type Part, types } from './program.js';
 // The commands load these modules on demand, which would take real time in the middle of a schedule.
 import '../../../../../console/cli/commands/index.js';
 import '../../../../../console/session/patience.js';
@@ -13,6 +13,7 @@ import '../../../../../messaging/nats/search/past-leaf-nodes.js';
 
 export interface FleetFiles {
   readonly shared: Part;
+  readonly hasExporter: boolean;
   /** The site config of each router that is in the files. A router with null has no configs at all. */
   readonly sites: ReadonlyMap<string, Part | null>;
 }
@@ -59,15 +60,21 @@ export function apply(site: Site, files: FleetFiles, ...flags: readonly string[]
   );
 }
 
-function entitiesOf({ shared, sites }: FleetFiles): readonly object[] {
+function entitiesOf({ shared, sites, hasExporter }: FleetFiles): readonly object[] {
   const [sharedType, siteType] = types;
   const config = (name: string, type: string, data: Part) => ({ kind: 'config', name, spec: { type, data } });
   const router = (name: string, configs: readonly string[]) => ({ kind: 'router', name, spec: { configs } });
   return [
-    ...types.map((name) => ({ kind: 'configType', name, spec: { schema: { type: 'object' } } })),
+    ...[...types, exporterType].map((name) => ({ kind: 'configType', name, spec: { schema: { type: 'object' } } })),
     config('shared', sharedType, shared),
+    config('exporter', exporterType, { version: 'exporter' }),
     ...[...sites].flatMap(([id, data]) =>
-      data === null ? [router(id, [])] : [config(`site-${id}`, siteType, data), router(id, ['shared', `site-${id}`])],
+      data === null
+        ? [router(id, [])]
+        : [
+            config(`site-${id}`, siteType, data),
+            router(id, ['shared', `site-${id}`, ...(hasExporter ? ['exporter'] : [])]),
+          ],
     ),
   ];
 }

@@ -10,6 +10,8 @@ export type Trouble =
   | { readonly kind: (typeof routerTroubles)[number]; readonly routers: readonly number[] }
   /** The routers get a site config that they reject, and that stays in the files. */
   | { readonly kind: 'rejecting'; readonly routers: readonly number[] }
+  /** This is no excuse for the proxy of those routers. */
+  | { readonly kind: 'exporter is down'; readonly routers: readonly number[] }
   /** Happens once this many programs use the backend of the change. */
   | { readonly kind: 'old backend is switched off'; readonly moved: number }
   | { readonly kind: 'backend dies' | 'leader changes' };
@@ -44,11 +46,19 @@ export interface AgentPlan {
   readonly dependents?: readonly number[];
   /** If set, the programs begin with hand-written files, and the routers without configs. */
   readonly isTakeover?: boolean;
+  /** If set, each router has a second program. */
+  readonly hasExporter?: boolean;
   readonly rounds: readonly Round[];
 }
 
 export function randomPlan(random: Random): AgentPlan {
   const isTakeover = random.chance(0.2);
+  const hasExporter = !isTakeover && random.chance(0.5);
+  const withExporterDown = (round: Round): Round => {
+    if (!hasExporter || random.chance(0.3)) return round;
+    const routers = random.shuffle(everyRouter).slice(0, random.pick([1, 3, 6]));
+    return { ...round, before: [{ kind: 'exporter is down', routers }, ...(round.before ?? [])] };
+  };
   return {
     stages: random.pick(['1,50%,100%', '1,100%', '2,100%']),
     metered: everyRouter.filter(() => random.chance(0.15)),
@@ -57,7 +67,8 @@ export function randomPlan(random: Random): AgentPlan {
       .slice(0, random.pick([1, 2, 5]))
       .sort(),
     isTakeover,
-    rounds: [randomRound(random, isTakeover), randomRound(random, false)],
+    hasExporter,
+    rounds: [randomRound(random, isTakeover), randomRound(random, false)].map(withExporterDown),
   };
 }
 

@@ -4,6 +4,7 @@ import type { ShellOptions, ShellResult } from '../../../../../console/agent/she
 import type { Site } from '../site.js';
 
 export const types = ['proxy.v1', 'site.v1'] as const;
+export const exporterType = 'exporter.v1';
 
 /**
  * `invalid` fails the check, and with `ignored` the program silently keeps its previous file. It dies of `fatal`, cannot
@@ -116,5 +117,5 @@ export class Program {
 
 const has = ({ parts }: ProgramFile, flaw: Flaw): boolean => parts.some((part) => part.flaw === flaw);
 const read = (path: string): ProgramFile => (existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : { parts: [] });
-const success = (output = ''): ShellResult => ({ isOk: true, output: Buffer.from(output) });
-const failure = (said: string): ShellResult => ({ isOk: false, ending: { type: 'exit', code: 1 }, said });
+export const success = (output = ''): ShellResult => ({ isOk: true, output: Buffer.from(output) });
+export const failure = (said: string): ShellResult => ({ isOk: false, ending: { type: 'exit', code: 1 }, said });

@@ -31,6 +31,23 @@ export const agentScripts: Readonly<Record<string, AgentPlan>> = {
     change: { shared: 'good' },
     runs: 1,
   }),
+  'a harmless change while another program is down everywhere': {
+    ...planOf({
+      before: [{ kind: 'exporter is down', routers: everyRouter }],
+      change: { shared: 'good' },
+      runs: 1,
+    }),
+    hasExporter: true,
+  },
+  'bad site configs where another program is down, under a new leader': {
+    ...planOf({
+      before: [{ kind: 'exporter is down', routers: [5, 6] }],
+      change: { shared: 'good', sites: { quality: 'wedging', routers: [6] } },
+      during: [{ kind: 'leader changes' }],
+      runs: 1,
+    }),
+    hasExporter: true,
+  },
   'a pipeline that repeats a bad change': planOf({ change: { shared: 'wedging' }, runs: 4 }),
   'bad site configs behind a good shared one': planOf({
     change: { shared: 'good', sites: { quality: 'broken', routers: [4, 5, 6] } },

@@ -12,10 +12,12 @@ import { type Part, versionsOf } from './program.js';
 /** A run may be refused while the routers of an earlier change still count against the policy. */
 const goodRunsMax = 3;
 
-/** A harmless change must complete at its first run if the only trouble is that some routers reject their site configs. */
+/** A harmless change must complete at its first run if the only trouble is a rejected site config, or another program. */
 function mustComplete({ before = [], during = [], change: { shared = 'good', sites, pruned } }: Round): boolean {
   const isHarmless = shared === 'good' && (sites?.quality ?? 'good') === 'good' && pruned === undefined;
-  return isHarmless && during.length === 0 && before.every(({ kind }) => kind === 'rejecting');
+  return (
+    isHarmless && during.length === 0 && before.every(({ kind }) => kind === 'rejecting' || kind === 'exporter is down')
+  );
 }
 
 export class AgentTrial {
@@ -35,15 +37,17 @@ export class AgentTrial {
     this.#fleet = fleet;
     this.#plan = plan;
     const [backend, deadBackends] = [this.#liveBackend, this.#deadBackends];
+    const { hasExporter = false } = plan;
     const handWritten = plan.isTakeover ? { parts: [{ version: 'hand-written', backend }] } : undefined;
     this.#routers = everyRouter.map((number) => {
       const isMetered = plan.metered?.includes(number) === true;
-      return new AgentRouter(fleet.site, `edge-${number}`, { isMetered, handWritten, deadBackends });
+      return new AgentRouter(fleet.site, `edge-${number}`, { isMetered, hasExporter, handWritten, deadBackends });
     });
     for (const { program } of this.#numbered(plan.dependents))
       program.peers = this.#routers.map((router) => router.program).filter((each) => each !== program);
     this.#watch = new HarmWatch(fleet.site, this.#routers, Number.parseInt(plan.stages, 10));
     this.#files = {
+      hasExporter,
       shared: { ...this.#part('shared', 'good'), backend },
       sites: new Map(this.#routers.map(({ id }) => [id, plan.isTakeover ? null : this.#part(id, 'good')])),
     };
@@ -128,6 +132,11 @@ export class AgentTrial {
       for (let old = 0; old < this.#backends; old += 1) this.#deadBackends.add(`backend-${old}`);
     if (trouble.kind === 'leader changes') await fleet.restartLeader();
     if (!('routers' in trouble)) return;
+    if (trouble.kind === 'exporter is down') {
+      for (const router of this.#numbered(trouble.routers)) router.isExporterDown = true;
+      // The leader learns of it before the change.
+      return fleet.wait(10, 10);
+    }
     if (trouble.kind === 'rejecting') {
       for (const router of this.#numbered(trouble.routers)) this.#troubled.add(router);
       this.#commit({ sites: { quality: 'invalid', routers: trouble.routers } });
@@ -150,6 +159,7 @@ export class AgentTrial {
     site.trace?.('the troubles end');
     for (const router of this.#routers) {
       router.program.isSick = false;
+      router.isExporterDown = false;
       router.program.isAttended = true;
       router.setConnected(true);
       await router.start();
@@ -232,6 +242,7 @@ export class AgentTrial {
     if (sites) for (const { id } of this.#numbered(sites.routers)) next.set(id, this.#part(id, sites.quality));
     for (const { id } of this.#numbered(pruned)) next.delete(id);
     this.#files = {
+      ...this.#files,
       shared: shared ? { ...this.#part('shared', shared), backend: this.#liveBackend } : this.#files.shared,
       sites: next,
     };

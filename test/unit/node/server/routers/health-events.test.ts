@@ -1,4 +1,5 @@
 import test from 'ava';
+import { healthOfRules } from '../../../../../messaging/clients/router/config/rule-health.js';
 import { HealthEvents } from '../../../../../node/server/routers/health-events.js';
 
 const report = (healthy: boolean) => ({ position: null, rejected: [], rejectedCount: 0, health: { healthy } });
@@ -19,4 +20,20 @@ test('a new leader publishes only the recovery', (t) => {
     [false, true].map((healthy) => events.take('r', report(healthy), 99_000)?.type),
     [undefined, 'router-healthy'],
   );
+});
+
+test('a second program that fails makes an event at once, which names both', (t) => {
+  const events = new HealthEvents();
+  const take = (nowMs: number, ...ill: string[]) => {
+    const rules = ['web', 'dns'].map((type) => ({
+      types: [type],
+      isIdle: false,
+      health: { healthy: !ill.includes(type), reason: 'down' },
+    }));
+    return events.take('r', { ...report(true), ...healthOfRules(rules) }, nowMs);
+  };
+  t.like(take(0, 'web'), { message: 'router r is unhealthy: web: down', programs: [['web']] });
+  t.like(take(1, 'web', 'dns'), { message: 'router r is unhealthy: web and dns (web: down; dns: down)' });
+  t.deepEqual([take(2, 'dns'), take(3, 'web', 'dns')], [undefined, undefined]);
+  t.is(take(60_000, 'web', 'dns')?.type, 'router-unhealthy');
 });

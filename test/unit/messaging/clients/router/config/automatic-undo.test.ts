@@ -223,3 +223,14 @@ for (const [what, rows, expected] of [
     };
     t.is(await followsAutomaticUndo(model as never, 'a', { types: ['web'], position }), expected);
   });
+
+test('a router that has rejected both the restored and the undone data does not claim to keep undone data', async (t) => {
+  const program = await settledProgram({ renders: true });
+  for (const name of ['12', '13']) program.sick.add(name);
+  await program.want('12', 120_000);
+  await program.want('13', 120_000);
+  program.isUndoAutomatic = true;
+  await program.want('12', 120_000);
+  t.is(runs(program), 'good');
+  t.regex(program.outcomeOf('12')?.reason ?? '', /^health check failed/);
+});

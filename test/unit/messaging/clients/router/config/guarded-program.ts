@@ -4,6 +4,7 @@ import { ConfigGuard } from '../../../../../../messaging/clients/router/config/c
 import {
   HandlerCalls,
   type RenderingHandler,
+  StepError,
 } from '../../../../../../messaging/clients/router/config/config-handler.js';
 import { type ConfigRecord, contentOf } from '../../../../../../messaging/clients/router/config/config-store.js';
 import type { Outcome } from '../../../../../../messaging/clients/router/config/config-versions.js';
@@ -17,6 +18,7 @@ function contentNamed(name: string) {
   return contentOf(is === 'none' ? null : { is, ...(other && { other }) });
 }
 const stepMs = 250;
+const reloadLimitMs = 15_000;
 
 interface Options extends Pick<RenderingHandler, 'onRemove'> {
   readonly renders?: boolean;
@@ -42,6 +44,8 @@ export class GuardedProgram {
   restartMs = 8_000;
   /** What the last call with `fatal` or `exits` was told. */
   mayHaveHarmed: boolean | undefined;
+  /** If set, each `apply` restarts the program, which takes this long, and runs out of time after `reloadLimitMs`. */
+  startMs: number | undefined;
   isStaged = false;
   /** What the controllers say about the newest change. */
   isUndoAutomatic: boolean | undefined = false;
@@ -115,6 +119,11 @@ export class GuardedProgram {
           this.#rendered.set(key, is);
           this.calls.push(is);
           this.reasons.push(reason);
+          if (this.startMs !== undefined) {
+            [this.#upAtMs, this.#runs] = [this.clock.now() + this.startMs, is];
+            await new Promise<void>((resolve) => this.clock.after(reloadLimitMs, resolve));
+            throw new StepError('reload timed out', 'reload', reloadLimitMs);
+          }
           const [isDown, kills] = [this.clock.now() < this.#upAtMs, is === 'fatal' || is === 'exits'];
           if (kills) this.mayHaveHarmed = mayHaveHarmed;
           if (kills && !isDown) this.#upAtMs = this.clock.now() + this.restartMs;

@@ -1,0 +1,86 @@
+/**
+ * Applies the rules for a router to each of its programs. The router has the state of its worst program, and each good
+ * program is evidence for its own types. Pure.
+ *
+ * Example: the exporter was down at the start, and the change is of nginx. The exporter is left out, so the router is good
+ * if nginx is healthy, and harmed if nginx or a third program falls ill.
+ */
+import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
+import { type Condition, programKeyOf, type RouterReport, type RouterState } from './router-state.js';
+
+export interface ProgramView {
+  /** Empty if the view stands for the whole router. */
+  readonly key: string;
+  readonly condition: Condition;
+  /** The router's report, with only the health and the rejections of this program. */
+  readonly applied: Applied | undefined;
+  /** The changed types that it handles. */
+  readonly types: readonly string[];
+}
+
+export interface JudgedProgram extends ProgramView {
+  readonly report: RouterReport;
+  readonly state: RouterState;
+}
+
+/** An older agent, or a record of an older leader, says nothing about programs. The router then counts as one. */
+export function programsOf(
+  condition: Condition,
+  applied: Applied | undefined,
+  changed: readonly string[],
+): readonly ProgramView[] {
+  const { programFaults: faults, offlineAtStage } = condition;
+  const whole = { key: '', condition, applied, types: changed };
+  if (faults === undefined || applied?.programs === undefined) return [whole];
+  const { programs } = applied;
+  const only = (isOwn: (id: string) => boolean, health: Applied['health']): Applied => {
+    const rejected = applied.rejected.filter(({ id }) => isOwn(id));
+    return { ...applied, programs: undefined, health, rejected, rejectedCount: rejected.length };
+  };
+  const views = programs.flatMap((program) => {
+    const key = programKeyOf(program);
+    const types = changed.filter((type) => program.types.includes(type));
+    const isOwn = (id: string): boolean => program.rejects?.includes(id) === true;
+    const rejectedFor = faults.rejecting.find(([each]) => each === key)?.slice(1) ?? [];
+    // A rule without `health` has the health of its router.
+    if (program.unchecked && program.health === undefined)
+      return types.length === 0 && program.rejects === undefined
+        ? []
+        : { key, types, condition: { ...condition, rejectedFor }, applied: only(isOwn, applied.health) };
+    const [wasUnhealthy, unhealthyAtStage] = [faults.unhealthy.includes(key), faults.unhealthyAtStage.includes(key)];
+    const own = { wasUnhealthy, unhealthyAtStage, rejectedFor, offlineAtStage };
+    return { key, types, condition: own, applied: only(isOwn, program.health) };
+  });
+  // The router's program may also read configs without a handler, and reject entities of other kinds.
+  const types = changed.filter((type) => !programs.some((program) => program.types.includes(type)));
+  const rest = only((id) => !programs.some(({ rejects }) => rejects?.includes(id)), applied.health);
+  const hasRest = types.length > 0 || rest.rejectedCount > 0 || views.length === 0;
+  return hasRest ? [...views, { ...whole, types, applied: rest }] : views;
+}
+
+export function isIllWithoutChange({ condition, report }: JudgedProgram): boolean {
+  return (condition.wasUnhealthy || condition.unhealthyAtStage) && report.hasRecovered !== true;
+}
+
+/** The program that decides the state of its router. */
+export function worstOf(programs: readonly JudgedProgram[]): JudgedProgram {
+  return programs.reduce((worst, each) => (rankOf(each) > rankOf(worst) ? each : worst));
+}
+
+function rankOf(program: JudgedProgram): number {
+  const { condition, report, state, types } = program;
+  // A standing fault of a program that the change does not concern neither excuses the others nor blocks them.
+  if (types.length === 0 && condition.wasUnhealthy && report.hasRecovered !== true && state.type !== 'harmed') return 0;
+  // An undo could take a fix away from a program that has recovered.
+  if (state.type === 'good') return condition.unhealthyAtStage ? 2 : 1;
+  const rank = { offline: 3, 'as before': 3, pending: 4, unknown: 5, harmed: 6 }[state.type];
+  // Illness that began without the change may be background, so it must not hide anything else.
+  return rank > 3 && !isIllWithoutChange(program) ? rank + 3 : rank;
+}
+
+/** The health of the programs that were healthy when the rollout started, if one of them no longer is. */
+export function newIllnessOf(condition: Condition, applied: Applied | undefined): Applied | undefined {
+  return programsOf(condition, applied, []).find(
+    (each) => each.applied?.health?.healthy === false && !each.condition.wasUnhealthy,
+  )?.applied;
+}
