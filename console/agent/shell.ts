@@ -2,11 +2,12 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { maskedText } from '../../messaging/util/private-keys.js';
-import { ignoringErrors } from '../../messaging/util/try-or.js';
+import { ignoringErrors, tryOr } from '../../messaging/util/try-or.js';
 
 export interface ShellOptions {
   readonly env: NodeJS.ProcessEnv;
@@ -47,7 +48,7 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
   if (signal?.aborted === true) return { isOk: false, ending: { type: 'interrupted' }, said: '' };
   // Node connects a child through sockets, which cannot be opened as /dev/stdin. `cat` puts a real pipe in between.
   const words = input === undefined ? ['-c', line] : ['-c', 'cat | /bin/sh -c "$1"', 'sh', line];
-  // The command gets its own process group, so that its children can be ended with it.
+  // The command gets its own session, so that its children can be ended with it.
   const child = spawn('/bin/sh', words, { env, detached: true });
   await once(child, 'spawn');
   // A command need not read its input.
@@ -71,11 +72,11 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
   clearTimeout(timer);
   signal?.removeEventListener('abort', interrupt);
   if (stoppedFor !== undefined) {
-    signalGroup(child, 'SIGTERM');
+    signalSession(child, 'SIGTERM');
     await closedWithin(terminateMaxMs);
   }
   const keepsChildren = mayStartDaemon && stoppedFor === undefined;
-  if (!keepsChildren) signalGroup(child, 'SIGKILL');
+  if (!keepsChildren) signalSession(child, 'SIGKILL');
   await closedWithin(drainMaxMs);
   release(child, keepsChildren);
 
@@ -114,9 +115,25 @@ export function endingText(ending: Ending): string {
   }
 }
 
-function signalGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
+/** A child may begin a process group of its own, as GNU `timeout` does, but stays in the session. Only a daemon leaves that. */
+function signalSession({ pid }: ChildProcess, signal: NodeJS.Signals): void {
+  if (pid === undefined) return;
   // This fails if the group has ended, or only processes of another user are left in it.
-  if (pid !== undefined) ignoringErrors(() => process.kill(-pid, signal));
+  const signalGroup = (group: number) => ignoringErrors(() => process.kill(-group, signal));
+  signalGroup(pid);
+  for (const group of groupsIn(pid)) if (group !== pid) signalGroup(group);
+}
+
+/** The process groups of a session. Empty on a system without /proc. */
+function groupsIn(session: number): ReadonlySet<number> {
+  const pids = tryOr(() => readdirSync('/proc'), []).filter((name) => /^\d+$/.test(name));
+  const groups = pids.flatMap((pid) => {
+    const stat = tryOr(() => readFileSync(`/proc/${pid}/stat`, 'latin1'), '');
+    // The program's name is in brackets, and may contain any character.
+    const [_state, _parent, group, ownSession] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    return Number(ownSession) === session ? Number(group) : [];
+  });
+  return new Set(groups);
 }
 
 /** Lets the agent exit whatever the command has left behind. A daemon's output is still read, so that it can write. */
