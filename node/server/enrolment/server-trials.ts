@@ -4,6 +4,7 @@
  */
 
 import { addressOf } from '../../../messaging/nats/address.js';
+import { announcedBy } from '../../../messaging/nats/dial/announced.js';
 import { type TrialKeys, tryRevocation } from '../../../messaging/nats/probes/revocation-trial.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
@@ -19,7 +20,10 @@ export function serverTrials({ config, connections, cluster, nodeId }: Context) 
   let isBusy = false;
   return async (keys: TrialKeys): Promise<ApiResult<'key.try'>> => {
     if (isBusy) throw new QuorateError('overloaded', 'another test of the NATS servers is running');
-    const known = [...config.nats.servers, ...(connections.service.info?.connect_urls ?? [])];
+    // The greeting before an upgrade to TLS is not authenticated, so its servers must prove themselves with TLS.
+    const announced =
+      connections.service.info?.connect_urls ?? announcedBy(connections.service).map((address) => `tls://${address}`);
+    const known = [...config.nats.servers, ...announced];
     // Prefer the configured form of an address, because its scheme may ask for TLS.
     const servers = new Map(known.toReversed().map((server) => [addressOf(server), server]));
     const options = {

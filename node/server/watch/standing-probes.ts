@@ -5,6 +5,7 @@
 
 import { addressOf } from '../../../messaging/nats/address.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import { announcedBy } from '../../../messaging/nats/dial/announced.js';
 import type { Inspection } from '../../../messaging/nats/probes/server-inspector.js';
 import { isExpiring } from '../../../messaging/rules/health/certificates.js';
 import type { Clock } from '../../member/clock.js';
@@ -51,7 +52,7 @@ export class StandingProbes {
       return inspect(server);
     }
     const atMs = clock.monotonicMs();
-    const text = JSON.stringify([announced.toSorted(), held.connection.info?.connect_urls?.toSorted()]);
+    const text = JSON.stringify([announced.toSorted(), announcedBy(held.connection).toSorted()]);
     if (text !== held.routes.text) held.routes = { text, sinceMs: atMs };
     const { state, maxPayloadBytes, certificateExpiresAt, authorityExpiresAt } = held.last.found.status;
     const isDue = [certificateExpiresAt, authorityExpiresAt].some(

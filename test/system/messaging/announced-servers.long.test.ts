@@ -6,10 +6,13 @@ import test, { type ExecutionContext } from 'ava';
 import * as fc from 'fast-check';
 import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificate.js';
 import { openConnection, toNatsOptions, trialsBeside } from '../../../messaging/nats/connection.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { addServers } from '../../../messaging/nats/dial/announced.js';
 import { moveConnection } from '../../../messaging/nats/dial/move.js';
 import { probeServer, readGreeting } from '../../../messaging/nats/probes/server-probe.js';
 import { mayBeBalancer, searchServers } from '../../../messaging/nats/search/trials.js';
+import type { Context } from '../../../node/server/context/index.js';
+import { serverTrials } from '../../../node/server/enrolment/server-trials.js';
 import { startNatsServer } from '../../support/nats.js';
 import { reservePort } from '../../support/ports.js';
 import { testSeed } from '../../support/seed.js';
@@ -98,6 +101,23 @@ test('the announced address of a server is no balancer, although the connection 
   });
   t.teardown(() => connection.close());
   t.deepEqual([mayBeBalancer(connection, [address]), mayBeBalancer(connection, ['lb:4222'])], [false, true]);
+});
+
+test('a revocation is tried on the announced servers, although the connection upgrades to TLS', async (t) => {
+  const own = makeServerCertificate(authority, ['127.0.0.1'], Date.now(), 'leaf');
+  const config = `tls { cert_file: "${fileWith(own.certificate)}", key_file: "${fileWith(own.privateKey)}" }`;
+  const other = await startNatsServer({ config, cluster: { name: 'tried', routes: [] } });
+  const { port } = await startNatsServer({ config, cluster: { name: 'tried', routes: [other.clusterUrl ?? ''] } });
+  const address = `127.0.0.1:${port}`;
+  await eventually(async () => (await readGreeting(address, 10_000))?.connect_urls.length === 2, { what: 'the route' });
+  const nats = { servers: [address], tls: { caFile: fileWith(authority.certificate) } };
+  const service = await openConnection({ name: 'test', ...nats });
+  t.teardown(() => service.close());
+  const block = (label: string, text: string) => `-----BEGIN ${label}-----\n${text}\n------END ${label}------\n`;
+  const creds = `${block('NATS USER JWT', 'a.b.c')}\n${block('USER NKEY SEED', createKeyPair().seed)}`;
+  const context = { config: { nats }, connections: { service }, cluster: 'demo', nodeId: 'n1' } as unknown as Context;
+  const { servers } = await serverTrials(context)({ revoked: creds, valid: creds });
+  t.is(new Set(servers.map(({ name }) => name)).size, 2);
 });
 
 test('a server that only offers TLS is probed with it, and its name is verified at each address', async (t) => {
