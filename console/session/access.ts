@@ -1,12 +1,12 @@
 /** Finds out what NATS permits an operator, so that nobody is asked for a confirmation in vain. */
 import type { NatsConnection } from '../../messaging/nats/connection.js';
-import { mayBeDeployKey } from '../../messaging/nats/credentials/deploy-key.js';
-import type { OperatorAccess } from '../../messaging/nats/credentials/permissions.js';
+import { mayBeDeployKey, unlistedVerb } from '../../messaging/nats/credentials/deploy-key.js';
 import { natsFailureOf } from '../../messaging/nats/failure.js';
 import { deployPrefix } from '../../messaging/wire/deploy-verbs.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { newRequestId } from '../../messaging/wire/identifiers.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
+import { accessText, type FoundAccess } from '../presentation/access.js';
 
 export interface Operator {
   readonly cluster: string;
@@ -26,7 +26,7 @@ const refusalMaxMs = 1_000;
  * Hand-written permissions may omit just that verb, so a denial is confirmed with an `operation.start` without
  * parameters, which a controller would reject.
  */
-export async function accessOf(connection: NatsConnection, { cluster, as }: Operator): Promise<OperatorAccess> {
+export async function accessOf(connection: NatsConnection, { cluster, as }: Operator): Promise<FoundAccess> {
   const isDenied = async (verb: string): Promise<boolean> => {
     const body = JSON.stringify({ v: 2, requestId: newRequestId(), params: {} });
     try {
@@ -42,7 +42,9 @@ export async function accessOf(connection: NatsConnection, { cluster, as }: Oper
     (await isDenied('log.level')) && (await isDenied('operation.start')) && !(await isDenied('status.get'));
   if (!isLimited) return 'admin';
   if (await isDenied(`${deployPrefix}model.update`)) return 'read-only';
-  return (await mayBeDeployKey(connection, isDenied)) || !(await isDenied('model.update')) ? 'deploy' : 'read-only';
+  if ((await mayBeDeployKey(connection, isDenied)) || !(await isDenied('model.update'))) return 'deploy';
+  // A list of denials that merely omits the prefix was meant to deny the writes.
+  return (await isDenied(unlistedVerb)) ? 'needs-key' : 'read-only';
 }
 
 /** The settings of a command. `dryRunWrites`: even its dry run sends a file to the cluster, which needs write access. */
@@ -60,7 +62,11 @@ export async function requireAccess(
   if (access === 'admin' || access === needed) return;
   const levels = needed === 'admin' ? 'admin' : 'deploy or admin';
   const holders = needed === 'admin' ? 'an administrator' : 'a pipeline or an administrator';
-  throw new QuorateError('nats-refused', `${command.as} has ${access} access; nothing was changed`, {
-    remedy: `This needs ${levels} access. Use the credentials of ${holders}.${hasDryRun ? ' With --dry-run, read-only access is enough.' : ''}`,
+  const remedy =
+    access === 'needs-key' && needed === 'deploy'
+      ? `In the NATS configuration, give this user an \`nkey\` instead of its password or token, and pass the seed with --nkey-seed-file. Or allow it the same verbs without \`${deployPrefix}\`.`
+      : `This needs ${levels} access. Use the credentials of ${holders}.`;
+  throw new QuorateError('nats-refused', `${accessText(command.as, access)}; nothing was changed`, {
+    remedy: `${remedy}${hasDryRun ? ' With --dry-run, read-only access is enough.' : ''}`,
   });
 }

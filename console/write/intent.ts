@@ -1,13 +1,13 @@
 /** What a command or a dialog wants to write, and who wants it. */
 
 import type { NatsConnection } from '../../messaging/nats/connection.js';
-import type { OperatorAccess } from '../../messaging/nats/credentials/permissions.js';
 import { multiplexerOf } from '../../messaging/nats/requests/multiplexer.js';
 import { patchBetween } from '../../messaging/rules/model/patch.js';
 import type { PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import type { UnquotedText } from '../model-files/formats/unquoted.js';
+import type { FoundAccess } from '../presentation/access.js';
 import type { Change } from '../rollout/edit-plan.js';
 import type { DeliveryOptions } from '../rollout/plan-delivery.js';
 import { accessOf, type Operator } from '../session/access.js';
@@ -34,7 +34,7 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
 
 export interface Author extends Pick<DeliveryOptions, 'args'> {
   /** Asks NATS, so it is called only if the answer matters. */
-  access(): Promise<OperatorAccess>;
+  access(): Promise<FoundAccess>;
   readonly hasStaticKey: boolean;
   /** Whether a rollout that is in the way may be aborted. */
   readonly mayAbort?: boolean;

@@ -2,6 +2,7 @@
 
 import { insecurityOf } from '../../../messaging/rules/health/insecurity.js';
 import { judgeHealth } from '../../../messaging/rules/health/judge.js';
+import { mayOnlyRead } from '../../presentation/access.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
 import { type Binding, keysIn } from '../key-bindings.js';
 import { quickFixCommands } from '../state/actions/quick-fixes.js';
@@ -25,8 +26,13 @@ export function headerOf(state: State): HeaderProps {
     mark: state.origin.mark,
     crumbs: state.view.places.map((place) => crumbOf(state, place)),
     operator: state.operator,
-    restriction:
-      state.locked && state.access !== 'read-only' ? 'locked' : state.access === 'admin' ? null : state.access,
+    restriction: mayOnlyRead(state.access)
+      ? 'read-only'
+      : state.locked
+        ? 'locked'
+        : state.access === 'admin'
+          ? null
+          : state.access,
     health: judgeHealth(state),
     tabs: tabsOf(state),
     height: headerRows(state),

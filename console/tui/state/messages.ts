@@ -10,12 +10,12 @@ import type {
   UndoPlan,
   WireError,
 } from '../../../messaging/index.js';
-import type { OperatorAccess } from '../../../messaging/nats/credentials/permissions.js';
 import type { LoginRefusal } from '../../../messaging/rules/health/members.js';
 import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { Beginning, ConfirmedPlan } from '../../../messaging/wire/schemas/operations.js';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import type { FoundAccess } from '../../presentation/access.js';
 import type { Series } from '../../rollout/plan-parts.js';
 import type { EntityWrite, PreparedEdit, Reach, StagedEdit } from '../../write/dialogs.js';
 import type { IntendedWrite } from '../../write/intent.js';
@@ -148,7 +148,7 @@ export type Message =
   | { readonly type: 'connection'; readonly up: boolean; readonly server?: string }
   | { readonly type: 'servers-viewed'; readonly names: readonly string[] }
   | { readonly type: 'login-refused'; readonly cause: LoginRefusal }
-  | { readonly type: 'access'; readonly access: OperatorAccess }
+  | { readonly type: 'access'; readonly access: FoundAccess }
   | { readonly type: 'status'; readonly status: NodeStatus }
   /** Events in the order in which they arrived. */
   | { readonly type: 'events'; readonly events: readonly QuorateEvent[] }

@@ -9,7 +9,6 @@ import type {
   SnapshotView,
   WireError,
 } from '../../../messaging/index.js';
-import type { OperatorAccess } from '../../../messaging/nats/credentials/permissions.js';
 import type { ClusterFacts, Connection, HeardStatus } from '../../../messaging/rules/health/members.js';
 import type { Incident } from '../../../messaging/rules/history/incidents.js';
 import type { KeyState } from '../../../messaging/rules/registers/key-register.js';
@@ -19,6 +18,7 @@ import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import type { Rejections, ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
 import type { RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
 import type { RolloutView } from '../../../messaging/wire/schemas/stages.js';
+import type { FoundAccess } from '../../presentation/access.js';
 import type { EventRow } from '../../presentation/event-row.js';
 import type { Level } from '../../presentation/tones.js';
 import { commandHint, defaultKeymap, type Keymap, keyFor } from '../key-bindings.js';
@@ -348,7 +348,7 @@ export interface State extends Given {
   readonly origin: Origin;
   readonly count: number;
   /** What NATS permits the operator's credentials. */
-  readonly access: OperatorAccess;
+  readonly access: FoundAccess;
   readonly keymap: Keymap;
   /** First line of the last page of the text that was drawn last. Only the screen knows how long its text is. */
   readonly lastPageTop: number;

@@ -4,7 +4,7 @@ import { multiplexerOf } from '../requests/multiplexer.js';
 import { holderOfCreds } from './creds.js';
 
 /** No controller knows this verb, so a list of allowed subjects denies it, and a list of denied subjects allows it. */
-const unlistedVerb = 'access.probe';
+export const unlistedVerb = 'access.probe';
 
 /**
  * `quorate auth` issues creds and seeds, never passwords or tokens, and always lists what they are allowed.

@@ -37,6 +37,7 @@ const deployKey = addUser('seed', ofDeployKey);
 const atLeader = addUser('password', { deny: ['quorate.demo.api.leader.*.model.delete'] });
 const mended = addUser('password', denying(['model.delete', 'model.undo', 'rollout.>', 'deploy.>']));
 const mayUndo = addUser('password', denying(['model.delete', 'deploy.>']));
+const reader = addUser('password', denying(['model.create', 'model.update', 'log.level', 'operation.start']));
 const drawn = await fc.sample(fc.subarray([...deployVerbs, 'log.level', 'operation.start']), {
   seed: testSeed(),
   numRuns: 6,
@@ -57,6 +58,13 @@ for (const [at, user] of [passwordAsKey, atLeader, ...denied].entries())
     t.like(await as(admin, 'model get service s'), { code: 0 });
     t.regex((await as(user, 'check nats --json')).stdout, /is denied .*model\.delete.*api\.\*\.\*\.deploy\.>/s);
   });
+
+test('a user with a password who may write only below `deploy.` is told to use a key', async (t) => {
+  const { stderr } = await as(passwordAsKey, 'model create service --name refused');
+  t.regex(stderr, /may write only below `deploy\.`.*nats-refused.*--nkey-seed-file/s);
+  t.notRegex(stderr, /has read-only access/);
+  t.regex((await as(reader, 'model create service --name refused')).stderr, /has read-only access/);
+});
 
 test('a denial holds on a connection that a program has opened itself', async (t) => {
   const connection = await connect({ servers: nats.url, user: 'u1', pass: 'x' });

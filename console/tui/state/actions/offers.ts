@@ -11,6 +11,7 @@ import { behindLostRoute } from '../../../../messaging/rules/health/route-reason
 import { followerAmong } from '../../../../messaging/rules/health/without-leader.js';
 import { viewOfRecovery } from '../../../../messaging/rules/operations/recovery.js';
 import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
+import { accessText, mayOnlyRead } from '../../../presentation/access.js';
 import { successorAmong } from '../../../presentation/recovery.js';
 import type { Command } from '../commands/command.js';
 import { paletteHint, type State } from '../state.js';
@@ -79,7 +80,7 @@ export function barredBy(state: State, needed: NeededAccess = 'admin'): string |
 /** The reason why this operator may not make changes, regardless of the cluster's state; null if the operator may. */
 export function withheldBy(state: State, needed: NeededAccess = 'admin'): string | null {
   const { access, locked, operator } = state;
-  if (access === 'read-only') return `${operator} has read-only access`;
+  if (mayOnlyRead(access)) return accessText(operator, access);
   if (access === 'deploy' && needed === 'admin') return `it needs admin access, and ${operator} has deploy access`;
   return locked ? `the console is locked; ${paletteHint(state, 'unlock')} first` : null;
 }

@@ -1,5 +1,6 @@
 /** Commands for the console itself: its lock, its theme, and the filter and order of a list. */
 
+import { accessText, mayOnlyRead } from '../../../presentation/access.js';
 import { themeNames } from '../../theme.js';
 import { quickFixCommands, reasonsOf } from '../actions/quick-fixes.js';
 import { filterModel } from '../data/model-data.js';
@@ -16,8 +17,8 @@ export function viewCommands(state: State): readonly Command[] {
   const commands: Command[] = [
     state.locked
       ? plain('unlock', 'Unlock: allow changes of the cluster', 'write readonly', (now) =>
-          now.access === 'read-only'
-            ? flashed({ ...now, locked: false }, 'warn', `Unlocked, but ${now.operator} has read-only access.`)
+          mayOnlyRead(now.access)
+            ? flashed({ ...now, locked: false }, 'warn', `Unlocked, but ${accessText(now.operator, now.access)}.`)
             : flashed(
                 { ...now, locked: false },
                 'ok',
