@@ -166,7 +166,8 @@ function refuseGroup(line: ParsedLine, out: Output): ExitCode {
 async function printCompletions(words: readonly string[], io: Io): Promise<ExitCode> {
   const found = completeWords(words, root, commands);
   const answer = found.type === 'question' ? await askFor(found.question, io) : found;
-  io.stdout.write(completionText(answer.type === 'words' ? answer.words : []));
+  const inShell = (found.type === 'question' && found.inShell) || String;
+  io.stdout.write(completionText(answer.type === 'words' ? answer.words.map((word) => inShell(word)) : []));
   return 0;
 }
 

@@ -32,8 +32,8 @@ _quorate() {
   local answer
   answer=$(quorate __complete "\${(@)words[2,CURRENT]}" 2>/dev/null)
   case $answer in
-    ${filesMark}) _files ;;
-    ${directoriesMark}) _files -/ ;;
+    ${filesMark}) compset -P 1 '--*='; _files ;;
+    ${directoriesMark}) compset -P 1 '--*='; _files -/ ;;
     *) compadd -- \${(f)answer} ;;
   esac
 }
@@ -43,11 +43,13 @@ if [ "$funcstack[1]" = _quorate ]; then _quorate "$@"; else compdef _quorate quo
 function __quorate_complete
   set -l words (commandline -opc) (commandline -ct)
   set -l answer (quorate __complete $words[2..-1] 2>/dev/null)
+  set -l lead (string match -r -- '^--[^=]+=' (commandline -ct))
+  set -l typed (string replace -r -- '^--[^=]+=' '' (commandline -ct))
   switch "$answer"
     case '${filesMark}'
-      __fish_complete_path (commandline -ct)
+      printf '%s\\n' "$lead"(__fish_complete_path "$typed")
     case '${directoriesMark}'
-      __fish_complete_directories (commandline -ct)
+      printf '%s\\n' "$lead"(__fish_complete_directories "$typed")
     case '*'
       printf '%s\\n' $answer
   end
@@ -67,16 +69,51 @@ export interface Question {
 
 export type Completion =
   | { readonly type: 'words'; readonly words: readonly string[] }
-  | { readonly type: 'question'; readonly question: Question };
+  /** `inShell` turns an answer into the text that the shell must insert. */
+  | { readonly type: 'question'; readonly question: Question; readonly inShell?: (word: string) => string };
 
 /** Completions for the last of the words. */
-export function completeWords(words: readonly string[], root: Described, commands: readonly Described[]): Completion {
-  const typed = words.at(-1) ?? '';
-  const before = words.slice(0, -1);
+export function completeWords(given: readonly string[], root: Described, commands: readonly Described[]): Completion {
+  const words = rejoined(given);
+  const last = words.pop() ?? '';
+  const [lead = '', flag] = /^(--[^=]+)=/.exec(last) ?? [];
+  const found = completeValue(
+    last.slice(lead.length),
+    [...words, ...(flag === undefined ? [] : [flag])],
+    root,
+    commands,
+    flag !== undefined,
+  );
+  const piece = given.at(-1) ?? '';
+  const keptLength = last.length - (isWordBreak(piece) ? 0 : piece.length);
+  const inShell = (word: string): string =>
+    word === filesMark || word === directoriesMark ? word : (lead + word).slice(keptLength);
+  return found.type === 'words' ? { ...found, words: found.words.map(inShell) } : { ...found, inShell };
+}
+
+const isWordBreak = (word = ''): boolean => /^[=:]+$/.test(word);
+
+/** bash splits `--flag=value` and `host:port` into three words, and replaces only the last of them. */
+function rejoined(pieces: readonly string[]): string[] {
+  const words: string[] = [];
+  for (const [at, piece] of pieces.entries())
+    words.push(isWordBreak(piece) || isWordBreak(pieces[at - 1]) ? (words.pop() ?? '') + piece : piece);
+  return words;
+}
+
+/** @param isAttached whether `typed` follows its option after `=` */
+function completeValue(
+  typed: string,
+  before: readonly string[],
+  root: Described,
+  commands: readonly Described[],
+  isAttached: boolean,
+): Completion {
   const { command, count } = placeOf(before, root, commands);
   const settings = allSettings(command).filter((each) => each.hidden !== true && each.flag !== undefined);
   const option = settings.find((each) => each.placeholder !== undefined && namesOf(each).includes(before.at(-1) ?? ''));
   if (option !== undefined) return valuesOf(option, { typed, command, words: before.slice(0, -1) });
+  if (isAttached) return listed([], typed);
   if (typed.startsWith('-')) return listed([...settings.map((each) => `--${each.flag}`), '--help'], typed);
   const children = childrenOf(command, commands);
   if (children.length > 0)

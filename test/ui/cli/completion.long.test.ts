@@ -87,6 +87,7 @@ async function completes(t: ExecutionContext, shell: Shell, program: string): Pr
   const script = path.join(home, file[shell.name]);
   writeFileSync(script, (await callQuorate(['completion', shell.name])).stdout);
   writeFileSync(path.join(home, 'a-file.yaml'), 'x');
+  mkdirSync(path.join(home, 'a-folder'));
   const { natsUrl, name } = cluster;
   const env = { HOME: home, XDG_CONFIG_HOME: path.join(home, '.config'), QUORATE_NATS: natsUrl, QUORATE_CLUSTER: name };
   await callQuorate(['context', 'add', 'production', '--nats', 'nats://127.0.0.1:1', '--cluster', 'x'], { env });
@@ -99,6 +100,11 @@ async function completes(t: ExecutionContext, shell: Shell, program: string): Pr
     ['quorate members join x --dr', /members join x --dry-run/],
     ['quorate operations can', /quorate operations cancel/],
     ['quorate members join x --role le', /--role learner/],
+    ['quorate members join x --role=le', /--role=learner/],
+    ['quorate --cluster=x --nats=nats://host:1 members jo', /:1 members join/],
+    ['quorate status --context=pro', /--context=production/],
+    ['quorate apply --file=a-fi', /--file=a-file\.yaml/],
+    ['quorate doctor --data-dir=a-fo', /--data-dir=a-folder/],
     ['quorate import a-fi', /quorate import a-file\.yaml/],
     ['quorate context use pro', /quorate context use production/],
     ['quorate members transfer n', /quorate members transfer n1/],

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { commands, root } from '../../../../../console/cli/commands/index.js';
 import { completeWords } from '../../../../../console/cli/description/completion.js';
-import { byTopic, childrenOf } from '../../../../../console/cli/description/help.js';
+import { allSettings, byTopic, childrenOf } from '../../../../../console/cli/description/help.js';
 import { parseLine } from '../../../../../console/cli/description/parse.js';
 
 const read = (line: string) => parseLine(line.split(' '), root, commands);
@@ -119,4 +119,21 @@ test('completion asks the cluster for its values, with the words typed so far', 
   t.deepEqual(asks('events', '--router', 'a,b'), ['router', 'events']);
   t.deepEqual(asks('status', '--context', ''), ['context', 'status']);
   t.deepEqual(asks('model', 'get', 'router', ''), ['entity', 'model get router']);
+});
+
+test('each value is completed after `=` as after a space, whether or not the shell splits the word', (t) => {
+  for (const command of commands)
+    for (const { flag, choices, hidden } of allSettings(command)) {
+      if (choices === undefined || flag === undefined || hidden) continue;
+      const [option, values] = [`--${flag}`, complete(...command.path, `--${flag}`, '')];
+      t.deepEqual(
+        complete(...command.path, `${option}=`),
+        values.map((value) => `${option}=${value}`),
+      );
+      t.deepEqual(complete(...command.path, option, '='), values);
+    }
+  t.deepEqual(complete('--cluster', '=', 'x', 'members', 'join', 'n', '--role', '=', 'le'), ['learner']);
+  t.deepEqual(complete('apply', '--file=a'), [':files']);
+  t.deepEqual(complete('members', '--json='), []);
+  t.deepEqual(asks('status', '--context=p'), ['context', 'status']);
 });
