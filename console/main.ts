@@ -7,7 +7,7 @@ import path from 'node:path';
 import { bundleOf } from './local/bundles.js';
 import { restartWithHeapOptions } from './local/heap-options.js';
 import { isSupported } from './local/runtime.js';
-import { userFolder } from './local/user-folders.js';
+import { otherOwnerOf, userFolder } from './local/user-folders.js';
 import { importsLargeExport } from './model-files/formats/large-export.js';
 
 const compiledCodeKeptMs = 30 * 24 * 3_600_000;
@@ -15,10 +15,12 @@ const compiledCodeKeptMs = 30 * 24 * 3_600_000;
 /** Caches the compiled code, so that the next start is faster. */
 function keepCompiledCode(): void {
   const folder = path.join(userFolder('cache', process.env), 'compiled');
+  // With `sudo`, `HOME` may be that of another user, who could not use a private folder of root.
+  if (otherOwnerOf(folder) !== undefined) return;
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const { uid, mtimeMs } = statSync(folder);
-    // With `sudo`, the folder may belong to another user, whose cached code must not run as root.
+    // The cached code of another user must not run.
     if (uid !== process.getuid?.()) return;
     // Each version of the program adds its own code, so empty the folder from time to time.
     if (Date.now() - mtimeMs > compiledCodeKeptMs) rmSync(folder, { recursive: true });

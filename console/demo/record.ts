@@ -11,7 +11,7 @@ import { shellWord } from '../../messaging/util/shell-word.js';
 import { ignoringErrors, tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { commandLineOf } from '../local/command-line.js';
-import { userFolder } from '../local/user-folders.js';
+import { makeUserFolder, userFolder } from '../local/user-folders.js';
 import { toYaml } from '../model-files/formats/serialize.js';
 
 const recordSchema = z.object({
@@ -41,6 +41,7 @@ export class DemoDirectory {
   static open(given: string | undefined, keep: boolean, env: NodeJS.ProcessEnv): DemoDirectory {
     sweep();
     const fixed = given === undefined ? (keep ? keptDirectory(env) : undefined) : resolve(given);
+    if (given === undefined && keep) makeUserFolder(userFolder('state', env));
     const path = fixed ?? makeTemporaryFolder(temporaryPrefix);
     for (const name of ['logs', 'pids']) mkdirSync(join(path, name), { recursive: true });
     const before = readRecord(path);

@@ -8,14 +8,13 @@ import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { replaceFileSync } from '../../messaging/files/atomic-file.js';
 import { fileDestinationOf, replaceAt } from '../../messaging/files/destination.js';
-import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { firstProblem, plainWords } from '../../messaging/util/schema-problem.js';
 import { withoutKeys } from '../../messaging/util/secret-shapes.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { withFileLock } from '../local/file-lock.js';
-import { userFolder } from '../local/user-folders.js';
+import { heirOf, makeUserFolder, userFolder } from '../local/user-folders.js';
 import { toYaml } from '../model-files/formats/serialize.js';
 import { invisibleCause, parseYaml, yamlError } from '../model-files/yaml/typed-yaml.js';
 import { YamlProblem } from '../model-files/yaml/yaml-checks.js';
@@ -132,11 +131,13 @@ export function changeContexts<Changed extends Contexts>(
   path: string,
   change: (contexts: Contexts) => Changed,
 ): Changed {
-  makeDirectory(dirname(path));
+  makeUserFolder(dirname(path));
   return withFileLock(path, () => {
     const changed = change(readContexts(path));
     const text = toYaml(withUnknownKeys(changed, path));
-    replaceAt(fileDestinationOf(path), (file) => replaceFileSync(file, text, { isShared: true }));
+    replaceAt(fileDestinationOf(path), (file) =>
+      replaceFileSync(file, text, { isShared: true, owner: heirOf(dirname(file)) }),
+    );
     return changed;
   });
 }

@@ -2,13 +2,13 @@
 // `promises` comes from `node:fs`, because importing `node:fs/promises` slows down the start.
 
 import { existsSync, promises, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { replaceFile } from '../../messaging/files/atomic-file.js';
 import { fileDestinationOf } from '../../messaging/files/destination.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { userFolder } from '../local/user-folders.js';
+import { heirOf, makeUserFolder, userFolder } from '../local/user-folders.js';
 import { invisibleCause, parseYaml, yamlError } from '../model-files/yaml/typed-yaml.js';
 import { YamlProblem } from '../model-files/yaml/yaml-checks.js';
 import type { Keymap } from './key-bindings.js';
@@ -61,8 +61,10 @@ export function readHistory(path: string): readonly string[] {
 }
 
 export async function writeHistory(path: string, history: readonly string[]): Promise<void> {
+  makeUserFolder(dirname(path));
   // No warning about a replaced link, because it would garble the screen.
-  return replaceFile(fileDestinationOf(path).path, `${history.join('\n')}\n`, { isShared: true });
+  const file = fileDestinationOf(path).path;
+  return replaceFile(file, `${history.join('\n')}\n`, { isShared: true, owner: heirOf(dirname(file)) });
 }
 
 /** Writes a new file in the folder where the console was started. Existing files are never overwritten. */
