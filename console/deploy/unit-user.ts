@@ -1,13 +1,11 @@
-/** Finds the user under which a unit runs, and the files that this user cannot read. */
+/** Finds the user under which a unit runs. */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Account } from '../../messaging/files/service-access.js';
-import { warn } from '../../messaging/rules/operations/finding.js';
 import { tryOr } from '../../messaging/util/try-or.js';
-import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { agentDropInName } from './layout.js';
-import { idOf, outputOf, succeeds } from './system.js';
+import { idOf, outputOf } from './system.js';
 
 export interface UnitUser {
   readonly name: string;
@@ -15,7 +13,7 @@ export interface UnitUser {
   readonly account: Account | null;
 }
 
-const shown = (unit: string, property: string): string =>
+export const shown = (unit: string, property: string): string =>
   outputOf('systemctl', 'show', '--value', `--property=${property}`, unit) ?? '';
 
 const groupsOf = (unit: string): string => `${shown(unit, 'Group')} ${shown(unit, 'SupplementaryGroups')}`;
@@ -43,32 +41,6 @@ function userNamed(name: string, groups: string, ownGroup = ''): UnitUser {
     .flatMap((group) => (group === '' ? [] : (idOf('group', group) ?? [])));
   const held = outputOf('id', '-G', name)?.split(' ').map(Number) ?? [];
   return { name, account: uid === null ? null : { uid, gids: [...named, ...held] } };
-}
-
-/** Root can read every file, so its test of a service's settings proves nothing about the service itself. */
-export function unreadableFindings(
-  unit: string,
-  config: string,
-  files: readonly (string | undefined)[],
-): readonly Finding[] {
-  const user = process.getuid?.() === 0 && existsSync(config) ? presentUser(unit)?.name : undefined;
-  if (user === undefined || user === 'root') return [];
-  const settings = readFileSync(config, 'utf8');
-  const groups = groupsOf(unit).split(' ').filter(Boolean);
-  const asUser = ['-u', user, ...groups.flatMap((group, at) => [at === 0 ? '-g' : '-G', group]), '--'];
-  if (!succeeds('runuser', ...asUser, 'true'))
-    return [
-      warn('unit-files', `it is unknown whether ${user}, who runs ${unit}, can read its files`, 'Install `runuser`.'),
-    ];
-  return [config, ...files.filter((file) => file !== undefined && settings.includes(file))]
-    .filter((file = '') => !succeeds('runuser', ...asUser, 'test', '-r', file))
-    .map((file) =>
-      warn(
-        'unit-files',
-        `${unit} runs as ${user}, who cannot read ${file}`,
-        `Give that user access to the file and its folders, for example with \`chown ${user} ${file}\`.`,
-      ),
-    );
 }
 
 /** Whether the unit's process began before the unit got its present user. */

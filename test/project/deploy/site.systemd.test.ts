@@ -108,6 +108,32 @@ step('files that root has taken are named by `check nats`, and their return is l
   await takesChange();
 });
 
+step('`check nats` reads a file as systemd lets the unit read it', async (t) => {
+  t.timeout(600_000);
+  const dropIn = '/etc/systemd/system/quorate-router.service.d/zz-test.conf';
+  const uid = await host.succeed('id -u app');
+  await host.succeed(`groupadd certs; usermod -aG certs app; cp -p ${config} /root/router.yaml; mkdir -p /home/keys`);
+  const grouped = '-o root -g certs -m 640';
+  for (const [settings, file, access, expected] of [
+    ['', '/srv/a.creds', grouped, /^$/],
+    [`User=${uid}`, '/srv/a.creds', grouped, /^$/],
+    ['User=65534', '/srv/a.creds', grouped, /runs as 65534, who cannot read/],
+    ['ProtectHome=yes', '/home/keys/a.creds', '-m 644', /ProtectHome=yes hides/],
+    ['ProtectHome=yes\\nUser=root', '/home/keys/a.creds', '-m 644', /ProtectHome=yes hides/],
+    ['ProtectHome=tmpfs\\nBindReadOnlyPaths=/home/keys', '/home/keys/a.creds', '-m 644', /^$/],
+    ['DynamicUser=yes\\nUser=passing', '/srv/a.creds', grouped, /cannot read.*SupplementaryGroups=/],
+    ['DynamicUser=yes\\nUser=passing\\nSupplementaryGroups=certs', '/srv/a.creds', grouped, /^$/],
+  ] as const) {
+    await host.succeed(`printf '[Service]\\n${settings}\\n' >${dropIn}; systemctl daemon-reload
+      install ${access} ${creds} ${file}; cp /root/router.yaml ${config}; echo '# ${file}' >>${config}`);
+    const { stdout } = await host.run(`quorate check nats --config ${config} --creds-file ${file} --json`);
+    const findings: readonly { check: string }[] = JSON.parse(stdout).findings;
+    const said = findings.flatMap((each) => (each.check === 'unit-files' ? JSON.stringify(each) : []));
+    t.regex(said.join(), expected, settings);
+  }
+  await host.succeed(`rm ${dropIn}; systemctl daemon-reload; cp /root/router.yaml ${config}`);
+});
+
 step('--agent keeps a copy of a rule that was added by hand', async (t) => {
   t.timeout(600_000);
   await host.succeed(`sed -i 's|^  apply:$|&\\n    own.v1: { file: /srv/app/own, reload: "true" }|' ${config}`);

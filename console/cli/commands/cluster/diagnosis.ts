@@ -112,7 +112,7 @@ export const checkNatsCommand = defineCommand({
     const [{ gatherNats }, { judgeNats, serverCount }, { unreadableFindings }] = await Promise.all([
       import('../../../inspect/nats-check/gather.js'),
       import('../../../inspect/nats-check/judge.js'),
-      import('../../../deploy/unit-user.js'),
+      import('../../../deploy/unit-access.js'),
     ]);
     const { role, name } = holderOf(given, (target?.context ?? null) !== null);
     const connection = connectionOptions(given);
