@@ -1,11 +1,10 @@
 /** Imports an export of Quorate or OpenZiti, a snapshot, a table, or the saved models of routers. */
 
-import { statSync } from 'node:fs';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { nameOfGiven } from '../../messaging/files/given-file.js';
+import { whyUnreadable } from '../../messaging/files/source.js';
 import { isSqliteFile } from '../../messaging/files/sqlite-header.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
-import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
@@ -128,7 +127,7 @@ const unreadable = { code: 'import-invalid', remedy: 'Correct the path; - reads 
  */
 async function readFile(file: string, kind: string | undefined): Promise<Source> {
   const where = nameOfGiven(file);
-  const isFile = file !== '-' && tryOr(() => statSync(file).isFile(), false);
+  const isFile = file !== '-' && whyUnreadable(file) === null;
   const streamed = isFile && kind === undefined && !isSqliteFile(file) ? streamSource(linesOfFile(file), where) : null;
   if (streamed !== null) return streamed;
   const content = await readTextOrSnapshot(file, unreadable);

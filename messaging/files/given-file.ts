@@ -7,7 +7,7 @@ import { isatty, ReadStream } from 'node:tty';
 import { tryOr } from '../util/try-or.js';
 import { QuorateError } from '../wire/errors.js';
 import { freeBytesAt } from './free-space.js';
-import { descriptorOf, isPipe, whyNoFile } from './source.js';
+import { descriptorOf, inheritedDescriptor, isPipe, whyNoFile } from './source.js';
 import { collectStream, decodeText, readTextFile, type TextFileOptions } from './text-file.js';
 import { deletingAfter, failureIn, makeTemporaryFolder, placeRemedies } from './work-folder.js';
 
@@ -29,18 +29,18 @@ export async function readIfStream(file: string, options: TextFileOptions): Prom
 
 /**
  * A pipe or a device has no size, and may never deliver. It is read by the event loop, because a blocked call would keep
- * signals from ending the process. Undefined for other files, and if the file cannot be opened.
+ * signals from ending the process. Undefined for other files that can be opened by their path, and if the file cannot be opened.
  */
 function streamOf(file: string): AsyncIterable<Buffer> | undefined {
   if (file === '-') return process.stdin;
   try {
     const stat = statSync(file);
-    const own = descriptorOf(file);
-    if (stat.isSocket() && own !== undefined)
-      return own === 0 ? process.stdin : new Socket({ fd: own, readable: true, writable: false });
-    if (!stat.isFIFO() && !stat.isCharacterDevice()) return undefined;
-    const fd = openSync(file, constants.O_RDONLY | constants.O_NONBLOCK);
-    if (stat.isFIFO()) return new Socket({ fd, readable: true, writable: false });
+    const own = inheritedDescriptor(file);
+    if (own !== undefined && stat.isFile()) return createReadStream(file, { fd: own, start: 0, autoClose: false });
+    if (own === undefined && !stat.isFIFO() && !stat.isCharacterDevice()) return undefined;
+    if (own === 0) return process.stdin;
+    const fd = own ?? openSync(file, constants.O_RDONLY | constants.O_NONBLOCK);
+    if (isPipe(stat)) return new Socket({ fd, readable: true, writable: false });
     return isatty(fd) ? new ReadStream(fd) : createReadStream(file, { fd });
   } catch {
     return undefined;
@@ -70,7 +70,7 @@ export async function withRegularFile<Result>(
   }
   // The file behind a descriptor may have no name, which SQLite needs.
   return descriptor !== undefined && whyNoFile(file) === null
-    ? withPrivateCopy(createReadStream(file), name, use)
+    ? withPrivateCopy(streamOf(file) ?? createReadStream(file), name, use)
     : use(file);
 }
 

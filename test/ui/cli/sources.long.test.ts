@@ -27,13 +27,14 @@ const env = {
 
 /** `q` runs a command, `admin` runs it on the cluster, and `elsewhere` on a server without controllers. */
 function shell(script: string) {
-  const functions = `q() { "${process.execPath}" "${checkoutRoot}/dist/packed/quorate.js" "$@"; }
+  const functions = `q() { $as "${process.execPath}" "${checkoutRoot}/dist/packed/quorate.js" "$@"; }
     admin() { QUORATE_TLS_CA=${store.authorityFile} QUORATE_CREDS_FILE=${credsFile} q "$@"; }
     elsewhere() { QUORATE_TOKEN_FILE=token q "$@" --nats ${plain.url}; }`;
   const { status, stdout, stderr } = spawnSync('bash', ['-c', `${functions}\n${script}`], {
     cwd,
     env,
     encoding: 'utf8',
+    timeout: 120_000,
   });
   return { status, said: stdout + stderr };
 }
@@ -65,6 +66,15 @@ const readers = [
   ['backup', 'elsewhere restore --from FILE --id n1 --data-dir new-$$'],
 ] as const;
 
+/** Runs a command with a descriptor that it cannot open again, like one of another user. Root gives up its right to do so. */
+const closedWays = (file: string, at: (name: string) => string) => {
+  const limit = process.getuid?.() === 0 ? "as='setpriv --bounding-set=-dac_override,-dac_read_search';" : '';
+  return [
+    `${limit} cat ${file} | { chmod 0 /dev/stdin; ${at('/dev/stdin')}; }`,
+    `${limit} cp ${file} closed; exec 7<closed; chmod 0 closed; rm closed; ${at('/dev/fd/7')}`,
+  ];
+};
+
 for (const [file, line] of readers)
   test(`${line} reads any kind of path`, (t) => {
     const at = (name: string): string => line.replace('FILE', name);
@@ -72,6 +82,8 @@ for (const [file, line] of readers)
       at(`<(cat ${file})`),
       `cp ${file} gone; exec 7<gone; rm gone; ${at('/dev/fd/7')}`,
       `ln -sf ${file} link; ${at('link')}`,
+      `rm -f ended; mkfifo ended; cat ${file} >ended & exec 7<ended; ${file === 'backup' ? '' : 'wait;'} ${at('/dev/fd/7')}`,
+      ...(process.platform === 'linux' ? closedWays(file, at) : []),
     ];
     for (const script of file === 'backup' ? [...ways, `cat backup | ${at('-')}`] : ways) {
       const { status, said } = shell(script);
