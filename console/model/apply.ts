@@ -28,8 +28,8 @@ import { unfinishedRollout } from '../rollout/start.js';
 import { type ClientSettings, withSession } from '../session/session.js';
 import type { ConfirmFlags } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, followUp, inTarget, usageError } from '../terminal/context.js';
-import { privateKeyWarnings } from '../write/checks.js';
 import { writeOfStep } from '../write/intent.js';
+import { privateKeyWarnings } from '../write/key-warnings.js';
 import { abortNotice } from '../write/override.js';
 import { ownRollout, type WritePlan } from '../write/plan.js';
 import { rolloutNotices, runWrite, type Write } from '../write/run.js';
@@ -169,7 +169,9 @@ export async function diffFiles(context: CommandContext, given: Input): Promise<
     showOnly(context, view, '', { lostServices: lost, warnings: [] }, onlyInModel.length > 0 ? { onlyInModel } : {});
     if (onlyInModel.length > 0)
       context.out.warn(clean(onlyInModelNote(onlyInModel, followUp(context, 'model delete KIND NAME'))));
-    for (const warning of privateKeyWarnings(view.plan.steps.map(writeOfStep))) context.out.warn(warning);
+    const written = view.plan.steps.map(writeOfStep).map(({ kind, patch }) => ({ ...patch, kind }));
+    const replaced = view.plan.steps.flatMap(({ type, before }) => (type === 'updated' && before) || []);
+    for (const warning of privateKeyWarnings(written, replaced)) context.out.warn(warning);
     if (lost !== undefined) context.out.warn(clean(lossText(lost)));
     if (refusal !== null) context.out.warn(clean(`${refusal.message}. ${refusal.remedy}`));
     // Scripts rely on the exit code for an export, which has never counted the entities that the file lacks.

@@ -48,6 +48,7 @@ import {
 import { type CommandContext, type ExitCode, followUp, inTarget, usageError } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
 import { ProgressLine } from '../terminal/progress.js';
+import { privateKeyWarnings } from '../write/key-warnings.js';
 import { type AwaitRouters, creating, runWrite } from '../write/run.js';
 
 export interface ImportOptions extends ClientSettings, WaitSettings, ConfirmFlags {
@@ -77,6 +78,11 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
       (source.entitiesSha256 === null || plan.kinds.length === 0 ? null : closedGate('model-import', leader)) ??
       (plan.usesConfigs ? closedGate('typed-config', leader) : null);
     await warnOfRollout(context, client, leader, source);
+    // Routers pass the checks of every write below.
+    const unchecked = entitiesByKind(source)
+      .entries()
+      .flatMap(([kind, ofKind]) => (kind === 'router' ? [] : ofKind));
+    for (const warning of privateKeyWarnings(unchecked)) out.warn(warning);
     const count = sumOf(plan.create);
     await runWrite(context, session, given, async () => ({
       ...(await creating(client, settings, Array.from(entitiesByKind(source).get('router') ?? [], creationOf))),

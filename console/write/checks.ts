@@ -4,8 +4,7 @@ import { adminTags, deployRefusal, mayEnable } from '../../messaging/rules/regis
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { parseStages } from '../../messaging/rules/rollout/stage-sizes.js';
 import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
-import { afterWrites, type PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
-import { hasPrivateKey } from '../../messaging/util/private-keys.js';
+import { afterWrites } from '../../messaging/rules/rollout-policy/pending-writes.js';
 import { formatCount, plural } from '../../messaging/util/words.js';
 import { softwareVersion } from '../../messaging/version.js';
 import type { QuorateError } from '../../messaging/wire/errors.js';
@@ -20,6 +19,7 @@ import { contradiction, pendingEntities } from '../rollout/pending-entities.js';
 import type { Delivery, RolloutState } from '../rollout/plan-delivery.js';
 import { replacementWarnings } from '../rollout/replace.js';
 import type { Author, Intent } from './intent.js';
+import { privateKeyWarnings } from './key-warnings.js';
 
 interface Facts {
   readonly state: RolloutState;
@@ -39,7 +39,7 @@ export const writeChecks = {
   'admin-access': adminAccess,
   'valid-keys': validKeys,
   'unquoted-text': unquotedText,
-  'private-key': ({ intent }) => privateKeyWarnings(intent.writes),
+  'private-key': privateKeys,
   'first-stage': firstStage,
   'rejected-files': rejectedFiles,
 } satisfies Readonly<Record<string, (facts: Facts) => Findings | Promise<Findings>>>;
@@ -144,10 +144,10 @@ async function rejectedFiles({ state: { client, leader }, intent: { files } }: F
   return [`routers still reject earlier changes of these files: ${named}. See \`quorate routers --offline\``];
 }
 
-export function privateKeyWarnings(writes: readonly PendingWrite[]): readonly string[] {
-  const count = writes.filter(({ patch }) => hasPrivateKey(patch.spec)).length;
-  if (count === 0) return [];
-  return [
-    `${plural(count, 'config')} of this change ${count === 1 ? 'holds' : 'hold'} a private key. Configs are no secret store: every operator can read them, and so can whoever has a backup. See "Encrypted values" in docs/guides/agent.md`,
-  ];
+function privateKeys({ intent: { writes }, change: { before } }: Facts): Findings {
+  const updated = new Set(writes.filter(({ type }) => type === 'updated').map(entityKey));
+  return privateKeyWarnings(
+    writes.map(({ kind, patch }) => ({ ...patch, kind })),
+    before.filter((entity) => updated.has(entityKey(entity))),
+  );
 }

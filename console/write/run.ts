@@ -1,7 +1,6 @@
 /** Carries out the plan of a write on the command line: dry run, access, confirmation, writing and waiting. */
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { isOpenPart } from '../../messaging/rules/rollout/parts.js';
-import { hasPrivateKey } from '../../messaging/util/private-keys.js';
 import type { Position } from '../../messaging/wire/position.js';
 import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
 import { clean } from '../presentation/text.js';
@@ -16,6 +15,7 @@ import type { Session } from '../session/session.js';
 import { type ConfirmFlags, confirm, type Question } from '../terminal/confirm.js';
 import type { CommandContext, ExitCode } from '../terminal/context.js';
 import { type Author, authorOf, type IntendedWrite, type Intent } from './intent.js';
+import { keysIn } from './key-warnings.js';
 import { abortForOverride, abortNotice } from './override.js';
 import { planWrite, type WritePlan } from './plan.js';
 
@@ -148,7 +148,7 @@ export async function creating(
 ): Promise<Pick<Write, 'state' | 'intent'>> {
   const isChecked = (write: IntendedWrite): boolean =>
     mayHarm(write) ||
-    hasPrivateKey(write.patch.spec) ||
+    keysIn(write.patch).hasKey ||
     (write.kind === 'router' ? Object.keys(write.patch.tags ?? {}).length > 0 : Boolean(write.unquoted?.length));
   return {
     state: writes.some(isChecked) ? await readRolloutState(client, given) : null,

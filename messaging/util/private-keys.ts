@@ -1,11 +1,12 @@
 /**
- * Replaces private keys in data that is shown to people. Only a seed or the base64 of a complete block is replaced, so that
+ * Replaces private keys in data that is shown to people. Only a seed, a key of age or the base64 of a complete block is replaced, so that
  * no other text can hide from a reviewer. Pure.
  */
 import { hash } from 'node:crypto';
+import { ageKeys } from './secret-shapes.js';
 
 /** A line break may be escaped, as in a JSON, properties or XML file or a URL, and a line may be quoted or commented out. */
-const gap = /(?:\n[ \t]*(?:[#;]|\/\/ )|[\s"']|(?<=["']),|%0[AD]|\\{1,4}[nr\r\n]|&#(?:1[03]|x[AD]);)+/;
+export const gap = /(?:\n[ \t]*(?:[#;]|\/\/ )|[\s"']|(?<=["']),|%0[AD]|\\{1,4}[nr\r\n]|&#(?:1[03]|x[AD]);)+/;
 const blocks =
   /(-----BEGIN ([A-Z\d ]*PRIVATE KEY(?: BLOCK)?)-----(?:(?:\s|\\[nr])*(?:Proc-Type|DEK-Info|Version|Comment): [^\n\\]*(?:\n|\\[nr]))*)([^-]*)(?=-----END \2-----)/g;
 /** Some writers of JSON escape `/` and `+`. */
@@ -13,6 +14,7 @@ const escapedDigits = /\\{1,4}(?:\/|u002[BF])/gi;
 /** The private key of a NATS credentials file. */
 const seeds = /(?:\b|(?<=\\n))S[ACNOUX][A-Z2-7]{56}\b/g;
 const lineLengthMin = 40;
+const beforeLineBreak = /(?=[\n\r\u2028\u2029])/;
 
 function isBase64(lines: readonly string[]): boolean {
   // OpenPGP ends with a checksum.
@@ -27,17 +29,63 @@ function isBase64(lines: readonly string[]): boolean {
 
 const maskOf = (key: string): string => `[private key ${hash('sha256', key).slice(0, 12)}]`;
 
-export const maskedText = (text: string): string => maskedBlocks(text).replace(seeds, maskOf);
+export const maskedText = (text: string): string =>
+  replaceBlocks(text, masked).replace(seeds, maskOf).replace(ageKeys, maskOf);
 
-function maskedBlocks(text: string): string {
+/** The text without the blocks that `maskedText` masks. */
+export const withoutMaskedBlocks = (text: string): string => replaceBlocks(text, () => '');
+
+/** Whether a block that is commented out has a line that is not. */
+export const hasLiveLines = (text: string): boolean =>
+  text.includes('PRIVATE KEY') &&
+  [...text.matchAll(blocks)].some(({ 1: head = '', 3: body = '', index }) =>
+    runsOf(text, index, head, body).some(({ isLive }) => isLive),
+  );
+
+/** Consecutive lines of a block. A program obeys a live line, although the block is commented out. */
+interface Run {
+  text: string;
+  readonly isLive: boolean;
+}
+
+function runsOf(text: string, at: number, head: string, body: string): readonly Run[] {
+  const opening = text.slice(text.lastIndexOf('\n', at) + 1, at);
+  // A line of base64 may begin with two slashes, but has no space after them.
+  const prefix =
+    /^\s*(#|;|\/\/)/.exec(opening)?.[1] ?? /\s(#) ?$/.exec(opening)?.[1] ?? /\n[ \t]*(#|;|\/\/(?= ))/.exec(body)?.[1];
+  if (prefix === undefined) return [{ text: body, isLive: false }];
+  const runs: Run[] = [];
+  for (const [number, line] of body.split(beforeLineBreak).entries()) {
+    const continuesHead = number === 0 && !head.includes('\n') && !beforeLineBreak.test(line);
+    const isLive = !continuesHead && line.trim() !== '' && !line.trimStart().startsWith(prefix);
+    const last = runs.at(-1);
+    if (last?.isLive === isLive) last.text += line;
+    else runs.push({ text: line, isLive });
+  }
+  return runs;
+}
+
+const dataLines = (text: string): readonly string[] => text.split(gap).filter((line) => line !== '');
+
+/** Replaces each block that holds base64, with or without its live lines. */
+function replaceBlocks(text: string, replace: (head: string, runs: readonly Run[]) => string): string {
   if (!text.includes('PRIVATE KEY')) return text;
-  return text.replace(blocks, (block, head: string, _label: string, body: string) => {
-    const lines = body.split(gap).filter((line) => line !== '');
-    if (!isBase64(lines)) return block;
-    const last = lines.at(-1) ?? '';
-    const [from, to] = [body.indexOf(lines[0] ?? ''), body.lastIndexOf(last) + last.length];
-    return `${head}${body.slice(0, from)}${maskOf(body.slice(from, to))}${body.slice(to)}`;
+  return text.replace(blocks, (block, head: string, _label: string, body: string, at: number) => {
+    const runs = runsOf(text, at, head, body);
+    const hidden = runs.flatMap((run) => (run.isLive ? [] : dataLines(run.text)));
+    return isBase64(hidden) || isBase64(dataLines(body)) ? replace(head, runs) : block;
   });
+}
+
+function masked(head: string, runs: readonly Run[]): string {
+  const shown = runs.map(({ text, isLive }) => {
+    const lines = isLive ? [] : dataLines(text);
+    const [first, last] = [lines[0], lines.at(-1)];
+    if (first === undefined || last === undefined) return text;
+    const [from, to] = [text.indexOf(first), text.lastIndexOf(last) + last.length];
+    return `${text.slice(0, from)}${maskOf(text.slice(from, to))}${text.slice(to)}`;
+  });
+  return head + shown.join('');
 }
 
 /** Returns a copy of JSON data in which each text and key is replaced. */
@@ -59,9 +107,3 @@ export const maskedForDiff = <Value>(value: Value): Value =>
   mapTexts(value, (text) =>
     maskedText(text.replaceAll(/\[private key(?= [\da-f]{12}\])/g, '[the literal text: private key')),
   );
-
-/** Also true of a key that cannot be masked, such as one in a list of lines. */
-export function hasPrivateKey(value: unknown): boolean {
-  if (typeof value === 'string') return /BEGIN [A-Z\d ]*PRIVATE KEY/.test(value) || maskedText(value) !== value;
-  return typeof value === 'object' && value !== null && Object.entries(value).flat().some(hasPrivateKey);
-}

@@ -10,6 +10,9 @@ const secretShapes: readonly RegExp[] = [
   /()eyJ[\w-]{5,}\.[\w-]+\.[\w-]+/g,
 ];
 
+/** The secret key of age, which decrypts the values of configs. */
+export const ageKeys = /AGE-SECRET-KEY-(?:PQ-)?1[A-Z\d]{58}/gi;
+
 /** Replaces seeds, JWTs and enrolment tokens with `instead`. The prefix of a token stays. */
 export function withoutIssuedSecrets(text: string, instead: string): string {
   return secretShapes.reduce((rest, shape) => rest.replace(shape, `$1${instead}`), text);
@@ -19,12 +22,13 @@ export function withoutIssuedSecrets(text: string, instead: string): string {
 export function withoutKeys(text: string, instead: string): string {
   const hidesSecret = (run: string): boolean => {
     const decoded = Buffer.from(run.replaceAll('\\n', ''), 'base64').toString('latin1');
-    return decoded.includes('PRIVATE KEY-----') || withoutIssuedSecrets(decoded, '') !== decoded;
+    return /PRIVATE KEY-----|AGE-SECRET-KEY-/.test(decoded) || withoutIssuedSecrets(decoded, '') !== decoded;
   };
   // A relative path may have been resolved, so the encoded text can begin after any slash.
   const hidden = (run: string): string =>
     [0, 1, 2, 3].some((offset) => hidesSecret(run.slice(offset))) ? instead : run;
   return withoutIssuedSecrets(text, instead)
+    .replaceAll(ageKeys, instead)
     .replaceAll(/(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\w\s+/=\\]*/g, `$1${instead}`)
     .replaceAll(/(?<![A-Za-z\d+/\\])(?:[A-Za-z\d+/]{64,}(?:\r?\n|\\n))*[A-Za-z\d+/]+={0,2}/g, (run) =>
       run.length < 76 ? run : hidden(run),

@@ -110,7 +110,11 @@ async function inDialog({ row, id, by }: Attempt): Promise<unknown> {
 
 const entrances: Readonly<Record<string, readonly [types: string, (attempt: Attempt) => Promise<unknown>]>> = {
   apply: ['created updated', ({ by, file }) => by.run(`apply -f ${file} --dry-run`)],
-  import: ['created', ({ by, row, id }) => by.run(`import ${csvOf(row, id)} --kind router --dry-run`)],
+  import: [
+    'created',
+    async ({ by, row, id }) =>
+      by.run(`import ${row.kind === 'router' ? `${csvOf(row, id)} --kind router` : await exportOf(row, id)} --dry-run`),
+  ],
   'model create': ['created', ({ by, file }) => by.run(`model create -f ${file}`)],
   'model update': ['updated', ({ by, file }) => by.run(`model update -f ${file}`)],
   'model edit': [
@@ -134,6 +138,14 @@ function csvOf(row: Row, id: string): string {
   const { tags = {} } = parseEdited(textOf(row, id, row.after), 'row');
   const file = join(temporaryDirectory('table'), 'routers.csv');
   writeFileSync(file, `name,${Object.keys(tags).map((tag) => `tags.${tag}`)}\n${id},${Object.values(tags)}\n`);
+  return file;
+}
+
+async function exportOf(row: Row, id: string): Promise<string> {
+  const file = join(temporaryDirectory('export'), 'model.json');
+  await put(row, id, row.after);
+  await admin.run(`export --file ${file}`);
+  await put(row, id, null);
   return file;
 }
 
@@ -184,7 +196,6 @@ const table: Readonly<Record<Exclude<keyof typeof writeChecks, 'replacement' | '
     kind: 'config',
     before,
     after: config(JSON.stringify(makeAuthority('test', 0).privateKey)),
-    at: /^(?!import)/,
     says: /no secret store/,
   })),
   'first-stage': [null, plain].map((before) => ({ kind: 'router', before, after: lab, says: /holds 2 of 2 routers/ })),
@@ -217,6 +228,24 @@ for (const [check, rows] of Object.entries(table))
         t.regex(said, row.says);
       });
     }
+
+test('private-key warns wherever the removal of an unmasked key is shown', async (t) => {
+  const row = {
+    kind: 'config',
+    before: config(`"PrivateKey = ${'A'.repeat(43)}="`),
+    after: config('1'),
+    says: /WireGuard/,
+  };
+  await put(row, 'tunnel', row.before);
+  const file = fileOf(textOf(row, 'tunnel', row.after));
+  for (const line of [
+    `diff -f ${file}`,
+    `apply -f ${file} --dry-run`,
+    `model update -f ${file}`,
+    'model diff config tunnel',
+  ])
+    t.regex(await admin.run(line), row.says, line);
+});
 
 test('a rollout takes back only its own writes, whichever request ids a key uses', async (t) => {
   const [earlier, id] = [newRequestId(), newRequestId()];

@@ -19,6 +19,7 @@ import { type CommandContext, usageError } from '../../../terminal/context.js';
 import { diffLines } from '../../../terminal/diff-lines.js';
 import { type Column, printedColumns, tableLines } from '../../../terminal/table.js';
 import { printList } from '../../../terminal/watch.js';
+import { privateKeyWarnings } from '../../../write/key-warnings.js';
 import {
   clientSettings,
   dryRunSetting,
@@ -153,6 +154,7 @@ export const modelDiffCommand = defineSessionCommand({
     if (out.json) return out.printJson({ change: found, fields });
     out.note(`${changeHead(found)}`);
     const changes = shownFieldsOf(found) ?? [];
+    for (const warning of privateKeyWarnings([], [found.before ?? {}, found.entity])) out.warn(warning);
     // A table would cut a value that is wider than its column.
     const room = (out.io.stdout.isTTY ? (out.io.stdout.columns ?? 80) : Infinity) / 4;
     const { values = [], wide = [] } = Object.groupBy(

@@ -11,11 +11,13 @@ import { withEntry } from '../../../../../console/session/contexts.js';
 import { Output } from '../../../../../console/terminal/output.js';
 import { changeOfField } from '../../../../../console/tui/screens/dialogs/change.js';
 import { createKeyPair } from '../../../../../messaging/nats/credentials/nkeys.js';
-import { hasPrivateKey, maskedText } from '../../../../../messaging/util/private-keys.js';
+import { findKeys } from '../../../../../messaging/util/key-forms.js';
+import { maskedText } from '../../../../../messaging/util/private-keys.js';
 import { isJsonMap } from '../../../../../messaging/wire/kinds/document.js';
 import type { Entity } from '../../../../../messaging/wire/schemas/model.js';
 import { testSeed } from '../../../../support/seed.js';
 
+const hasPrivateKey = (value: unknown): boolean => findKeys(value).hasKey;
 const silent = { write: () => true };
 const out = new Output(
   { stdin: process.stdin, stdout: silent, stderr: silent, env: {} },
