@@ -123,6 +123,8 @@ export const snapshotFileSchema = z.object({
     /** Absent if the file has no table of messages. */
     messagesSha256: z.string().optional(),
   }),
+  /** The time of the newest change in the snapshot's history, if it has one. */
+  changedAt: z.number().optional(),
 });
 
 export const verifiedSnapshotSchema = snapshotViewSchema.omit({ name: true, problem: true }).extend({

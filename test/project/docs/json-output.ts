@@ -267,8 +267,9 @@ const differenceSchema = z.object({
       /** The field that changed: `name`, `tags.KEY` or `spec.KEY`. */
       field: z.string(),
       /** The value before the change. Absent if the field did not exist. */
-      before: z.unknown(),
-      after: z.unknown(),
+      before: z.unknown().optional(),
+      /** The value after the change. Absent if the field was removed. */
+      after: z.unknown().optional(),
     }),
   ),
 });
@@ -368,7 +369,8 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   'operations watch': operation,
   'operations cancel': operation,
   'operations resume': {
-    ...planned,
+    ...operation,
+    withFlag: { 'dry-run': printedPlan.extend({ how: apiVerbs['operation.plan-resume'].result.shape.how }) },
     note: 'Its plan also has the field `how`, as in [`operation.plan-resume`](protocol.md#verbs).',
   },
   routers: { schema: routersSchema, source: 'routersSchema', note: watched },

@@ -1,22 +1,17 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { Ajv2020 } from 'ajv/dist/2020.js';
 import test from 'ava';
 import { checkoutRoot } from '../../support/checkout.js';
-import { callQuorate } from '../../support/cli.js';
-import { startCluster } from '../../support/cluster.js';
+import { problemsOf, schemaFiles, validator } from '../../support/published-schemas.js';
 import { examplesIn } from './examples.js';
 
 const read = (file: string): string => readFileSync(path.join(checkoutRoot, 'docs', file), 'utf8');
-const ajv = new Ajv2020({ strict: false, validateFormats: false });
-const files = ['protocol.json', 'commands.json'].map((name) => ({ name, schema: JSON.parse(read(`schemas/${name}`)) }));
-for (const { name, schema } of files) ajv.addSchema(schema, name);
-const problemsOf = (file: string, name: string, value: unknown): string =>
-  ajv.validate(`${file}#/$defs/${name}`, value) ? '' : ajv.errorsText();
 
 test('every definition compiles', (t) => {
-  for (const { name, schema } of files)
-    for (const key of Object.keys(schema.$defs)) t.truthy(ajv.getSchema(`${name}#/$defs/${key}`), key);
+  for (const { name, schema } of schemaFiles) {
+    t.true(validator.validateSchema(schema), name);
+    for (const key of Object.keys(schema.$defs)) t.truthy(validator.getSchema(`${name}#/$defs/${key}`), key);
+  }
 });
 
 test('the examples of the protocol match, also with an unknown field, but not without their version', (t) => {
@@ -27,19 +22,11 @@ test('the examples of the protocol match, also with an unknown field, but not wi
   }
 });
 
-test('the output of commands matches', async (t) => {
-  const cluster = await startCluster({ controllers: 1 });
-  t.teardown(() => cluster.end());
-  const lines = [
-    'model create service --name web',
-    'model list service',
-    'model history',
-    'status',
-    'members',
-    'routers',
-  ];
-  for (const words of lines.map((line) => line.split(' '))) {
-    const { stdout } = await callQuorate([...words, '--json', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
-    t.is(problemsOf('commands.json', words.slice(0, 2).join('.'), JSON.parse(stdout)), '', words.join(' '));
-  }
+test('patterns use only the syntax that other languages share', (t) => {
+  const patterns = JSON.stringify(schemaFiles).match(/"pattern":"(?:[^"\\]|\\.)*"/g) ?? [];
+  t.true(patterns.length > 0);
+  t.deepEqual(
+    patterns.filter((pattern) => /\\[pPu]\{|\\k<|\(\?<|\[\^\]/.test(pattern)),
+    [],
+  );
 });

@@ -95,6 +95,8 @@ export class SchemaTables {
       return {
         $ref: $ref && address($ref),
         ...rest,
+        // Python and other readers refuse a whole file for a pattern with a Unicode property.
+        pattern: /\\p\{/i.test(node.pattern ?? '') ? undefined : node.pattern,
         minimum: node.minimum === Number.MIN_SAFE_INTEGER ? undefined : node.minimum,
         maximum: node.maximum === Number.MAX_SAFE_INTEGER ? undefined : node.maximum,
         anyOf: variants('anyOf'),
