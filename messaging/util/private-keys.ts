@@ -14,6 +14,8 @@ const escapedDigits = /\\{1,4}(?:\/|u002[BF])/gi;
 /** The private key of a NATS credentials file. */
 const seeds = /(?:\b|(?<=\\n))S[ACNOUX][A-Z2-7]{56}\b/g;
 const lineLengthMin = 40;
+/** How far the line of a block is searched for a comment. Many blocks in one line would otherwise take quadratic time. */
+const openingLengthMax = 1_000;
 const beforeLineBreak = /(?=[\n\r\u2028\u2029])/;
 
 function isBase64(lines: readonly string[]): boolean {
@@ -49,7 +51,11 @@ interface Run {
 }
 
 function runsOf(text: string, at: number, head: string, body: string): readonly Run[] {
-  const opening = text.slice(text.lastIndexOf('\n', at) + 1, at);
+  const opening =
+    text
+      .slice(Math.max(0, at - openingLengthMax), at)
+      .split('\n')
+      .at(-1) ?? '';
   // A line of base64 may begin with two slashes, but has no space after them.
   const prefix =
     /^\s*(#|;|\/\/)/.exec(opening)?.[1] ?? /\s(#) ?$/.exec(opening)?.[1] ?? /\n[ \t]*(#|;|\/\/(?= ))/.exec(body)?.[1];
