@@ -32,7 +32,7 @@ async function run(machine: Machine, ...lines: readonly string[]): Promise<void>
   for (const address of ['10.0.0.2', '10.0.0.3']) await machines.at(address);
   const added = await machines.at('10.0.0.4');
   await writeWithDependencies(await pack(), operator.pathOf('this.tgz'));
-  await operator.succeed(`tar -xzf this.tgz && sed -i 's/"version": "${softwareVersion}"/"version": "99.0.0"/' package/package.json &&
+  await operator.succeed(`tar -xzf this.tgz && sed -i 's/"version":"${softwareVersion}"/"version":"99.0.0"/' package/package.json &&
     tar -I 'gzip -1' -cf next.tgz package`);
 
   await run(operator, 'deploy plan --cluster lab --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --ssh root');
