@@ -124,7 +124,7 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     await scene.run('model create service --name lasting');
     await scene.run(`migrate --rollback --yes --i-understand ${scene.node}`);
     const { state } = await scene.api.request('status.get', {}, { node: scene.node });
-    await scene.run('migrate --yes');
+    await scene.run(`migrate --yes --i-understand ${scene.node}`);
     return state === 'standalone';
   },
   'lasting-journal': async (scene) => (await lastChange(scene))?.entity.name === 'lasting',
