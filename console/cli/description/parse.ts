@@ -29,8 +29,19 @@ const synonyms: ReadonlyMap<string, string> = new Map([
 /** Commands that print a list, and therefore also accept a following `list`. */
 const lists: ReadonlySet<string> = new Set(['members', 'routers']);
 
-function switchesOf(commands: readonly Described[]): readonly Switch[] {
-  return [...commands.flatMap(allSettings).filter((each) => each.placeholder === undefined), ...questions];
+function switchesOf(settings: readonly SettingText[]): readonly Switch[] {
+  return [...settings.filter((each) => each.placeholder === undefined), ...questions];
+}
+
+/** One setting for each flag. A flag may be a switch in one command and take a value in another, so the first named one wins. */
+function settingsFor(args: readonly string[], commands: readonly Described[]): readonly SettingText[] {
+  const placeOf = ({ path: [word = ''] }: Described): number =>
+    args.includes(word) ? args.indexOf(word) : args.length;
+  const all = commands.toSorted((one, other) => placeOf(other) - placeOf(one)).flatMap(allSettings);
+  const known = new Map<string, SettingText>();
+  for (const each of all)
+    if (each.flag !== undefined) known.set(each.flag, { ...each, alias: each.alias ?? known.get(each.flag)?.alias });
+  return [...known.values()];
 }
 
 /**
@@ -39,9 +50,7 @@ function switchesOf(commands: readonly Described[]): readonly Switch[] {
  * repeated flags that are not repeatable.
  */
 export function splitLine(args: readonly string[], commands: readonly Described[]) {
-  const known = new Map<string, SettingText>();
-  for (const each of commands.flatMap(allSettings)) if (each.flag !== undefined) known.set(each.flag, each);
-  const settings = [...known.values()];
+  const settings = settingsFor(args, commands);
   const flagsOf = (wanted: (each: SettingText) => boolean): string[] =>
     settings.filter(wanted).map((each) => each.flag ?? '');
   const valued = flagsOf((each) => each.placeholder !== undefined);
@@ -79,7 +88,7 @@ export function parseLine<C extends Described>(
   root: C,
   commands: readonly C[],
 ): ParsedLine<C> {
-  const { argv, error } = splitLine(withPlainBooleans(args, switchesOf(commands)), commands);
+  const { argv, error } = splitLine(withPlainBooleans(args, switchesOf(settingsFor(args, commands))), commands);
   if (error !== null) throw usageError(error.message, '`quorate --help` lists the commands.');
   const { _: words, help, version, ...given } = argv;
   const { command, rest } = findCommand(words.map(String), root, commands);
@@ -155,7 +164,7 @@ function refuseUnknownFlags(given: Readonly<Record<string, unknown>>, command: D
       const meant = nearest(name, [...taken.keys()]);
       throw usageError(
         `\`${line}\` has no option ${shown}`,
-        negationRemedy(name, switchesOf([command])) ??
+        negationRemedy(name, switchesOf(allSettings(command))) ??
           (meant === undefined ? `\`${line} --help\` lists its options.` : `Did you mean --${meant}?`),
       );
     }
