@@ -1,6 +1,6 @@
 /** `quorate routers configs`: says which change each router runs. */
 
-import { visibleLine } from '../../messaging/util/escapes.js';
+import { visibleProse } from '../../messaging/util/escapes.js';
 import { ignoring, QuorateError } from '../../messaging/wire/errors.js';
 import type { RunningConfig } from '../../messaging/wire/schemas/running-configs.js';
 import { getEntity } from '../model/read.js';
@@ -8,6 +8,7 @@ import { allRouters } from '../model-files/cluster/read-routers.js';
 import { allRunningConfigs } from '../model-files/cluster/read-running.js';
 import { formatTime } from '../presentation/format.js';
 import {
+  lackedPosition,
   runningName,
   runningPosition,
   runningRouters,
@@ -33,7 +34,9 @@ const columns: readonly Column<RunningConfig>[] = [
   {
     title: 'MESSAGE',
     value: (row) =>
-      row.reason === undefined ? ofChange(({ message = '-' }) => visibleLine(message))(row) : `(${row.reason})`,
+      typeof row.change === 'string' && row.reason !== undefined
+        ? `(${row.reason})`
+        : ofChange(({ message, undoes }) => visibleProse(message ?? (undoes ? `(undo of ${undoes})` : '-')))(row),
     widthMin: 10,
   },
 ];
@@ -43,6 +46,8 @@ const fleetColumns: typeof columns = [
   { title: 'ROUTERS', value: runningRouters, widthMin: 22 },
 ];
 const routerColumns: typeof columns = [...columns, { title: 'STATE', value: runningStateAndAge }];
+// Scripts count the columns, so this one comes last.
+const lacksColumn: Column<RunningConfig> = { title: 'LACKS', value: (row) => lackedPosition(row) || '-' };
 
 export function showRunningConfigs(
   context: CommandContext,
@@ -61,7 +66,10 @@ export function showRunningConfigs(
     if (configs.length > 0)
       return {
         json: { configs },
-        lines: tableLines(context.out, configs, ref === undefined ? fleetColumns : routerColumns),
+        lines: tableLines(context.out, configs, [
+          ...(ref === undefined ? fleetColumns : routerColumns),
+          ...(configs.some(({ lacks }) => lacks !== undefined) ? [lacksColumn] : []),
+        ]),
       };
     return {
       json: { configs },

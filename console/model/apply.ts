@@ -9,11 +9,13 @@ import { formatPosition, type Position } from '../../messaging/wire/position.js'
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { commandOfApply, prefixOf } from '../model-files/apply/apply-command.js';
 import { type ApplyOptions as PlanOptions, planApply } from '../model-files/apply/apply-plan.js';
+import { type DescribedConfigs, describedConfigs } from '../model-files/apply/described-configs.js';
 import { type Manifest, manifestOf } from '../model-files/apply/manifests.js';
 import { atPlace, closedGate, entityRules } from '../model-files/cluster/entity-rules.js';
 import { onlyInModelNote, onlyInModelOf } from '../model-files/cluster/only-in-model.js';
 import type { WholeModel } from '../model-files/cluster/read-model.js';
 import { enrolledRouters } from '../model-files/cluster/read-routers.js';
+import { allRunningConfigs } from '../model-files/cluster/read-running.js';
 import { plural } from '../presentation/format.js';
 import { clean } from '../presentation/text.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
@@ -34,6 +36,7 @@ import { abortNotice } from '../write/override.js';
 import { ownRollout, type WritePlan } from '../write/plan.js';
 import { rolloutNotices, runWrite, type Write } from '../write/run.js';
 import { carryOut } from './apply-writes.js';
+import { areAllCurrent, compareRouters, comparisonLines } from './compare-routers.js';
 import { type GivenFiles, readFiles } from './input.js';
 import { readWhole } from './read.js';
 
@@ -91,6 +94,7 @@ async function prepareApply(
       writes: steps.map(writeOfStep),
       change: { steps: writes, before, after, input: hash },
       files: { held: held.entities, unchanged: unchangedOf(view, manifests) },
+      described: configsOfFiles(view, manifests),
       input,
       inPartsAs: hash,
       staging,
@@ -146,15 +150,19 @@ async function routersOfFiles({ out }: CommandContext, client: ApiClient, view: 
   return awaited;
 }
 
-export async function diffFiles(context: CommandContext, given: Input): Promise<ExitCode> {
+export async function diffFiles(
+  context: CommandContext,
+  given: Input & { readonly routers: boolean },
+): Promise<ExitCode> {
   try {
     const manifests = await readAll(given);
-    const { held, unfinished, enrolled } = await withSession(context, given, async ({ client }) => {
+    const { held, unfinished, enrolled, rows } = await withSession(context, given, async ({ client }) => {
       const model = await readWhole(context, client);
       return {
         held: model,
         unfinished: await unfinishedRollout(client, model.status),
         enrolled: given.prune ? await enrolledRouters(client, model.status) : undefined,
+        rows: given.routers ? await allRunningConfigs(client, {}) : undefined,
       };
     });
     const options = { overwrite: true, ...given, enrolled };
@@ -166,7 +174,17 @@ export async function diffFiles(context: CommandContext, given: Input): Promise<
     const pending = pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
     const refusal = contradiction(unfinished, pending);
     const lost = lostServices(held.entities, view.plan.after);
-    showOnly(context, view, '', { lostServices: lost, warnings: [] }, onlyInModel.length > 0 ? { onlyInModel } : {});
+    const described = configsOfFiles(view, manifests);
+    const running =
+      rows && compareRouters({ held: held.entities, position: held.position, after: view.plan.after, described, rows });
+    showOnly(
+      context,
+      view,
+      '',
+      { lostServices: lost, warnings: [] },
+      { ...(onlyInModel.length > 0 && { onlyInModel }), running },
+    );
+    if (running !== undefined && !context.out.json) context.out.print(comparisonLines(running).join('\n'));
     if (onlyInModel.length > 0)
       context.out.warn(clean(onlyInModelNote(onlyInModel, followUp(context, 'model delete KIND NAME'))));
     const written = view.plan.steps.map(writeOfStep).map(({ kind, patch }) => ({ ...patch, kind }));
@@ -174,6 +192,7 @@ export async function diffFiles(context: CommandContext, given: Input): Promise<
     for (const warning of privateKeyWarnings(written, replaced)) context.out.warn(warning);
     if (lost !== undefined) context.out.warn(clean(lossText(lost)));
     if (refusal !== null) context.out.warn(clean(`${refusal.message}. ${refusal.remedy}`));
+    if (running !== undefined && (!areAllCurrent(running) || onlyInModel.length > 0)) return 1;
     // Scripts rely on the exit code for an export, which has never counted the entities that the file lacks.
     return view.plan.steps.length + pending.length + (isSnapshot ? onlyInModel.length : 0) === 0 ? 0 : 1;
   } catch (error) {
@@ -194,6 +213,11 @@ function withoutNamesakes(held: WholeModel, absent: readonly Entity[], { entitie
   const names = new Set(entities.map(nameKey));
   const namesakes = new Set(absent.filter((entity) => names.has(nameKey(entity))));
   return { ...held, entities: held.entities.filter((entity) => !namesakes.has(entity)) };
+}
+
+function configsOfFiles({ plan: { after } }: PlanView, { entities }: Manifests): DescribedConfigs {
+  const named = new Set(entities.map(nameKey));
+  return describedConfigs(after, (entity) => named.has(nameKey(entity)));
 }
 
 function unchangedOf({ plan: { steps, after } }: PlanView, { entities }: Manifests) {

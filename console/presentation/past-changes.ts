@@ -1,7 +1,7 @@
 /** Past changes of the model in words, for the command line and the console. */
 
 import { hasLines, isTextChange, lineDiff } from '../../messaging/rules/model/line-diff.js';
-import { visibleLine } from '../../messaging/util/escapes.js';
+import { visibleLine, visibleProse } from '../../messaging/util/escapes.js';
 import { nextOfConfig } from '../../messaging/wire/kinds/config.js';
 import type { ChangeCount, Content, PastChange, UndoPlan, UndoStep } from '../../messaging/wire/schemas/changes.js';
 import { changedPlaces } from './changed-places.js';
@@ -38,12 +38,13 @@ export function undoPartsText(total: number): string {
  * several entities.
  */
 export function changeText(change: PastChange): string {
-  return `${change.overridesPolicy === true ? '[policy overridden] ' : ''}${messageText(change)}${effectText(change)}`;
+  const undo = change.undoes === undefined ? '' : `[undo of ${change.undoes}] `;
+  return `${change.overridesPolicy === true ? '[policy overridden] ' : ''}${undo}${messageText(change)}${effectText(change)}`;
 }
 
 /** The message of a change in quotes, followed by a space. Empty if it has none. */
 export const messageText = ({ message }: { readonly message?: string | undefined }): string =>
-  message === undefined ? '' : `"${visibleLine(message)}" `;
+  message === undefined ? '' : `"${visibleProse(message)}" `;
 
 /** Says why a change lacks the previous version of its entity, as the end of a sentence about that version. */
 export function whyNoBefore({ tooLarge }: PastChange): string {

@@ -1,7 +1,7 @@
 /** Words which change the routers run, for the command line and the console. */
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { formatPosition } from '../../messaging/wire/position.js';
-import { type RunningConfig, runningStates } from '../../messaging/wire/schemas/running-configs.js';
+import { isCurrent, type RunningConfig, runningStates } from '../../messaging/wire/schemas/running-configs.js';
 import { byText, formatAge, formatTime } from './format.js';
 import { messageText } from './past-changes.js';
 
@@ -23,7 +23,21 @@ function offlineText({ reportedMsAgo }: RunningConfig): string {
   return ` (${reportedMsAgo.length > 1 ? 'up to ' : ''}${age} offline)`;
 }
 
-export const runningState = ({ state }: RunningConfig): string => stateTexts[state];
+export const runningState = ({ state, unhealthy }: RunningConfig): string =>
+  `${stateTexts[state]}${unhealthy ? ', unhealthy' : ''}`;
+
+/** The position of the change that the routers lack; empty if they are current. */
+export const lackedPosition = ({ lacks }: RunningConfig): string =>
+  typeof lacks === 'object' ? formatPosition(lacks.position) : (lacks ?? '');
+
+/** Why the routers are not current, or are unhealthy: `lacks r42@1 "Open later" (gone back: check failed)` */
+export function shortfallText(row: RunningConfig): string {
+  const { lacks, reason } = row;
+  if (isCurrent(row)) return runningState(row);
+  const change = typeof lacks === 'object' ? ` ${lackedPosition(row)} ${messageText(lacks)}`.trimEnd() : '';
+  const why = `${runningState(row)}${reason === undefined ? '' : `: ${reason}`}`;
+  return change === '' ? why : `${row.state === 'unknown' ? 'may lack' : 'lacks'}${change} (${why})`;
+}
 
 /** For a row about one router, which does not list its routers. */
 export const runningStateAndAge = (row: RunningConfig): string => `${runningState(row)}${offlineText(row)}`;
@@ -40,7 +54,8 @@ export function runningRouters(row: RunningConfig): string {
 export function runningChange(row: RunningConfig): string {
   const { change, reason } = row;
   if (typeof change === 'string') return change === 'none' ? 'no config yet' : (reason ?? 'unknown');
-  return `${runningPosition(row)} ${messageText(change)}by ${change.by}, ${formatTime(change.at)}`;
+  const lacked = typeof row.lacks === 'object' ? `; lacks ${lackedPosition(row)}` : '';
+  return `${runningPosition(row)} ${messageText(change)}by ${change.by}, ${formatTime(change.at)}${lacked}`;
 }
 
 /** By config, then by state, with the newest change first. */

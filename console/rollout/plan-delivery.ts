@@ -69,6 +69,8 @@ export interface Staging extends DriveSettings {
   readonly mayStop?: boolean;
   /** Whether the change is written at once, with a warning, if it cannot be staged. */
   readonly mayFallBack?: boolean;
+  /** The position of the change that the rollout takes back. */
+  readonly undoes?: string;
 }
 
 export interface DeliveryOptions {

@@ -44,7 +44,7 @@ export function requireStages(
 }
 
 interface PlannedRollout
-  extends Pick<ApiParams<'rollout.start'>, 'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces'> {
+  extends Pick<ApiParams<'rollout.start'>, 'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces' | 'undoes'> {
   readonly steps: readonly Step[];
   readonly planned: StagePlan;
 }
@@ -53,7 +53,7 @@ const partTitleMax = 270;
 
 export function startRollout(
   client: ApiClient,
-  { steps, planned: { plan }, input, bakeMs, tolerate, retry, replaces }: PlannedRollout,
+  { steps, planned: { plan }, input, bakeMs, tolerate, retry, replaces, undoes }: PlannedRollout,
   { requestId, part }: { readonly requestId?: string | undefined; readonly part?: Record<'id' | 'name', string> } = {},
 ): Promise<StagedRollout> {
   // The rollout is named after a shared config if it has one, because that is the change that the stages protect from.
@@ -64,7 +64,7 @@ export function startRollout(
   // Every release shows the title, wherever it reports the rollout.
   const title = part === undefined ? what : `${part.name} (${shortened(what, partTitleMax)})`;
   const id = part?.id ?? (requestId === undefined ? newRequestId() : rolloutIdFor(requestId, newRequestId()));
-  return client.request('rollout.start', { id, title, plan, input, bakeMs, tolerate, retry, replaces });
+  return client.request('rollout.start', { id, title, plan, input, bakeMs, tolerate, retry, replaces, undoes });
 }
 
 /** The last rollout, if a command with this request id has completed it. */

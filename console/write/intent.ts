@@ -6,6 +6,7 @@ import { patchBetween } from '../../messaging/rules/model/patch.js';
 import type { PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
+import type { DescribedConfigs } from '../model-files/apply/described-configs.js';
 import type { UnquotedText } from '../model-files/formats/unquoted.js';
 import type { FoundAccess } from '../presentation/access.js';
 import type { Change } from '../rollout/edit-plan.js';
@@ -30,6 +31,8 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
   readonly claims?: readonly string[];
   /** For files that describe the wanted state: the model with its staged data, and the entities that already match. */
   readonly files?: { readonly held: readonly Entity[]; readonly unchanged: readonly Entity[] };
+  /** The configs that such files describe, of which a wait names those that a router does not run. */
+  readonly described?: DescribedConfigs;
 }
 
 export interface Author extends Pick<DeliveryOptions, 'args'> {

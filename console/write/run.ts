@@ -6,6 +6,7 @@ import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
 import { clean } from '../presentation/text.js';
 import { mayHarm } from '../rollout/edit-plan.js';
 import { type CompletedRollout, followRollout, printCompleted, warnOfOtherParts } from '../rollout/flows/follow.js';
+import { afterRollout, warnIfNotCurrent } from '../rollout/flows/not-current.js';
 import { type CompletedSeries, continueRollout, pauseNotice, runParts } from '../rollout/flows/parts.js';
 import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
 import { type RolloutState, readRolloutState } from '../rollout/plan-delivery.js';
@@ -87,13 +88,22 @@ export async function runWrite(
     }
     const ended = state && (await rollOut(context, state, given, intent, plan));
     if (ended === null) {
-      await write.writeAtOnce(plan, (position, awaited) =>
-        waitForRouters(context, client, { ...waiting, stopping: plan.stopping, awaited }, position),
-      );
+      await write.writeAtOnce(plan, async (position, awaited) => {
+        const routers = await waitForRouters(
+          context,
+          client,
+          { ...waiting, stopping: plan.stopping, awaited },
+          position,
+        );
+        if (routers !== undefined)
+          await warnIfNotCurrent(context, client, { position, routers, described: intent.described });
+        return routers;
+      });
       return 0;
     }
     const { rollout, routers, series } = ended;
     if (plan.continues && rollout.state === 'completed' && isOpenPart(rollout)) continue;
+    await warnIfNotCurrent(context, client, afterRollout(ended, intent.described));
     const print = (json: object): void =>
       printCompleted(context, ended, { ...json, lostServices: plan.lostServices, parts: series?.parts }, series?.title);
     await write.reportRollout?.(print, plan, { rollout, routers });

@@ -3,6 +3,7 @@
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { seriesPrefix } from '../../messaging/wire/identifiers.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
+import { formatPosition } from '../../messaging/wire/position.js';
 import type { ApiParams, ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { UndoObstacle } from '../../messaging/wire/schemas/changes.js';
 import { stepsOfUndo } from '../rollout/edit-plan.js';
@@ -51,7 +52,13 @@ export async function undoIntent(
     throw new QuorateError('check-failed', 'this undo is too large for a rollout, or the leader is too old', {
       remedy: 'Nothing was changed. Roll out the earlier files with `quorate apply`, in parts if necessary.',
     });
-  return { ...common, writes, staging, change: { ...(await stepsOfUndo(client, writes, signal)), input } };
+  const undoes = formatPosition(plan.change.position);
+  return {
+    ...common,
+    writes,
+    staging: { ...staging, undoes },
+    change: { ...(await stepsOfUndo(client, writes, signal)), input },
+  };
 }
 
 /** @throws QuorateError `version-mismatch` */

@@ -29,3 +29,15 @@ export function visibleLine(line: string): string {
   const composed = escaped === escaped.normalize('NFC') ? escaped : escaped.replace(/[^ -~]/g, escapeOf);
   return composed.trimEnd().padEnd(composed.length, '·');
 }
+
+// biome-ignore lint/complexity/useRegexLiterals: the compiler's target has no literal with this flag
+const emoji = new RegExp('(\\p{RGI_Emoji}+)', 'v');
+
+/** Like {@link visibleLine}, but an emoji stays as it is, although it may contain joiners and selectors. */
+export function visibleProse(line: string): string {
+  // The final dot keeps a space before an emoji from being marked as trailing.
+  return line
+    .split(emoji)
+    .map((part, at) => (at % 2 === 1 ? part : visibleLine(`${part}.`).slice(0, -1)))
+    .join('');
+}

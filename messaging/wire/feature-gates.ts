@@ -118,6 +118,10 @@ export const featureGates = {
     since: 14,
     summary: 'A rollout judges each program of a router by itself.',
   },
+  'undo-marks': {
+    since: 14,
+    summary: 'The journal stores which change an undo has taken back.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

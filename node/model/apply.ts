@@ -275,6 +275,7 @@ class Batch {
       at: command.at,
       ...(command.partOf === undefined ? {} : { partOf: command.partOf }),
       ...(command.message === undefined ? {} : { message: command.message }),
+      ...(command.undoes === undefined ? {} : { undoes: command.undoes }),
       ...(replaced !== undefined && this.isReplacedKept() ? { replaced } : {}),
     };
     const bytesBefore = this.store.largeChanges().bytes;

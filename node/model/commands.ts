@@ -56,6 +56,8 @@ export interface Stamp {
   readonly overridesPolicy?: true;
   /** The operator's line for the history. Needs the gate `change-messages`. */
   readonly message?: string | undefined;
+  /** The formatted position of the change that this write takes back. Needs the gate `undo-marks`. */
+  readonly undoes?: string | undefined;
 }
 
 /** The entity that an update or a deletion expects to find. */
@@ -252,17 +254,18 @@ export function encodeCommand(command: Command): Uint8Array {
  * encoding.
  */
 export function encodeCommandAsJson(command: EntityCommand): Uint8Array {
-  const { partOf, schemaSha256, rollout, leadership, fleet, overridesPolicy, message } = command;
+  const { partOf, schemaSha256, rollout, leadership, fleet, overridesPolicy, message, undoes } = command;
   const createdAt = 'createdAt' in command ? command.createdAt : undefined;
   const fields = layOut(command);
   const plain = partOf === undefined && createdAt === undefined ? 'json-commands' : 'lasting-journal';
   const ofContents = rollout !== undefined ? 'staged-rollouts' : isAboutConfigs(command) ? 'typed-config' : plain;
   const ofHistory = leadership === undefined ? ofContents : 'history-ids';
   const ofPolicy = (fleet ?? overridesPolicy) === undefined ? ofHistory : 'rollout-policy';
-  const gate = message === undefined ? ofPolicy : 'change-messages';
+  const ofMessage = message === undefined ? ofPolicy : 'change-messages';
+  const gate = undoes === undefined ? ofMessage : 'undo-marks';
   fields[0] = featureGates[gate].since;
   if (gate !== 'json-commands')
-    fields.push({ partOf, createdAt, schemaSha256, rollout, leadership, fleet, overridesPolicy, message });
+    fields.push({ partOf, createdAt, schemaSha256, rollout, leadership, fleet, overridesPolicy, message, undoes });
   return Buffer.from(JSON.stringify(fields));
 }
 

@@ -143,6 +143,8 @@ export interface ChangeRow {
   readonly at: number;
   /** See `Stamp.message`. */
   readonly message?: string;
+  /** See `Stamp.undoes`. */
+  readonly undoes?: string;
   /**
    * For an update, the inverse patch, which holds the previous values of the fields that the update set. Absent for
    * updates made before the gate `model-undo` was raised.
@@ -310,8 +312,8 @@ export interface ModelStore extends EntityStore {
   changesAfter(index: number, limit: number, bytesMax?: number): readonly ChangeRow[];
   /** Returns the changes that match the search, newest first. They may be trimmed. */
   changesBefore(search: ChangeSearch): readonly ChangeRow[];
-  /** All rows with an index greater than this one, oldest first. */
-  journalAfter(index: number, limit: number): readonly JournalRow[];
+  /** All rows with an index greater than this one, oldest first. They end with the row that reaches `bytesMax`. */
+  journalAfter(index: number, limit: number, bytesMax?: number): readonly JournalRow[];
   /** Deletes the rows with an index up to and including this one. */
   pruneJournal(throughIndex: number): void;
   largeChanges(): LargeChangesView;

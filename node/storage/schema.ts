@@ -95,7 +95,7 @@ export const modelSchema: Schema = {
         asked_at INTEGER,
         refusal TEXT
       )`,
-      addedColumns: { part_of: 'TEXT', message: 'TEXT' },
+      addedColumns: { part_of: 'TEXT', message: 'TEXT', undoes: 'TEXT' },
     },
     {
       name: 'records',

@@ -214,6 +214,8 @@ export interface SnapshotManifest {
   readonly contentSha256: string;
   /** SHA-256 over the table `messages`, if the file has its messages there (`backup-messages.ts`). */
   readonly messagesSha256?: string | undefined;
+  /** SHA-256 over the journal's column `undoes`, if it has any value. */
+  readonly undoesSha256?: string | undefined;
 }
 
 /** The description of a snapshot that a follower needs before it requests the first chunk. */

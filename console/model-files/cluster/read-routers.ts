@@ -20,7 +20,7 @@ export async function allOfKind(client: ApiClient, kind: string, limit = 1_000):
 
 export async function allRouters(
   client: ApiClient,
-  params: { readonly missing?: boolean } = {},
+  params: { readonly missing?: boolean; readonly verdicts?: boolean } = {},
   options?: RequestOptions,
   countMax = Number.POSITIVE_INFINITY,
 ): Promise<readonly RouterView[]> {

@@ -4,6 +4,7 @@ import { type ClusterFacts, leaderOf } from '../../../messaging/rules/health/mem
 import { type ApplyState, applyStateOf, healthReasonOf } from '../../../messaging/rules/rollout/reports.js';
 import { comparable, type Position } from '../../../messaging/wire/position.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import type { ConfigVerdict } from '../../../messaging/wire/schemas/running-configs.js';
 import { formatAge, formatDuration } from '../format.js';
 import type { Level } from '../tones.js';
 import {
@@ -71,8 +72,15 @@ export const applyLevels = {
 export function routerApplied(router: RouterView): Cell {
   if (!router.online) return none;
   const reported = applyStateOf(router);
-  const state = reported === 'received' && !router.inSync ? 'pending' : reported;
+  if (reported === 'applied' && unprovenConfigs(router).length > 0) return stateCell('warn', 'unknown');
+  const isBehind = reported === 'received' ? !router.inSync : reported === 'applied' && router.notCurrent !== undefined;
+  const state = isBehind ? 'pending' : reported;
   return stateCell(applyLevels[state], state, state === 'received' ? 'dim' : undefined);
+}
+
+/** The configs of which the report of the router's program proves nothing. */
+export function unprovenConfigs({ applied, notCurrent = [] }: RouterView): readonly ConfigVerdict[] {
+  return applied?.position == null ? [] : notCurrent.filter(({ state }) => state === 'unknown');
 }
 
 export function isRejecting(router: RouterView): boolean {
@@ -103,6 +111,9 @@ export function healthFindings(router: RouterView): readonly Cell[] {
   const since = router.unhealthyForMs === undefined ? '' : ` (for ${formatAge(router.unhealthyForMs)})`;
   if (isUnhealthy(router)) found.push(stateCell('bad', `unhealthy: ${healthReasonOf(applied)}${since}`));
   if (hasDrifted(router)) found.push(stateCell('warn', `drift: ${applied?.drift?.join(', ')}`));
+  // A rejection and drift have their own text.
+  const unproven = applied?.rejectedCount || hasDrifted(router) ? [] : unprovenConfigs(router);
+  for (const { type, reason } of unproven) found.push(stateCell('warn', `${type}: ${reason}`));
   return found.length === 0 && online && applied?.health !== undefined ? [stateCell('ok', 'healthy')] : found;
 }
 

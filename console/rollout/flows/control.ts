@@ -40,6 +40,7 @@ import { endedElsewhereError, requestTimeoutMs } from '../drive-options.js';
 import { promoteRollout } from '../older-leader.js';
 import type { UnfinishedRollout } from '../start.js';
 import { followUndo, partLines, printCompleted, rolloutCommand, warnOfOtherParts } from './follow.js';
+import { afterRollout, warnIfNotCurrent } from './not-current.js';
 import { prepareWait, takeBack, waitForRouters } from './wait.js';
 
 export async function confirmAndPromote(
@@ -71,6 +72,7 @@ export async function confirmAndPromote(
       `the rollout had already been stopped by ${rollout.endedBy}, and is undone`,
     );
   const routers = await waitForRouters(context, client, waiting, rollout.position, lostAfter);
+  await warnIfNotCurrent(context, client, afterRollout({ rollout, routers }));
   printCompleted(context, { rollout, routers });
   await warnOfOtherParts(context, client, rollout);
 }

@@ -162,6 +162,8 @@ export const apiVerbs = {
       limit: z.int().min(1).max(1000).default(500),
       /** Also lists the enabled routers of the model that are missing. Controllers before 0.7.0 ignore it. */
       missing: z.boolean().optional(),
+      /** Also fills in `notCurrent`. A page may then have fewer routers. Controllers before 0.12.0 ignore it. */
+      verdicts: z.boolean().optional(),
       /**
        * Asks for the changes that these routers run, in place of the routers. It can name the id of one router or of one
        * config. Controllers before 0.11.0 ignore it.

@@ -7,6 +7,7 @@ import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
 import { wireErrorSchema } from './error.js';
 import { entityIdSchema, entitySchema, modelChangeSchema } from './model.js';
 import { appliedSchema, configTypesReportedMax } from './rollout.js';
+import { configVerdictSchema } from './running-configs.js';
 
 export const controllersMax = 128;
 export const addressesMax = 16;
@@ -420,6 +421,8 @@ export const routerViewSchema = z.object({
   online: z.boolean(),
   /** True for an enabled router of the model that the controllers know nothing else about. It is listed only on request. */
   missing: z.boolean().optional(),
+  /** Only on request: the configs of an online router that it is not known to run. Absent if there are none. */
+  notCurrent: z.array(configVerdictSchema).optional(),
   version: z.string(),
   protocolVersion: z.int().nullable(),
   position: positionSchema.nullable(),

@@ -12,6 +12,8 @@ export const configChangeSchema = z.object({
   at: z.number(),
   by: z.string(),
   message: z.string().optional(),
+  /** For an undo: the position of the change that it has taken back. */
+  undoes: z.string().optional(),
 });
 export type ConfigChange = z.infer<typeof configChangeSchema>;
 
@@ -28,17 +30,48 @@ export const runningConfigSchema = z.object({
    * not applied the model's data yet. `gone-back`: they have rejected it, and run other data.
    */
   state: z.enum(runningStates),
-  /** Why the state or the change is unknown. */
+  /** Why the state or the change is unknown, or why the routers have rejected the model's data. */
   reason: z.string().optional(),
+  /** Unless the state is `current` or `staged`: the change that gave the routers the model's data. Absent before 0.12.0. */
+  lacks: z.union([configChangeSchema, z.literal('unknown')]).optional(),
+  /** True if the health check of the program fails. Absent before 0.12.0. */
+  unhealthy: z.boolean().optional(),
+  /** True if this data gave an agent the same files as the data before it. Absent before 0.12.0. */
+  unchanged: z.boolean().optional(),
   routers: z.array(z.string()),
+  /** True if these routers are offline, with or without a report. Absent before 0.12.0. */
+  offline: z.boolean().optional(),
   /** Present if these routers are offline: for each, the milliseconds since the report on which the row rests. */
   reportedMsAgo: z.array(z.number()).optional(),
 });
 export type RunningConfig = z.infer<typeof runningConfigSchema>;
 
+/** The verdict on one config of a router, without the changes. */
+export const configVerdictSchema = runningConfigSchema.pick({ type: true, state: true, reason: true });
+export type ConfigVerdict = z.infer<typeof configVerdictSchema>;
+
+/** Whether the routers run the data that the model has for them. */
+export const isCurrent = ({ state }: Pick<RunningConfig, 'state'>): boolean =>
+  state === 'current' || state === 'staged';
+
+const idOf = (change: RunningConfig['change'] | undefined) => (typeof change === 'object' ? change.id : change);
+
 /** Rows with the same key differ only in their routers. */
-export const runningKeyOf = ({ type, config, change, state, reason, reportedMsAgo }: RunningConfig): string =>
-  JSON.stringify([type, config, typeof change === 'string' ? change : change.id, state, reason, !reportedMsAgo]);
+export function runningKeyOf(row: RunningConfig): string {
+  const { type, config, change, lacks, state, reason, unhealthy, unchanged, offline, reportedMsAgo } = row;
+  return JSON.stringify([
+    type,
+    config,
+    idOf(change),
+    idOf(lacks),
+    state,
+    reason,
+    unhealthy,
+    unchanged,
+    offline,
+    !reportedMsAgo,
+  ]);
+}
 
 export function mergedRows(rows: Iterable<RunningConfig>): RunningConfig[] {
   return [...Map.groupBy(rows, runningKeyOf).values()].flatMap((same) =>

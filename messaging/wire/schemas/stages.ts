@@ -59,6 +59,8 @@ export const rolloutStartSchema = z.object({
   /** How long the routers of a stage must stay connected and healthy. */
   bakeMs: z.number().min(0).max(bakeMsMax),
   tolerate: toleranceSchema.optional(),
+  /** For an undo in stages: the position of the change that it takes back. Ignored without the gate `undo-marks`. */
+  undoes: z.string().max(32).optional(),
   /** Set if an operator knowingly repeats a change that has failed. */
   retry: z.boolean().optional(),
   /**
@@ -119,6 +121,8 @@ export const stagedRolloutSchema = z.object({
   title: z.string(),
   /** The operator's `--message`, which each write of the stages gets. */
   message: z.string().optional(),
+  /** For an undo in stages: the position of the change that it takes back, such as `r42@3`. */
+  undoes: z.string().optional(),
   input: z.string(),
   bakeMs: z.number(),
   tolerate: z.string().optional(),

@@ -52,7 +52,7 @@ export class EntityWrites {
     if (isAboutConfigs(command) && !this.#gates.isRaised('typed-config'))
       throw new QuorateError('gate-closed', 'configs need the feature typed-config, which is not enabled yet');
     // Ignore the time, the author and the message when comparing a retry with the first request. Each attempt has its own timestamp.
-    const contents = { ...command, at: 0, by: '', message: undefined };
+    const contents = { ...command, at: 0, by: '', message: undefined, undoes: undefined };
     const { kind } = subjectOf(command);
     const isConfig = kind === 'config' || kind === 'configType';
     return this.#inFlight.once('entity', command.requestId, contents, () =>

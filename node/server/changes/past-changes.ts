@@ -117,6 +117,7 @@ export function pastChange(
     requestId,
     by,
     ...(row.message === undefined ? {} : { message: row.message }),
+    ...(row.undoes === undefined ? {} : { undoes: row.undoes }),
     ...(journal.record('policyOverride', commandIdOf(row)) && { overridesPolicy: true }),
     at,
     type,

@@ -24,6 +24,7 @@ import {
   contentOf,
   type EntityCommand,
   inverseOf,
+  isGateRaised,
   isInverse,
   journalBeginning,
   journalBytesMax,
@@ -83,6 +84,11 @@ export async function planUndo(
 ): Promise<Undo> {
   const rows = await rowsOf(store, params, stamp);
   const nets = netChanges(rows, await changeBefore(store, rows)).map(toStableData);
+  const [newest] = rows;
+  if (newest === undefined) throw new Error('a change that was found has gone');
+  const undoes = isGateRaised(store, 'undo-marks')
+    ? formatPosition(positionOfRow(requireMeta(store), newest.index))
+    : undefined;
   const undoId = stamp.rollout ?? stamp.requestId;
   const later = new LaterChanges(store, nets, undoId);
   await later.readPast();
@@ -116,7 +122,7 @@ export async function planUndo(
       hinder(() => notKept(store, `the previous version of the ${kind} ${net.last.entity.name}`));
       continue;
     }
-    let command = inverseOf(net, now, { ...stamp, requestId, partOf: partOfStamp(requestId, undoId) });
+    let command = inverseOf(net, now, { ...stamp, requestId, undoes, partOf: partOfStamp(requestId, undoId) });
     if (command === null) continue;
     const conflict = rolloutConflict(store, rollout, command);
     if (conflict !== undefined) hinder(() => refusedWith(conflict));
@@ -140,11 +146,9 @@ export async function planUndo(
     const after = tried.ok ? contentOf(tried.entity) : net.before;
     steps.push({ type, kind, id, before, after: type === 'deleted' ? null : after });
   }
-  const [newest] = rows;
   const shown = await stepsToList(steps);
   const changed = new Counts();
   for (const row of rows.toReversed()) changed.addRow(row);
-  if (newest === undefined) throw new Error('a change that was found has gone');
   return {
     commands,
     steps,

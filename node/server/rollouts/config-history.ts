@@ -20,6 +20,7 @@ import {
 } from '../../model/index.js';
 import { journalIndexesMax } from '../../model/journal.js';
 import { unfinishedRollout } from '../../model/rollout.js';
+import { TurnBudget } from '../limits/turn-budget.js';
 
 /** The data of a config. A field is undefined if the journal does not prove it. */
 export interface Data {
@@ -42,41 +43,84 @@ export interface ConfigState {
 export interface Assignment {
   readonly row: number;
   readonly configs: readonly string[] | undefined;
+  /** The id of the command that wrote the row. */
+  readonly command?: string;
 }
 
-const rowsAtOnce = 200;
+/** A step reads one config, or rows of the journal up to these limits. */
+const stepRowsMax = 200;
+const stepBytesMax = 64 * 1024;
+const turnMsMax = 10;
+/** A visit ends after this time, so that its answer comes before the client repeats the request. */
+const visitMsMax = 500;
 const unknownData: Data = { hash: undefined, command: undefined };
 
 export class ConfigHistory {
   readonly #storage: { readonly model: ModelStore };
+  readonly #now: () => number;
+  readonly #budget: TurnBudget;
   #timeline = '';
   #through = Number.MIN_SAFE_INTEGER;
   #rows = 0;
   readonly #configs = new Map<string, ConfigState[]>();
   readonly #routers = new Map<string, Assignment[]>();
-  readonly #commands = new Map<string, Pick<ChangeRow, 'index' | 'at' | 'by' | 'message'>>();
+  readonly #commands = new Map<string, Pick<ChangeRow, 'index' | 'at' | 'by' | 'message' | 'undoes'>>();
   #meta: ModelMeta | undefined;
   /** The id of the unfinished rollout. */
   rollout: string | undefined;
 
-  constructor(storage: { readonly model: ModelStore }) {
+  constructor(storage: { readonly model: ModelStore }, now: () => number) {
     this.#storage = storage;
+    this.#now = now;
+    this.#budget = new TurnBudget(now, turnMsMax);
   }
 
-  /** The other methods are valid only in the turn in which this resolves. */
-  async catchUp(): Promise<void> {
-    for (; ; await nextTurn()) {
-      const { model } = this.#storage;
-      this.#meta = requireMeta(model);
-      const { id } = this.#meta.position.timeline;
-      if (id !== this.#timeline || this.#rows > 2 * journalIndexesMax) this.#reset(id);
-      const rows = model.journalAfter(this.#through, rowsAtOnce);
-      for (const row of rows) if (row.type !== 'refused') this.#add(row);
-      this.#through = rows.at(-1)?.index ?? this.#through;
-      this.#rows += rows.length;
-      this.rollout = unfinishedRollout(model)?.id;
-      if (rows.length < rowsAtOnce) return;
+  /**
+   * Calls `use` for the first of these routers, until it returns false or the time is over. The other methods are valid only
+   * during that call, and for that router.
+   */
+  async visit<Router extends { readonly id: string }>(routers: readonly Router[], use: (router: Router) => boolean) {
+    const endsAtMs = this.#now() + visitMsMax;
+    let isCaughtUp = false;
+    for (const router of routers) {
+      for (let isReady = false; !isReady; ) {
+        if (!this.#budget.hasRoom) {
+          await nextTurn();
+          isCaughtUp = false;
+        } else if (!isCaughtUp) isCaughtUp = this.#readRows();
+        else isReady = !this.#readConfigOf(router.id);
+      }
+      if (!use(router) || this.#now() > endsAtMs) return;
     }
+  }
+
+  /** Returns whether the index has all rows of the journal now. */
+  #readRows(): boolean {
+    const { model } = this.#storage;
+    this.#meta = requireMeta(model);
+    const { timeline, index } = this.#meta.position;
+    const start = spansOf(this.#meta).at(-1)?.after ?? 0;
+    // The journal may have dropped rows that were never read.
+    if (timeline.id !== this.#timeline || this.#through < start || this.#rows > 2 * journalIndexesMax)
+      this.#reset(timeline.id, start);
+    const rows = model.journalAfter(this.#through, stepRowsMax, stepBytesMax);
+    for (const row of rows) if (row.type !== 'refused') this.#add(row);
+    this.#through = rows.at(-1)?.index ?? index;
+    this.#rows += rows.length;
+    if (rows.length > 0) return false;
+    this.rollout = unfinishedRollout(model)?.id;
+    return true;
+  }
+
+  /** Reads one of the router's configs that the journal does not have. Returns false if none is left. */
+  #readConfigOf(router: string): boolean {
+    for (const { configs } of this.assignmentsOf(router)) {
+      const unread = configs?.find((id) => !this.#configs.has(id));
+      if (unread === undefined) continue;
+      this.statesOf(unread);
+      return true;
+    }
+    return false;
   }
 
   /** The row of the journal at which a model of this position stands. Undefined if the journal does not reach there. */
@@ -115,21 +159,22 @@ export class ConfigHistory {
     return isListed ? { id: command, position: positionOfRow(this.#meta, index), ...stamp } : undefined;
   }
 
-  #reset(timeline: string): void {
+  #reset(timeline: string, start: number): void {
     this.#timeline = timeline;
-    this.#through = Number.MIN_SAFE_INTEGER;
+    this.#through = start;
     this.#rows = 0;
     for (const each of [this.#configs, this.#routers, this.#commands]) each.clear();
   }
 
   #add(row: ChangeRow): void {
-    const { index, at, by, message, type, entity } = row;
+    const { index, at, by, message, undoes, type, entity } = row;
     const { kind, id } = entity;
     const command = commandIdOf(row);
     const first = this.#commands.get(command);
-    if (first !== undefined || kind === 'config')
-      this.#commands.set(command, { index, at, by: first?.by ?? by, message });
-    if (kind !== 'config' && kind !== 'router') return;
+    const isIndexed = kind === 'config' || kind === 'router';
+    if (first !== undefined || isIndexed)
+      this.#commands.set(command, { index, at, by: first?.by ?? by, message, undoes: undoes ?? first?.undoes });
+    if (!isIndexed) return;
     const held = row.trimmed && this.#storage.model.get(kind, id);
     const after = row.trimmed
       ? held?.version === entity.version && held.updatedAt === entity.updatedAt
@@ -138,8 +183,8 @@ export class ConfigHistory {
       : entity;
     const before = type === 'created' ? null : contentBefore(row);
     if (kind === 'router') {
-      const all = known(this.#routers, id, () => [{ row: -Infinity, configs: configsOf(before) }]);
-      all.push({ row: index, configs: configsOf(type === 'deleted' ? null : after) });
+      const all = known(this.#routers, id, (): Assignment[] => [{ row: -Infinity, configs: configsOf(before) }]);
+      all.push({ row: index, configs: configsOf(type === 'deleted' ? null : after), command });
       return;
     }
     const all = known(this.#configs, id, () => []);

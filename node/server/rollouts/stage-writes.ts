@@ -290,7 +290,7 @@ export class StageWrites {
     const rollout = writerOf(this.#rollout);
     const isAutomatic = this.#rollout.state === 'undoing' && this.#rollout.reason !== undefined;
     const requestId = nthRequestId(isAutomatic ? automaticIdOf(rollout) : rollout, number);
-    const message = this.#rollout.state === 'undoing' ? undefined : this.#rollout.message;
-    return { ...this.#author, requestId, partOf: partOfStamp(requestId, rollout), rollout, message };
+    const { message, undoes } = this.#rollout.state === 'undoing' ? {} : this.#rollout;
+    return { ...this.#author, requestId, partOf: partOfStamp(requestId, rollout), rollout, message, undoes };
   }
 }

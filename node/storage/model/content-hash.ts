@@ -44,6 +44,13 @@ export function hashContents(database: Connection): ContentHashes {
   return { withoutMessages, whole: addColumn('message') };
 }
 
+/** The checksum of the marks of undos; undefined if there are none. */
+export function hashUndoMarks(database: Connection): string | undefined {
+  const query = 'SELECT idx, undoes FROM journal WHERE undoes IS NOT NULL ORDER BY idx';
+  const hasAny = hasColumn(database, 'journal', 'undoes') && database.prepare(query).get() !== undefined;
+  return hasAny ? hashRows(database, query) : undefined;
+}
+
 export function hashRows(database: Connection, query: string): string {
   return addRows(createHash('sha256'), database, query).digest('hex');
 }

@@ -19,6 +19,7 @@ interface JournalColumns {
   readonly refusal: string | null;
   readonly part_of: string | null;
   readonly message: string | null;
+  readonly undoes: string | null;
 }
 
 export class JournalTable {
@@ -57,6 +58,7 @@ export class JournalTable {
         refusal,
         null,
         null,
+        null,
       );
     } else {
       this.#large.add(row, this.#insertChange(row), row.trimmed !== undefined);
@@ -74,6 +76,7 @@ export class JournalTable {
     at,
     partOf,
     message,
+    undoes,
     replaced,
     trimmed,
   }: ChangeRow): number {
@@ -91,6 +94,7 @@ export class JournalTable {
       text,
       partOf ?? null,
       message ?? null,
+      undoes ?? null,
     );
     return Buffer.byteLength(body) + Buffer.byteLength(text ?? '');
   }
@@ -132,13 +136,17 @@ export class JournalTable {
     requestText = '',
   }: ChangeSearch): readonly ChangeRow[] {
     const wanted = { before, after, limit, entityText, requestText };
-    const bytesOf = ({ entity, refusal }: JournalColumns): number => lengthOf(entity ?? '') + lengthOf(refusal ?? '');
     const rows = upTo(bytesMax, this.#statements.changesBefore.iterate(wanted), bytesOf).map(toJournalRow);
     return rows.filter((row) => row.type !== 'refused');
   }
 
-  rowsAfter(index: number, limit: number): readonly JournalRow[] {
-    return this.#statements.journalAfter.all(index, limit).map(toJournalRow);
+  rowsAfter(index: number, limit: number, bytesMax?: number): readonly JournalRow[] {
+    const { journalAfter } = this.#statements;
+    const rows =
+      bytesMax === undefined
+        ? journalAfter.all(index, limit)
+        : upTo(bytesMax, journalAfter.iterate(index, limit), bytesOf);
+    return rows.map(toJournalRow);
   }
 
   prune(throughIndex: number): void {
@@ -147,6 +155,8 @@ export class JournalTable {
     this.#large.pruned(throughIndex);
   }
 }
+
+const bytesOf = ({ entity, refusal }: JournalColumns): number => lengthOf(entity ?? '') + lengthOf(refusal ?? '');
 
 function toJournalRow(row: JournalColumns): JournalRow {
   const common = { index: row.idx, requestId: row.request_id };
@@ -161,6 +171,7 @@ function toJournalRow(row: JournalColumns): JournalRow {
     at: row.asked_at ?? 0,
     ...(row.part_of === null ? {} : { partOf: row.part_of }),
     ...(row.message === null ? {} : { message: row.message }),
+    ...(row.undoes === null ? {} : { undoes: row.undoes }),
     ...(row.refusal === null ? {} : detailOf(row.refusal)),
   };
 }
@@ -173,14 +184,15 @@ function detailOf(text: string): Pick<ChangeRow, 'replaced' | 'trimmed'> {
 }
 
 function prepare(database: Connection) {
-  const journal = 'idx, request_id, type, previous_index, entity, asked_by, asked_at, refusal, part_of, message';
+  const journal =
+    'idx, request_id, type, previous_index, entity, asked_by, asked_at, refusal, part_of, message, undoes';
   // `octet_length` does not read the value, so neither expression reads large values.
   const bytes = 'octet_length(entity) + ifnull(octet_length(refusal), 0)';
   const isTrimmed = `CASE WHEN octet_length(refusal) < 100 THEN instr(refusal, '${trimmedPrefix}') = 1 ELSE 0 END`;
   return {
     requests: database.prepare<[], [string, number]>('SELECT request_id, idx FROM journal ORDER BY idx').raw(),
     appendJournal: database.prepare<(string | number | null)[]>(
-      `INSERT INTO journal (${journal}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      `INSERT INTO journal (${journal}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
     ),
     changesAfter: database.prepare<[number, number], JournalColumns>(
       `SELECT ${journal} FROM journal WHERE idx > ? AND entity IS NOT NULL ORDER BY idx LIMIT ?`,

@@ -146,8 +146,8 @@ export class SqliteModelStore implements SelfDurableModelStore {
     return this.#read(() => this.#journal.changesBefore(search));
   }
 
-  journalAfter(index: number, limit: number): readonly JournalRow[] {
-    return this.#read(() => this.#journal.rowsAfter(index, limit));
+  journalAfter(index: number, limit: number, bytesMax?: number): readonly JournalRow[] {
+    return this.#read(() => this.#journal.rowsAfter(index, limit, bytesMax));
   }
 
   pruneJournal(throughIndex: number): void {

@@ -28,7 +28,7 @@ import {
   withDatabase,
 } from '../database.js';
 import { sha256OfFile, sideFiles, sizeOf } from '../directory/files.js';
-import { hashContents } from '../model/content-hash.js';
+import { hashContents, hashUndoMarks } from '../model/content-hash.js';
 import { modelSchema } from '../schema.js';
 import { type SnapshotFile, type SnapshotManifest, snapshotOrigins } from '../types.js';
 import { areMessagesWhole } from './backup-messages.js';
@@ -89,6 +89,7 @@ const manifestSchema = z.looseObject({
   countByKind: z.record(z.string(), z.int()),
   contentSha256: z.string(),
   messagesSha256: z.string().optional(),
+  undoesSha256: z.string().optional(),
 });
 
 export function writeManifest(database: Connection, manifest: SnapshotManifest): void {
@@ -196,6 +197,9 @@ function verify(database: Connection, name: string): SnapshotManifest {
   const accepted = manifest.messagesSha256 === undefined ? [whole, withoutMessages] : [whole];
   if (!accepted.includes(manifest.contentSha256)) throw invalid(name, 'its contents do not match their checksum');
   if (!areMessagesWhole(database, manifest)) throw invalid(name, 'its messages do not match their checksum');
+  // An earlier release saves the marks from a disk without their checksum.
+  if (manifest.undoesSha256 !== undefined && hashUndoMarks(database) !== manifest.undoesSha256)
+    throw invalid(name, 'the marks of its undos do not match their checksum');
   if (JSON.stringify(metaOf(database)) !== JSON.stringify(manifest.meta))
     throw invalid(name, 'its position does not match its manifest');
   return manifest;

@@ -6,7 +6,7 @@ import { renameDurably, syncFile } from '../../../messaging/files/atomic-file.js
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { openReadOnly, schemaVersionOf, translate, withDatabase } from '../database.js';
 import { removeDatabase, sha256OfFile, sizeOf } from '../directory/files.js';
-import { hashContents } from '../model/content-hash.js';
+import { hashContents, hashUndoMarks } from '../model/content-hash.js';
 import { Database } from '../sqlite.js';
 import type { SnapshotFile, SnapshotManifest } from '../types.js';
 import { moveMessagesOut } from './backup-messages.js';
@@ -53,6 +53,7 @@ function sealCopy(path: string, author: SnapshotAuthor): SnapshotManifest {
       throw new QuorateError('invalid-request', 'The model is blank, so no snapshot can be created.');
     // A member of 0.11.0 installs a snapshot as its model, and expects the messages in the journal.
     const messages = author.origin === 'transfer' ? {} : moveMessagesOut(copy);
+    const undoesSha256 = hashUndoMarks(copy);
     const manifest: SnapshotManifest = {
       formatVersion: snapshotFormatVersion,
       schemaVersion: schemaVersionOf(copy),
@@ -61,6 +62,7 @@ function sealCopy(path: string, author: SnapshotAuthor): SnapshotManifest {
       countByKind: countByKindOf(copy),
       contentSha256: hashContents(copy).whole,
       ...messages,
+      ...(undoesSha256 !== undefined && { undoesSha256 }),
     };
     writeManifest(copy, manifest);
     return manifest;

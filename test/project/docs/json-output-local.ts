@@ -122,6 +122,8 @@ export const snapshotFileSchema = z.object({
     contentSha256: z.string(),
     /** Absent if the file has no table of messages. */
     messagesSha256: z.string().optional(),
+    /** Absent if its history has no undo. */
+    undoesSha256: z.string().optional(),
   }),
   /** The time of the newest change in the snapshot's history, if it has one. */
   changedAt: z.number().optional(),

@@ -21,6 +21,14 @@ import { rolloutViewSchema, stagedRolloutSchema } from '../../../messaging/wire/
 import { nodeStatusSchema } from '../../../messaging/wire/schemas/status.js';
 import * as local from './json-output-local.js';
 
+const judgedRouterSchema = z.object({
+  id: z.string(),
+  configs: z.array(
+    runningConfigSchema.pick({ type: true, config: true, state: true, reason: true, lacks: true, unhealthy: true }),
+  ),
+  reportedMsAgo: z.number().optional(),
+});
+
 const routersRetrySchema = z.object({
   /** The routers that were asked, and now reject nothing and report no drift. */
   applied: z.array(z.string()),
@@ -236,6 +244,20 @@ const appliedFilesSchema = z.object({
   /** From `diff`, if a file holds a whole model: the entities that it lacks. Absent if there are none. */
   onlyInModel: z
     .array(z.object({ kind: z.string(), id: z.string(), name: z.string(), createdAt: z.number() }))
+    .optional(),
+  /** From `diff --routers`: what the routers of the files run. */
+  running: z
+    .object({
+      /** The routers that the files concern, and those of them that are current and not unhealthy. */
+      count: z.int(),
+      current: z.int(),
+      /** The routers that lack a config, or are unhealthy. */
+      differing: z.array(judgedRouterSchema),
+      /** The routers without a usable report. */
+      unknown: z.array(judgedRouterSchema),
+      /** The offline routers that are current by their last report, with its age. */
+      offline: z.array(judgedRouterSchema.omit({ configs: true })),
+    })
     .optional(),
   /** Number of entities that already match the files. */
   unchanged: z.int(),

@@ -162,7 +162,10 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     return report(scene, id, 'failed', 'failed');
   },
   'operation-resume': async (scene) => {
-    const id = (await scene.api.request('operation.list', {})).operations[0]?.id ?? '';
+    // The upgrade fails, because the controller returns with the same version.
+    const { id } = await scene.api.request('operation.start', { workflow: 'upgrade', node: 'again' });
+    await scene.cluster.restart('again');
+    await operationIs(scene, id, 'failed');
     return (
       (await scene.api.request('operation.resume', { id })).state === 'running' && operationIs(scene, id, 'failed')
     );
@@ -191,6 +194,7 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     await scene.run(`model undo ${(await lastChange(scene))?.requestId} --yes`);
     return (await lastChange(scene))?.entity.tags['owner'] === 'ann';
   },
+  'undo-marks': async (scene) => (await lastChange(scene))?.undoes !== undefined,
   // Every write uses these two.
   'json-commands': async (scene) =>
     stored(scene, 'raft.db', `SELECT count(*) FROM entries WHERE instr(CAST(data AS TEXT), '"owner":"ann"')`) !== '0',

@@ -107,6 +107,7 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
   await followNext();
   await shops[0]?.serves('Outlet shop-1');
   await shops[1]?.serves('shop-4 is open');
+  t.like(await run('./is-everywhere'), { code: 0 });
 
   for (const id of ['shop-new', 'shop-2']) {
     await followNext();

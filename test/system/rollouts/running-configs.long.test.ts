@@ -23,23 +23,20 @@ const snapshot = path.join(temporaryDirectory('snapshot'), 'early.snapshot');
 ava.after.always(() => Promise.all([...routers.values()].map((each) => each.close())).then(() => cluster.end()));
 
 const quorate = quorateOn(cluster, { timeoutMs: 120_000 });
-const apply = (text: string, message: string, ...flags: string[]) =>
-  quorate(
-    'apply',
-    '--message',
-    message,
-    ...flags,
-    '-f',
-    fileOf(
-      '{kind: configType, name: web.v1, spec: {schema: {}}}',
-      '{kind: configType, name: site.v1, spec: {schema: {}}}',
-      `{kind: config, name: web, spec: {type: web.v1, data: {text: ${text}}}}`,
-      ...ids.flatMap((id) => [
-        `{kind: config, name: site-${id}, spec: {type: site.v1, data: {name: ${id}}}}`,
-        `{kind: router, id: ${id}, name: shop-${id}, spec: {configs: [web, site-${id}]}}`,
-      ]),
-    ),
+const filesWith = (text: string) =>
+  fileOf(
+    '{kind: configType, name: web.v1, spec: {schema: {}}}',
+    '{kind: configType, name: site.v1, spec: {schema: {}}}',
+    `{kind: config, name: web, spec: {type: web.v1, data: {text: ${text}}}}`,
+    ...ids.flatMap((id) => [
+      `{kind: config, name: site-${id}, spec: {type: site.v1, data: {name: ${id}}}}`,
+      `{kind: router, id: ${id}, name: shop-${id}, spec: {configs: [web, site-${id}]}}`,
+    ]),
   );
+const apply = (text: string, message: string, ...flags: string[]) =>
+  quorate('apply', '--message', message, ...flags, '-f', filesWith(text));
+const webFile = (text: string) => fileOf(`{kind: config, name: web, spec: {type: web.v1, data: {text: ${text}}}}`);
+const diff = (file: string, ...flags: string[]) => quorate('diff', '--routers', '-f', file, ...flags);
 
 async function connect(id: string): Promise<void> {
   const dataDirectory = temporaryDirectory(id);
@@ -126,6 +123,19 @@ step('a tag does not count as a change of the data, and one router lists its own
   t.like(await quorate('routers', 'configs', 'shop'), { code: 1 });
 });
 
+step('`diff --routers` succeeds only if the files concern a router, and all are current', async (t) => {
+  await apply('one', 'untagged', '--wait');
+  t.like(await diff(webFile('one')), { code: 0, stdout: '3 of 3 routers are current and not unhealthy.\n' });
+  const whole = await diff(filesWith('one'), '--json');
+  t.is(whole.code, 0);
+  t.like(JSON.parse(whole.stdout).running, { count: 3, current: 3, differing: [], unknown: [] });
+  const unwritten = await diff(webFile('next'));
+  t.is(unwritten.code, 1);
+  t.regex(unwritten.stdout, /^ {2}a {2}web: the model differs from the files$/m);
+  t.like(await diff(fileOf('{kind: service, name: s}')), { code: 1 });
+  t.like(await diff('missing.yaml'), { code: 2 });
+});
+
 step('a rollout shows who has the staged data, and an abort returns them to the earlier change', async (t) => {
   t.like(await apply('two', 'second', '--stages', '@a,100%', '--bake', '10ms', '--until-stage', '1'), { code: 0 });
   await shows('bc current first, a staged second');
@@ -149,9 +159,15 @@ step('an offline router shows its last report, and one that rejects shows what i
   await routers.get('c')?.close();
   await shows('ab current third, c current third offline');
   harmful.add('b four');
+  const offline = await diff(webFile('three'));
+  t.is(offline.code, 0);
+  t.regex(offline.stdout, /^ {2}c \(offline, reported .* ago\)$/m);
   await apply('four', 'fourth');
   await shows('a current fourth, c not-received third offline, b gone-back third');
-  t.regex((await quorate('routers', 'configs')).stdout, /third\tnot yet received\t1 \(\S+ ?\S* offline\): c/);
+  t.regex((await quorate('routers', 'configs')).stdout, /third\tnot yet received\t1 \(\S+ ?\S* offline\): c\tr\d+@1$/m);
+  const lacking = await diff(webFile('four'));
+  t.is(lacking.code, 1);
+  t.regex(lacking.stdout, /^ {2}b {2}web: gone back.*refused.*\n {2}c \(offline.*not yet received/m);
 });
 
 step('a router that has not followed a move to another config is listed under the one that it runs', async (t) => {
@@ -163,8 +179,11 @@ step('a router that has not followed a move to another config is listed under th
 
 step('the undo after a rejection does not pass for the change', async (t) => {
   harmful.add('a bad');
-  t.like(await apply('bad', 'risky', '--undo-on-reject'), { code: 1 });
-  t.regex((await quorate('model', 'history')).stdout, /"Undo: risky".*\n.*"risky"/);
+  t.like(await apply('bad', 'risky 👩‍💻 ⚠️', '--undo-on-reject'), { code: 1 });
+  t.regex(
+    (await quorate('model', 'history')).stdout,
+    /\[undo of r\d+@1\] "Undo: risky 👩\u200d?💻 ⚠\ufe0f?".*\n.*"risky/,
+  );
 });
 
 step('after a restore, the history proves no change, and the old report of an offline router no state', async (t) => {
@@ -172,6 +191,7 @@ step('after a restore, the history proves no change, and the old report of an of
   const restored = await callWorkflow(['restore', snapshot, '--yes', '--i-understand', cluster.name, ...target]);
   t.is(restored.code, 0, restored.stderr);
   await shows('ab current unknown, c unknown unknown offline');
+  t.like(JSON.parse((await diff(webFile('one'), '--json')).stdout).running, { current: 2, unknown: [{ id: 'c' }] });
   await apply('five', 'fifth');
   await shows('ab current fifth, c unknown unknown offline');
 });

@@ -77,9 +77,18 @@ export const diffCommand = defineCommand({
   summary: 'Show where the model differs from files, as `apply` would change it',
   description:
     'Changes nothing. As with `kubectl diff`, the exit code is 0 if nothing differs, 1 if something differs, and 2 if the comparison failed. For a whole model (a snapshot, an export, or the saved model of a router), it also names the entities that the file lacks. Those count as a difference only for a snapshot.',
-  settings: { ...inputSettings, ...clientSettings },
+  settings: {
+    ...inputSettings,
+    routers: switchSetting({
+      flag: 'routers',
+      describe:
+        'Also compare the files with what their routers run; exit code 0 only if all are current and not unhealthy',
+    }),
+    ...clientSettings,
+  },
   examples: {
     'What would change?': 'quorate diff -f fleet/',
+    'Is this commit everywhere?': 'quorate diff -f fleet/ --routers',
     'How does a backup differ?': 'quorate diff -f night.snapshot',
     'Include the entities that would be deleted': 'quorate diff -f fleet/ --applyset fleet --prune',
   },

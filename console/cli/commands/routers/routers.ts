@@ -18,6 +18,7 @@ import {
   type RouterReading,
   reportsHealth,
   routerColumns,
+  unprovenConfigs,
 } from '../../../presentation/columns/routers.js';
 import { byText, plural } from '../../../presentation/format.js';
 import {
@@ -67,7 +68,7 @@ const routersCommand = defineCommand({
     offline: switchSetting({
       flag: 'offline',
       describe:
-        'Only routers that are offline, refused, unhealthy, drifted, not serving or not in sync, or that reject a change',
+        'Only routers that are offline, refused, unhealthy, drifted, not serving or not in sync, that reject a change, or that lack a rule',
     }),
     watch: watchSetting,
     ...clientSettings,
@@ -84,7 +85,7 @@ const routersCommand = defineCommand({
     return withSession(context, given, async ({ client }) => {
       await printList(context, given, async () => {
         const routers = labelledRouters(
-          await allRouters(client, { missing: true }),
+          await allRouters(client, { missing: true, verdicts: true }),
           needsEntities ? await allOfKind(client, 'router', pageLimit) : [],
         );
         return shown(context.out, selectedRouters(routers, selectors), given);
@@ -117,6 +118,7 @@ function shown(
         isRejecting(each) ||
         isUnhealthy(each) ||
         isNotServing(each) ||
+        unprovenConfigs(each).length > 0 ||
         hasDrifted(each)),
   );
   const online = all.filter((each) => each.online).length;

@@ -15,7 +15,7 @@ export function pollRouters(state: State): Step<State> {
   const routers = { ...state.routers, pending: 1 };
   return [
     { ...state, routers },
-    [pollRequest({ verb: 'routers.list', params: { limit: routersPageLimit, missing: true } })],
+    [pollRequest({ verb: 'routers.list', params: { limit: routersPageLimit, missing: true, verdicts: true } })],
   ];
 }
 

@@ -1,7 +1,7 @@
 /** Verbs about routers and rollouts. */
 
 import { parsePartId } from '../../../../messaging/wire/identifiers.js';
-import type { ApiParsedParams } from '../../../../messaging/wire/schemas/api.js';
+import type { ApiParsedParams, ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type RequestContext, readBarrier } from '../../../member/callers/requests.js';
 import { changesBack, firstOf } from '../../changes/past-changes.js';
 import type { Context } from '../../context/index.js';
@@ -9,24 +9,28 @@ import { CompletedPartsReader } from '../../rollouts/completed-parts.js';
 import { ConfigHistory } from '../../rollouts/config-history.js';
 import type { ReportCounter } from '../../rollouts/report-counter.js';
 import { RolloutTimer } from '../../rollouts/rollout-timer.js';
-import { runningConfigs } from '../../rollouts/running-configs.js';
+import { runningConfigs, withVerdicts } from '../../rollouts/running-configs.js';
 import type { LeaderContext, StagedRollouts } from '../../rollouts/staged-rollouts.js';
 import type { ApiHandlers } from '../dispatch.js';
 import type { Serving } from './serving.js';
 import type { Writer } from './writer.js';
 
-export function routerVerbs({ storage }: Context, { replica, routerService }: Serving, counter: ReportCounter) {
-  const history = new ConfigHistory(storage);
+export function routerVerbs({ storage, clock }: Context, { replica, routerService }: Serving, counter: ReportCounter) {
+  const history = new ConfigHistory(storage, () => clock.monotonicMs());
 
   async function listConfigs({ after, limit, configs = {} }: ApiParsedParams<'routers.list'>) {
     await readBarrier(replica());
-    await history.catchUp();
     const { router } = configs;
     const views = routerService().routers(router === undefined ? after : idBefore(router), limit + 1, true);
     const page = router === undefined ? views.slice(0, limit) : views.slice(0, 1).filter(({ id }) => id === router);
-    const { rows, last } = runningConfigs(history, page, configs);
+    const { rows, last } = await runningConfigs(history, page, configs);
     const more = router === undefined && last !== views.at(-1)?.id;
     return { routers: [], more, configs: { rows, last } };
+  }
+
+  async function judged(page: ApiResult<'routers.list'>): Promise<ApiResult<'routers.list'>> {
+    const routers = await withVerdicts(history, page.routers);
+    return { ...page, routers, more: page.more || routers.length < page.routers.length };
   }
 
   return {
@@ -34,11 +38,12 @@ export function routerVerbs({ storage }: Context, { replica, routerService }: Se
       if (params.configs !== undefined) return listConfigs(params);
       const service = routerService();
       const { after, limit } = params;
-      return () => {
+      const page = () => {
         const routers = service.routers(after, limit + 1, params.missing);
         const provisional = !service.reports.presence.requests.isSettled || undefined;
         return { routers: routers.slice(0, limit), more: routers.length > limit, provisional };
       };
+      return params.verdicts ? judged(page()) : page;
     },
     'routers.rollout': async (params) => {
       await readBarrier(replica());
@@ -85,7 +90,12 @@ export function rolloutVerbs(
     'rollout.start': async (params, context) => {
       const plan = context.isDeployKey ? (await currentGuard()).plan(params.plan) : params.plan;
       const message = (await messageOfSeries(params.id)) ?? messageOf(context);
-      return stagedRollouts.start(leading(context), { ...params, plan, ...(message !== undefined && { message }) });
+      const { undoes, ...given } = params;
+      const marks = {
+        ...(message !== undefined && { message }),
+        ...(undoes && gates.isRaised('undo-marks') && { undoes }),
+      };
+      return stagedRollouts.start(leading(context), { ...given, plan, ...marks });
     },
     'rollout.advance': async (params, context) => {
       if (context.isDeployKey) (await currentGuard()).checkDriving(stagedRollouts.plannedWrites(), false);

@@ -9,7 +9,7 @@ const run = (from: number, seeds: number) => runSchedules({ from, seeds, jobs: 1
 test.serial('a fleet of agents withstands random changes and troubles', async (t) => {
   t.timeout(1_800_000);
   // Multiplied, so that neighbouring seeds share no schedule.
-  const [failure] = (await run(testSeed() * 1_000, runsAll ? 3 : 1)).failures;
+  const [failure] = (await run(testSeed() * 1_000, runsAll ? 4 : 2)).failures;
   t.is(failure, undefined, `npm run faults simulate -- --profile agents --seed ${failure?.seed} --trace`);
 });
 

@@ -17,7 +17,7 @@ export async function simulateAgents(
   const coverage: Outcome['coverage'] = {};
   let operations = 0;
   const outcome = await simulateSite(seed, onTrace, (site, random) => {
-    const [fleet, plan] = [new Fleet(site), script ?? randomPlan(random)];
+    const [fleet, plan] = [new Fleet(site), script ?? { ...randomPlan(random), asks: seed % 2 === 0 }];
     site.trace?.(`plan: ${JSON.stringify(plan)}`);
     for (const { before = [], during = [], change, runs } of plan.rounds) {
       operations += runs;

@@ -41,24 +41,18 @@ export async function quorate({ bus, directory, trace, violate }: Site, ...words
   return { code, output };
 }
 
-export function apply(site: Site, files: FleetFiles, ...flags: readonly string[]): Promise<Ending> {
+function fileFlags(site: Site, files: FleetFiles): readonly string[] {
   const path = join(site.directory, 'fleet.yaml');
   const documents = entitiesOf(files).map((entity) => JSON.stringify(entity));
   writeFileSync(path, documents.join('\n---\n'));
-  return quorate(
-    site,
-    'apply',
-    '-f',
-    path,
-    '--applyset',
-    'fleet',
-    '--prune',
-    '--yes',
-    '--wait-timeout',
-    '30s',
-    ...flags,
-  );
+  return ['-f', path, '--applyset', 'fleet', '--prune'];
 }
+
+export const apply = (site: Site, files: FleetFiles, ...flags: readonly string[]): Promise<Ending> =>
+  quorate(site, 'apply', ...fileFlags(site, files), '--yes', '--wait-timeout', '30s', ...flags);
+
+export const diff = (site: Site, files: FleetFiles): Promise<Ending> =>
+  quorate(site, 'diff', ...fileFlags(site, files), '--routers');
 
 function entitiesOf({ shared, sites, hasExporter }: FleetFiles): readonly object[] {
   const [sharedType, siteType] = types;

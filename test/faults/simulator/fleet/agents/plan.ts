@@ -39,6 +39,8 @@ export interface Round {
 }
 
 export interface AgentPlan {
+  /** An operator keeps asking what the routers run. */
+  readonly asks?: boolean;
   /** The stages of the policy. The first one is a count. */
   readonly stages: string;
   readonly metered?: readonly number[];

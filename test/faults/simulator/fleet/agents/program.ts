@@ -44,6 +44,8 @@ export class Program {
   onLoad: (file: ProgramFile, wasServing: boolean) => void = () => undefined;
   /** Undefined while the program is down. */
   running: ProgramFile | undefined;
+  /** The version of every part that the program has ever run. */
+  readonly hasRun = new Set<string>();
   readonly #site: Site;
   readonly #deadBackends: ReadonlySet<string>;
   /** If so, `reload` does not see the outcome, and only a supervisor starts the program. */
@@ -106,6 +108,7 @@ export class Program {
     const [file, wasServing] = [read(this.path), this.isServing];
     if (!has(file, 'invalid') && !has(file, 'ignored')) {
       this.running = has(file, 'fatal') ? undefined : file;
+      for (const { version } of this.running?.parts ?? []) this.hasRun.add(version);
       this.#loadedAtMs = time.now;
       this.isSick ||= !this.isAttended && has(file, 'wedging');
       this.onLoad(file, wasServing);

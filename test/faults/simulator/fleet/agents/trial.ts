@@ -5,9 +5,10 @@ import type { Fleet } from '../fleet.js';
 import { clusterName } from '../site.js';
 import { AgentRouter } from './agent-router.js';
 import { bakeMs, HarmWatch } from './harm-watch.js';
-import { apply, type FleetFiles, quorate } from './pipeline.js';
+import { apply, diff, type FleetFiles, quorate } from './pipeline.js';
 import { type AgentPlan, type Change, everyRouter, type Quality, type Round, type Trouble } from './plan.js';
 import { type Part, versionsOf } from './program.js';
+import { falseVerdict, runsNow } from './verdicts.js';
 
 /** A run may be refused while the routers of an earlier change still count against the policy. */
 const goodRunsMax = 3;
@@ -73,7 +74,9 @@ export class AgentTrial {
       const { rollout } = await clients.api.request('status.get', {}, { node: 'leader' });
       if (rollout !== undefined) await quorate(site, 'rollout', 'resume');
       await this.#fleet.until(() => this.#falseReport(), 1_000);
+      if (this.#plan.asks) await this.#fleet.until(() => falseVerdict(this.#fleet, this.#routers, runsNow), 1_000);
       await this.#repair(round);
+      if (this.#plan.asks) await this.#fleet.until(() => this.#falseDifference(), 1_000);
     }
   }
 
@@ -102,7 +105,17 @@ export class AgentTrial {
       this.#isApplying = false;
     };
     this.#isApplying = true;
-    await Promise.all([disturb(), repeat()]);
+    const ask = async (): Promise<void> => {
+      while (this.#isApplying && this.#plan.asks) {
+        await fleet.wait(0, 3);
+        const problem = await falseVerdict(fleet, this.#routers, ({ hasRun }, version) => hasRun.has(version));
+        if (problem !== undefined) fleet.site.violate('false verdict', problem);
+        if (!this.#isApplying || (await diff(fleet.site, this.#files)).code !== 0) continue;
+        const lacking = this.#neverReached();
+        if (lacking !== undefined) fleet.site.violate('false verdict', `diff --routers succeeds without ${lacking}`);
+      }
+    };
+    await Promise.all([disturb(), repeat(), ask()]);
   }
 
   async #run(mustSucceed: boolean): Promise<void> {
@@ -200,6 +213,21 @@ export class AgentTrial {
       if (run === goodRunsMax) return site.violate('good change fails', output.slice(output.indexOf('error')));
       await site.time.sleep(bakeMs);
     }
+  }
+
+  /** Names a router whose program has never run what the files say. */
+  #neverReached(): string | undefined {
+    const { shared, sites } = this.#files;
+    return this.#routers.find(({ id, program: { hasRun } }) => {
+      const own = sites.get(id);
+      return own != null && !(hasRun.has(own.version) && hasRun.has(shared.version));
+    })?.id;
+  }
+
+  /** For a fleet whose programs all run the files. */
+  async #falseDifference(): Promise<string | undefined> {
+    const { code, output } = await diff(this.#fleet.site, this.#files);
+    return code === 0 ? undefined : output;
   }
 
   #checkSuccess(): void {

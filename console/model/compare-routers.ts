@@ -1,0 +1,104 @@
+/** `quorate diff --routers`: compares files with what their routers run. Pure. */
+import { touchedTypesIn } from '../../messaging/rules/rollout/router-effects.js';
+import { byText, plural } from '../../messaging/util/words.js';
+import { withoutStagedData } from '../../messaging/wire/kinds/config.js';
+import { comparable, type Position } from '../../messaging/wire/position.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
+import { isCurrent, type RunningConfig } from '../../messaging/wire/schemas/running-configs.js';
+import type { DescribedConfigs } from '../model-files/apply/described-configs.js';
+import { formatAge } from '../presentation/format.js';
+import { shortfallText } from '../presentation/running-configs.js';
+import { clean } from '../presentation/text.js';
+
+interface Shortfall extends Pick<RunningConfig, 'type' | 'state' | 'lacks' | 'unhealthy'> {
+  readonly config: string | null;
+  readonly reason: string;
+}
+
+interface JudgedRouter {
+  readonly id: string;
+  readonly configs: readonly Shortfall[];
+  /** For an offline router: the age of the report by which it is judged. */
+  readonly reportedMsAgo?: number | undefined;
+}
+
+export interface RouterComparison {
+  /** The number of routers that the files concern, and of those that run them and are not unhealthy. */
+  readonly count: number;
+  readonly current: number;
+  /** The routers that lack a config, or are unhealthy. */
+  readonly differing: readonly JudgedRouter[];
+  /** The routers of which no report proves anything against the files, but not everything for them. */
+  readonly unknown: readonly JudgedRouter[];
+  /** The offline routers that count as current by their last report. */
+  readonly offline: readonly Omit<JudgedRouter, 'configs'>[];
+}
+
+interface Compared {
+  /** The model, at its position, and as the files would make it. */
+  readonly held: readonly Entity[];
+  readonly position: Position;
+  readonly after: readonly Entity[];
+  readonly described: DescribedConfigs;
+  readonly rows: readonly RunningConfig[];
+}
+
+export function compareRouters({ held, position, after, described, rows }: Compared): RouterComparison {
+  const unwrittenTypesOf = touchedTypesIn({ before: held, after: after.map(withoutStagedData) });
+  const reports = Map.groupBy(
+    rows.flatMap((row) => row.routers.map((id, at) => ({ id, row, reportedMsAgo: row.reportedMsAgo?.[at] }))),
+    ({ id }) => id,
+  );
+  const isNewer = ({ change }: RunningConfig): boolean =>
+    typeof change === 'object' && comparable(change.position, position) && change.position.index > position.index;
+  const routers = [...described].map(([id, { configs, isWhole }]): JudgedRouter => {
+    const own = reports.get(id) ?? [];
+    const types = new Set([...configs.keys(), ...(isWhole ? own.map(({ row }) => row.type) : [])]);
+    const shortfalls = [...types].flatMap((type): Shortfall | [] => {
+      const common = { type, config: configs.get(type) ?? null };
+      const row = own.find((each) => each.row.type === type)?.row;
+      if (unwrittenTypesOf(id).includes(type))
+        return { ...common, state: 'not-received', reason: 'the model differs from the files' };
+      if (row === undefined) return { ...common, state: 'unknown', reason: 'unknown: no report' };
+      if (isNewer(row)) return { ...common, state: 'unknown', reason: 'unknown: changed during the comparison' };
+      const { state, lacks, unhealthy } = row;
+      return isCurrent(row) && !unhealthy ? [] : { ...common, state, lacks, unhealthy, reason: shortfallText(row) };
+    });
+    return { id, configs: shortfalls, reportedMsAgo: own[0]?.reportedMsAgo };
+  });
+  const {
+    current = [],
+    differing = [],
+    unknown = [],
+  } = Object.groupBy(
+    routers.sort((one, other) => byText(one.id, other.id)),
+    ({ configs }) => {
+      if (configs.length === 0) return 'current';
+      return configs.every(({ state }) => state === 'unknown') ? 'unknown' : 'differing';
+    },
+  );
+  const offline = current.flatMap(({ id, reportedMsAgo }) =>
+    reportedMsAgo === undefined ? [] : { id, reportedMsAgo },
+  );
+  return { count: routers.length, current: current.length, differing, unknown, offline };
+}
+
+export const areAllCurrent = ({ count, current }: RouterComparison): boolean => count > 0 && current === count;
+
+export function comparisonLines({ count, current, differing, unknown, offline }: RouterComparison): readonly string[] {
+  if (count === 0) return ['These files describe no enabled router with a config, and no config that one uses.'];
+  const nameOf = ({ id, reportedMsAgo }: Omit<JudgedRouter, 'configs'>): string =>
+    reportedMsAgo === undefined ? id : `${id} (offline, reported ${formatAge(reportedMsAgo)} ago)`;
+  const section = (title: string, routers: readonly JudgedRouter[]): readonly string[] => [
+    ...(routers.length > 0 ? [title] : []),
+    ...routers.flatMap((router) =>
+      router.configs.map(({ type, config, reason }) => clean(`  ${nameOf(router)}  ${config ?? type}: ${reason}`)),
+    ),
+  ];
+  return [
+    ...section('Not current, or unhealthy:', differing),
+    ...section('Unknown:', unknown),
+    ...(offline.length > 0 ? ['Current by their last report:', ...offline.map((each) => `  ${nameOf(each)}`)] : []),
+    `${current} of ${plural(count, 'router')} ${count === 1 ? 'is' : 'are'} current and not unhealthy.`,
+  ];
+}

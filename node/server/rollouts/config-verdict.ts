@@ -1,0 +1,165 @@
+/**
+ * Says whether a router runs each of its configs. Every list, wait and comparison takes that from here; only the stages of a
+ * rollout have their own rules. A router without a rejection runs the model at the position that it has applied. Any other
+ * router reports the hash of what it runs. Pure.
+ */
+import { handlesType, ignoresType } from '../../../messaging/rules/rollout/reports.js';
+import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import { isCurrent, type RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
+import type { ConfigHistory, ConfigState, Data } from './config-history.js';
+
+export type History = Omit<ConfigHistory, 'visit'>;
+export type Reporting = Pick<RouterView, 'id' | 'online' | 'applied' | 'contents' | 'position' | 'lastContactMs'>;
+
+/** The data of one type that the model gives a router. */
+interface Given {
+  readonly config: ConfigState;
+  readonly data: Data;
+}
+
+export interface Verdict extends Finding, Pick<RunningConfig, 'type' | 'lacks' | 'unhealthy' | 'unchanged'> {
+  /** The model's config of this type, or else the one that the router has lost. */
+  readonly given: ConfigState;
+}
+
+const at = <Item extends { readonly row: number }>(items: readonly Item[], row: number): Item | undefined =>
+  items.findLast((each) => each.row <= row);
+
+/** One verdict for each type of which the router has, or should have, a config. */
+export function verdictsOf(history: History, router: Reporting): readonly Verdict[] {
+  const { applied } = router;
+  const wanted = givenAt(history, router, Infinity) ?? new Map<string, Given>();
+  const row = applied?.position == null ? undefined : history.rowOf(applied.position);
+  const held = row === Infinity ? wanted : row === undefined ? undefined : givenAt(history, router, row);
+  return Array.from(new Map([...(held ?? []), ...wanted]), ([type, { config: given }]) => {
+    const finding = judge(history, router, type, wanted.get(type), held && (held.get(type) ?? null));
+    const common = { type, given, ...finding, ...(isUnhealthy(applied, type) && { unhealthy: true }) };
+    if (isCurrent(finding)) return { ...common, ...(applied?.unchanged?.includes(type) && { unchanged: true }) };
+    const rejection = applied?.rejected.find(({ kind, id }) => kind === 'config' && id === given.id);
+    const reason = finding.state === 'gone-back' ? rejection?.reason : undefined;
+    return { ...common, lacks: lackedChange(history, router, given.id, wanted.get(type)), ...(reason && { reason }) };
+  });
+}
+
+/** A rule without a check has the health of its router. */
+function isUnhealthy(applied: Applied | undefined, type: string): boolean {
+  const own = [applied?.programs ?? [], applied?.idle ?? []].flat().find(({ types }) => types.includes(type));
+  return (own === undefined || own.unchecked ? applied?.health : own.health)?.healthy === false;
+}
+
+/** The later one of the change that wrote the data, and the one that gave the router this config or took it away. */
+function lackedChange(history: History, { id }: Reporting, config: string, wanted: Given | undefined) {
+  const assignments = history.assignmentsOf(id);
+  const before = assignments.findLastIndex(({ configs }) => configs?.includes(config) !== (wanted !== undefined));
+  const assigned = before < 0 ? undefined : history.changeOf(assignments[before + 1]?.command);
+  const written = history.changeOf(wanted?.data.command);
+  return (assigned && (!written || assigned.at > written.at) ? assigned : written) ?? ('unknown' as const);
+}
+
+/** By type. Undefined if the journal does not show the router's configs at that row. */
+function givenAt(history: History, router: Reporting, row: number): Map<string, Given> | undefined {
+  const configs = at(history.assignmentsOf(router.id), row)?.configs?.map((id) => at(history.statesOf(id), row));
+  if (configs === undefined || configs.includes(undefined)) return undefined;
+  // The first config of a type counts.
+  return new Map(configs.toReversed().flatMap((config) => (config ? [[config.type, givenBy(config, router)]] : [])));
+}
+
+function givenBy(config: ConfigState, { id, applied }: Reporting): Given {
+  const isEarly =
+    config.staged?.routers.has(id) === true && (applied === undefined || handlesType(applied, config.type));
+  return { config, data: (isEarly && config.staged) || config.stable };
+}
+
+type Finding = Pick<RunningConfig, 'change' | 'state' | 'reason'> & {
+  /** The config whose data the router runs, if that is not the model's choice. */
+  readonly ran?: ConfigState | undefined;
+};
+
+const unknown = (reason: string): Finding => ({ change: 'unknown', state: 'unknown', reason });
+
+/** @param held what the model had at the router's position; null for no config, and undefined if that is unknown */
+function judge(
+  history: History,
+  router: Reporting,
+  type: string,
+  wanted: Given | undefined,
+  held: Given | null | undefined,
+): Finding {
+  const { applied } = router;
+  if (applied === undefined)
+    return unknown(router.online ? 'no rule or handler' : 'offline since before this leader started');
+  if (ignoresType(applied, type)) return unknown('no rule or handler');
+  if (applied.drift !== undefined && applied.driftTypes?.includes(type) !== false)
+    return unknown('a file was changed by hand');
+  const unproven = applied.rejected.find(
+    ({ kind, id, unverified }) => unverified && kind === 'config' && id === wanted?.config.id,
+  );
+  if (unproven !== undefined) return unknown(unproven.reason);
+  const hash = applied.runs?.[type];
+  if (hash === 'unknown') return unknown('no config could be loaded');
+  if (hash === 'none') return verdictOn(history, wanted, null, 'gone-back');
+  if (hash !== undefined) {
+    const isHeld = held?.data.hash === hash;
+    const runs = isHeld ? held : newestWith(history, router, type, hash);
+    return withSource(
+      runs,
+      verdictOn(history, wanted, runs?.data ?? { hash, command: undefined }, isHeld ? 'not-received' : 'gone-back'),
+    );
+  }
+  if (applied.position === null) return unknown('still starting');
+  // A router that names what one handler runs does so for every handler with a rejection.
+  const mayReject = applied.runs === undefined || !handlesType(applied, type);
+  const rejects = applied.rejected.some(
+    ({ kind, unverified }) => (kind === 'config' || kind === 'router') && !unverified,
+  );
+  if (mayReject && (rejects || applied.rejectedCount > applied.rejected.length))
+    return unknown('rejects a config, and does not say what it runs');
+  if (router.contents !== undefined) return unknown('its model is not verified');
+  return held === undefined
+    ? unknown('its position is not in the history')
+    : withSource(held, verdictOn(history, wanted, held?.data ?? null, 'not-received'));
+}
+
+const withSource = (runs: Given | null | undefined, verdict: Finding): Finding =>
+  isCurrent(verdict) ? verdict : { ...verdict, ran: runs?.config };
+
+/** @param otherwise the state of a router that does not run the wanted data */
+function verdictOn(
+  history: History,
+  wanted: Given | undefined,
+  runs: Data | null,
+  otherwise: Finding['state'],
+): Finding {
+  if (runs === null) return { change: 'none', state: wanted === undefined ? 'current' : otherwise };
+  const change = history.changeOf(runs.command);
+  const proof =
+    change === undefined
+      ? ({ change: 'unknown', reason: 'the history no longer has the change' } as const)
+      : { change };
+  if (wanted === undefined) return { ...proof, state: otherwise };
+  if (runs !== wanted.data && runs.hash === undefined)
+    return { ...proof, state: 'unknown', reason: 'the history no longer has its data' };
+  if (runs.hash !== wanted.data.hash) return { ...proof, state: otherwise };
+  const isStaged =
+    history.rollout !== undefined && (wanted.data === wanted.config.staged || wanted.data.command === history.rollout);
+  return { ...proof, state: isStaged ? 'staged' : 'current' };
+}
+
+/** The newest data with this hash that the model has given the router, up to the position that it has received. */
+function newestWith(history: History, router: Reporting, type: string, hash: string): Given | undefined {
+  const through = (router.position && history.rowOf(router.position)) ?? Infinity;
+  const assignments = history.assignmentsOf(router.id);
+  const candidates = assignments.flatMap(({ row: from, configs = [] }, index) => {
+    const until = Math.min(through, (assignments[index + 1]?.row ?? Infinity) - 1);
+    return configs.flatMap((id) =>
+      history
+        .statesOf(id)
+        .filter(
+          (each, place, all) =>
+            each.type === type && each.row <= until && (all[place + 1]?.row ?? Infinity) > from && from <= through,
+        ),
+    );
+  });
+  return candidates.map((config) => givenBy(config, router)).findLast(({ data }) => data.hash === hash);
+}

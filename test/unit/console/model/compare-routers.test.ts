@@ -1,0 +1,66 @@
+import test from 'ava';
+import { areAllCurrent, compareRouters } from '../../../../console/model/compare-routers.js';
+import { describedConfigs } from '../../../../console/model-files/apply/described-configs.js';
+import { notCurrentWarnings } from '../../../../console/rollout/flows/not-current.js';
+import type { Position } from '../../../../messaging/wire/position.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import type { RunningConfig } from '../../../../messaging/wire/schemas/running-configs.js';
+
+const at = (index: number): Position => ({ timeline: { id: 't', epoch: 1 }, indexType: 'raft', index });
+const change = (index: number) => ({ id: `change-${index}`, position: at(index), at: index, by: 'ann' });
+const entity = (kind: string, id: string, spec: Entity['spec']): Entity =>
+  ({ kind, id, name: id, tags: {}, spec, version: 1, createdAt: 0, updatedAt: 0 }) as Entity;
+const web = entity('config', 'web', { type: 'web.v1', data: { text: 'one' } });
+const shop = entity('router', 'shop', { configs: ['web'] });
+const row = (more: Partial<RunningConfig> = {}): RunningConfig => ({
+  type: 'web.v1',
+  config: 'web',
+  change: change(5),
+  state: 'current',
+  routers: ['shop'],
+  ...more,
+});
+
+const comparisons: Record<string, [RunningConfig[], Entity[], 'current' | 'differing' | 'unknown' | 'nobody']> = {
+  'runs the files': [[row()], [web, shop], 'current'],
+  'runs them without a history': [[row({ change: 'unknown' })], [web, shop], 'current'],
+  'ran them at its last report': [[row({ offline: true, reportedMsAgo: [9] })], [web, shop], 'current'],
+  'is unhealthy': [[row({ unhealthy: true })], [web, shop], 'differing'],
+  'has gone back': [[row({ state: 'gone-back' })], [web, shop], 'differing'],
+  'runs a model that differs from the files': [
+    [row()],
+    [{ ...web, spec: { ...web.spec, data: {} } }, shop],
+    'differing',
+  ],
+  'has an edited file': [[row({ state: 'unknown' })], [web, shop], 'unknown'],
+  'has no report': [[], [web, shop], 'unknown'],
+  'runs a change that came during the comparison': [[row({ change: change(6) })], [web, shop], 'unknown'],
+  'is disabled': [[row()], [web, { ...shop, spec: { ...shop.spec, disabled: true } }], 'nobody'],
+};
+for (const [title, [rows, after, expected]] of Object.entries(comparisons))
+  test(`a router that ${title}: ${expected}`, (t) => {
+    const described = describedConfigs(after, ({ kind }) => kind === 'config');
+    const found = compareRouters({ held: [web, shop], position: at(5), after, described, rows });
+    t.is(areAllCurrent(found), expected === 'current');
+    t.deepEqual(
+      [found.differing.length, found.unknown.length],
+      [Number(expected === 'differing'), Number(expected === 'unknown')],
+    );
+  });
+
+const edited = { state: 'unknown', change: 'unknown', reason: 'a file was changed by hand' } as const;
+const waits: Record<string, [RunningConfig[], boolean, RegExp | undefined]> = {
+  'a current router': [[row()], true, undefined],
+  'a router that lacks the change': [[row({ ...edited, lacks: change(5) })], false, /not current on shop.*by hand/],
+  'a router of the files that lacks an older change': [[row({ ...edited, lacks: change(2) })], true, /on shop/],
+  'another router that lacks an older change': [[row({ ...edited, lacks: change(2) })], false, undefined],
+  'an offline router': [[row({ ...edited, lacks: change(5), offline: true })], true, undefined],
+  'data that changes no file': [[row({ unchanged: true })], true, /changed no file/],
+  'data that changes the file of one router': [[row({ unchanged: true }), row({ routers: ['b'] })], true, undefined],
+  'older data that changed no file': [[row({ unchanged: true, change: change(2) })], true, undefined],
+};
+for (const [title, [rows, isDescribed, expected]] of Object.entries(waits))
+  test(`a wait ${expected ? 'warns' : 'does not warn'} of ${title}`, (t) => {
+    const described = describedConfigs([web, shop], () => isDescribed);
+    t.regex(notCurrentWarnings(rows, { position: at(5), described }).join(), expected ?? /^$/);
+  });
