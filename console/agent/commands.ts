@@ -8,11 +8,13 @@ import type { RouterLog } from '../../messaging/clients/router/index.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { ApplyStep } from '../../messaging/wire/schemas/rollout.js';
-import { textOfField } from './field.js';
+import { filesOfField, textOfField } from './field.js';
 import { type FileSet, type FileVersion, sha256Of } from './file-version.js';
-import { checkFileRule, type Owner } from './machine-check.js';
+import { RuleFolder } from './folder.js';
+import { checkFileRule, type Owner, ownerOf } from './machine-check.js';
+import { realPathsProblem, withRealPaths } from './real-paths.js';
 import type { SavedSet } from './record.js';
-import type { ApplyRule, FileRule } from './rule.js';
+import { type ApplyRule, type FileRule, needsRealPaths } from './rule.js';
 import {
   type Ending,
   endingText,
@@ -27,6 +29,8 @@ export interface RuleContext {
   readonly name: string;
   /** A private folder for the record, and for the files that `check` sees. */
   readonly folder: string;
+  /** The files that all rules name. */
+  readonly ruleFiles?: readonly string[];
   readonly routerId: string;
   readonly env: NodeJS.ProcessEnv;
   readonly log: RouterLog;
@@ -39,6 +43,7 @@ interface Call extends Omit<ShellOptions, 'env' | 'timeoutMs'> {
   /** Default: the first file of the rule, and the folder that contains all its files. */
   readonly file?: string;
   readonly directory?: string;
+  readonly checkPaths?: ApplyRule['checkPaths'];
 }
 
 /** The least time that `render` gets while the program runs harmful files. */
@@ -58,7 +63,10 @@ export class CommandError extends StepError {
 }
 
 export class RuleCommands {
+  /** The files that the rule names. */
   readonly paths: readonly string[];
+  readonly folder: RuleFolder | undefined;
+  readonly #folderOwner: Owner;
   readonly #rule: ApplyRule;
   readonly #context: RuleContext;
   readonly #files: readonly (FileRule & Owner)[];
@@ -73,7 +81,17 @@ export class RuleCommands {
     this.#context = context;
     this.#files = rule.files.map((file) => ({ ...file, ...checkFileRule(context.name, file) }));
     this.paths = rule.files.map(({ path }) => path);
-    this.#directory = this.paths.map(dirname).reduce(commonFolder);
+    this.folder = rule.folder && new RuleFolder(rule.folder.path, this.paths, context.ruleFiles ?? []);
+    this.#folderOwner = ownerOf(context.name, rule.folder?.owner);
+    this.#directory = [...this.paths.map(dirname), rule.folder?.path ?? []].flat().reduce(commonFolder);
+  }
+
+  /** The files that the data puts into the rule's folder. @throws StepError */
+  folderTexts(data: unknown): ReadonlyMap<string, string> {
+    const { folder, types } = this.#rule;
+    return new Map(
+      folder && filesOfField(data, folder.field, types).map(([name, text]) => [join(folder.path, name), text]),
+    );
   }
 
   /** A file keeps the mode and the owner of the first `earlier` set that has it, unless the rule sets them. */
@@ -81,9 +99,8 @@ export class RuleCommands {
     const rendered: Record<string, FileVersion> = {};
     this.#lastInput = undefined;
     const beganAt = performance.now();
-    for (const file of this.#files) {
+    const add = (file: FileRule & Owner, bytes: Buffer): void => {
       const held = earlier.map((each) => each?.[file.path]).find(Boolean);
-      const bytes = await this.#renderOne(file, data, call);
       rendered[file.path] = {
         sha256: sha256Of(bytes),
         bytes,
@@ -91,7 +108,10 @@ export class RuleCommands {
         uid: file.uid ?? held?.uid ?? -1,
         gid: file.gid ?? held?.gid ?? -1,
       };
-    }
+    };
+    for (const [path, text] of this.folderTexts(data))
+      add({ path, mode: this.#rule.folder?.mode, ...this.#folderOwner }, Buffer.from(text));
+    for (const file of this.#files) add(file, await this.#renderOne(file, data, call));
     this.#lastInput = [data, call.revision];
     this.#lastRenderMs = performance.now() - beganAt;
     return rendered;
@@ -113,6 +133,9 @@ export class RuleCommands {
 
   /** Whether `data` renders to something other than `files`, or is refused. Running out of time shows neither. */
   async rendersOther(data: unknown, files: FileSet, call: Call): Promise<boolean> {
+    const texts = tryOr(() => [...this.folderTexts(data)], undefined);
+    if (texts?.length !== Object.keys(files).length - this.paths.length) return true;
+    if (texts.some(([path, text]) => sha256Of(text) !== files[path]?.sha256)) return true;
     for (const { path, render, field } of this.#files) {
       if (field !== undefined && tryOr(() => sha256Of(textOfField(data, field)), null) === files[path]?.sha256)
         continue;
@@ -126,23 +149,46 @@ export class RuleCommands {
     return false;
   }
 
-  /** The unchecked files stay out of the program's folder, where a pattern such as `conf.d/*` could include them. */
-  async check(files: FileSet, call: Call): Promise<void> {
+  /**
+   * The unchecked files stay out of the program's folder, where a restart would load them.
+   * @param made the agent's own subfolders
+   */
+  async check(files: FileSet, call: Call, made: readonly string[] = []): Promise<void> {
     const { check } = this.#rule;
     if (check === undefined) return;
-    const directory = join(this.#context.folder, 'new');
-    const copyOf = (path = ''): string => join(directory, relative(this.#directory, path));
-    const remove = () => promises.rm(directory, { recursive: true, force: true });
+    const work = join(this.#context.folder, 'new');
+    const remove = () => promises.rm(work, { recursive: true, force: true });
     await remove();
     try {
-      for (const [path, version] of Object.entries(files)) {
-        makeDirectory(dirname(copyOf(path)), 0o700);
-        await promises.writeFile(copyOf(path), version?.bytes ?? '', { mode: 0o600 });
-      }
-      await this.#run('check', check, { ...call, directory, file: copyOf(this.paths[0]) });
+      makeDirectory(work, 0o700);
+      if (needsRealPaths(this.#rule))
+        await this.#checkReal(withRealPaths(check, files, { work, folder: this.folder, made }), call);
+      else await this.#checkCopies(check, files, { ...call, directory: work });
     } finally {
       await remove();
     }
+  }
+
+  async #checkReal(line: string, call: Call): Promise<void> {
+    await this.#run('check', line, { ...call, checkPaths: 'real' }).catch((error: unknown) => {
+      const problem = realPathsProblem(this.#context.env);
+      throw problem === undefined ? error : new StepError(problem, 'check');
+    });
+  }
+
+  async #checkCopies(line: string, files: FileSet, call: Call & { readonly directory: string }): Promise<void> {
+    const copyOf = (path: string): string => join(call.directory, relative(this.#directory, path));
+    if (this.folder !== undefined) makeDirectory(copyOf(this.folder.path), 0o700);
+    for (const [path, version] of Object.entries(files)) {
+      if (version === null) continue;
+      makeDirectory(dirname(copyOf(path)), 0o700);
+      await promises.writeFile(copyOf(path), version.bytes ?? '', { mode: 0o600 });
+    }
+    await this.#run('check', line, { ...call, file: copyOf(this.#firstPath), checkPaths: 'copies' });
+  }
+
+  get #firstPath(): string {
+    return this.paths[0] ?? this.#directory;
   }
 
   async reload(call: Call): Promise<void> {
@@ -179,14 +225,14 @@ export class RuleCommands {
   }
 
   #shell(line: string, call: Call): Promise<ShellResult> {
-    const { revision, file = this.paths[0], directory = this.#directory, ...options } = call;
+    const { revision, file = this.#firstPath, directory = this.#directory, checkPaths, ...options } = call;
     const { env, routerId, shell = runShell } = this.#context;
     // These variables can hold the router's credentials, and the output of a command is sent to the controllers.
     const inherited = Object.entries(env).filter(([name]) => !/^(QUORATE|NATS)_/.test(name));
     const own = { QUORATE_ROUTER_ID: routerId, QUORATE_FILE: file, QUORATE_DIR: directory, QUORATE_REVISION: revision };
     return shell(line, {
       ...options,
-      env: { ...Object.fromEntries(inherited), ...own },
+      env: { ...Object.fromEntries(inherited), ...own, ...(checkPaths && { QUORATE_CHECK_PATHS: checkPaths }) },
       timeoutMs: this.#rule.timeout,
     });
   }

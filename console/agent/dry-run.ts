@@ -8,6 +8,7 @@ import { maskedText } from '../../messaging/util/private-keys.js';
 import type { JsonMap } from '../../messaging/wire/kinds/document.js';
 import { RuleCommands, type RuleContext } from './commands.js';
 import { differingPaths, type FileVersion, readSet } from './file-version.js';
+import { Holdings } from './holdings.js';
 import { readRecord } from './record.js';
 import type { ApplyRule } from './rule.js';
 import { runShell } from './shell.js';
@@ -19,9 +20,11 @@ export interface RulePreview {
   readonly error: string | null;
   readonly files: readonly {
     readonly path: string;
-    readonly change: 'created' | 'updated' | 'none';
+    readonly change: 'created' | 'updated' | 'removed' | 'none';
     readonly diff: string;
   }[];
+  /** For a rule with a folder: the files there that the agent leaves alone. */
+  readonly others?: readonly string[] | undefined;
 }
 
 interface PreviewContext extends RuleContext {
@@ -41,23 +44,31 @@ export async function previewRule(
   const files: RulePreview['files'][number][] = [];
   const preview = { rule: context.name, hasConfig: data !== null, error: null, files };
   if (data === null) return preview;
-  const present = await readSet(commands.paths);
-  const { loaded, sets } = await readRecord(context.recordFolder, commands.paths);
+  const record = await readRecord(context.recordFolder, commands.paths);
+  const { loaded, sets } = record;
+  const holdings = new Holdings(commands.paths, commands.folder?.has);
+  const { held = [], made = [] } = record.folder ?? {};
   const { key } = contentOf(data);
   // The revision of running data must not show as a difference.
   const running = loaded !== null && dataKeyOf(loaded) === key ? sets[loaded]?.revision : undefined;
   const call = { signal: context.signal, revision: running || revisionOf(key) };
   try {
+    const delivered = [...commands.folderTexts(data).keys()];
+    commands.folder?.refuseObstacles(delivered, [...held, ...made]);
+    const present = await readSet([...holdings.paths(record), ...delivered], commands.folder);
     const rendered = await commands.render(data, [present], call);
-    const differing = differingPaths(rendered, present);
-    for (const [path, after] of Object.entries(rendered)) {
+    const wanted = holdings.filesOf(holdings.settle(record), { ...call, files: rendered });
+    const differing = differingPaths(wanted, present);
+    for (const [path, after] of Object.entries(wanted)) {
       const before = present[path] ?? null;
       const change = before === null ? 'created' : 'updated';
-      if (after === null || !differing.includes(path)) files.push({ path, change: 'none', diff: '' });
+      if (!differing.includes(path)) files.push({ path, change: 'none', diff: '' });
+      else if (after === null) files.push({ path, change: 'removed', diff: '' });
       else files.push({ path, change, diff: await diffOf(before, after, context) });
     }
-    await commands.check(rendered, call);
-    return preview;
+    await commands.check(wanted, call, made);
+    const others = commands.folder?.list().filter((path) => !(path in wanted) && !context.ruleFiles?.includes(path));
+    return { ...preview, others };
   } catch (error) {
     return { ...preview, error: reasonOf(error) };
   }

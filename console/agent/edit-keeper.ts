@@ -6,7 +6,8 @@ import { replaceFile } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { copyAttributes } from './attributes.js';
 import type { RuleContext } from './commands.js';
-import { differingPaths, type FileSet, readSet, writeVersion } from './file-version.js';
+import { differingPaths, type FileSet, type FileVersion, type Inherit, readSet, writeVersion } from './file-version.js';
+import type { RuleFolder } from './folder.js';
 import { lostPath, withContents } from './record.js';
 
 export const editsKeptMax = 20;
@@ -14,10 +15,12 @@ export const editsKeptMax = 20;
 export class EditKeeper {
   readonly folder: string;
   readonly #context: RuleContext;
+  readonly #ruleFolder: RuleFolder | undefined;
   /** The sets that the agent may have left on the disk. A file that is in none of them is saved as an original. */
   expected: readonly FileSet[] = [];
 
-  constructor(context: RuleContext) {
+  constructor(context: RuleContext, ruleFolder?: RuleFolder) {
+    this.#ruleFolder = ruleFolder;
     this.#context = context;
     this.folder = join(context.folder, 'edits');
   }
@@ -27,11 +30,11 @@ export class EditKeeper {
     this.expected = [Object.fromEntries(Object.keys(files).map((path) => [path, null]))];
   }
 
-  /** Replaces nothing if a saved copy is lost, or an edit cannot be copied. */
-  async write(files: FileSet): Promise<void> {
+  /** Replaces nothing if a saved copy is lost, or an edit cannot be copied. @param made the agent's own subfolders */
+  async write(files: FileSet, made: readonly string[] = []): Promise<void> {
     const complete = await withContents(this.#context.folder, files);
     if (lostPath(complete)) throw new Error(`the saved copy of ${lostPath(complete)} is missing or damaged`);
-    const present = await readSet(Object.keys(files));
+    const present = await readSet(Object.keys(files), this.#ruleFolder);
     const paths = differingPaths(files, present);
     const time = new Date(Date.now()).toISOString().replaceAll(/[-:]/g, '');
     for (const path of paths) {
@@ -41,7 +44,10 @@ export class EditKeeper {
         await this.#keep(join(this.folder, time, path), bytes);
     }
     this.expected = [present, files];
-    for (const path of paths) await writeVersion(path, complete[path] ?? null, this.#inherit);
+    // A file may take the place of a folder, and a folder that of a file.
+    for (const path of paths) if (!complete[path]) await this.#replace(path, null);
+    await this.#ruleFolder?.tidy(files, made);
+    for (const path of paths) if (complete[path]) await this.#replace(path, complete[path]);
     this.expected = [files];
   }
 
@@ -58,13 +64,18 @@ export class EditKeeper {
     }
   }
 
-  readonly #inherit = (from: string, descriptor: number): void => {
+  #replace(path: string, version: FileVersion | null): Promise<void> {
+    const folder = this.#ruleFolder;
+    return folder?.has(path) ? folder.write(path, version, this.#inherit) : writeVersion(path, version, this.#inherit);
+  }
+
+  readonly #inherit: Inherit = (from, descriptor, path) => {
     const { shell, log, name } = this.#context;
     // An agent with a shell of its own starts no real programs.
     const problem = shell === undefined ? copyAttributes(from, descriptor) : undefined;
     const code = 'router.file.attributes' satisfies RouterLogCodeName;
     if (problem !== undefined)
-      log('warn', `${from} may have lost its ACL or extended attributes: ${problem}`, { code, type: name });
+      log('warn', `${path} may have lost its ACL or extended attributes: ${problem}`, { code, type: name });
   };
 
   async #keep(copy: string, bytes: Buffer): Promise<void> {

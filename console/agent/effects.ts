@@ -24,7 +24,7 @@ export function effectsOfOneType(type: string, set: SavedSet, hasNewFiles: boole
     const text = bytes.toString('latin1').replaceAll(set.revision, before?.revision ?? '');
     return before?.files[path]?.sha256 === sha256Of(Buffer.from(text, 'latin1'));
   };
-  return { unchanged: !hasNewFiles || Object.keys(set.files).every(isSame) ? [type] : [] };
+  return { unchanged: !hasNewFiles || Object.keys({ ...before?.files, ...set.files }).every(isSame) ? [type] : [] };
 }
 
 export async function effectsOf(change: Change, before: Effects = {}): Promise<Effects> {

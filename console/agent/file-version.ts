@@ -2,7 +2,7 @@
 import assert from 'node:assert';
 import { createHash } from 'node:crypto';
 import { chmodSync, existsSync, lstatSync, promises, readlinkSync, realpathSync, statSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { replaceFile, syncFolder } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { mountPoints } from '../../messaging/files/mounts.js';
@@ -21,7 +21,15 @@ export interface FileVersion {
 
 export const sha256Of = (contents: Buffer | string): string => createHash('sha256').update(contents).digest('hex');
 
-const folderMode = 0o755;
+export const folderMode = 0o755;
+
+/** Carries the attributes of the file `from` over to the open file that replaces `path`. */
+export type Inherit = (from: string, descriptor: number, path: string) => void;
+
+/** The program usually runs as another user, so the agent's umask must not close a new folder to it. */
+export function makeReadableFolder(path: string): void {
+  for (const created of makeDirectory(path)) chmodSync(created, folderMode);
+}
 
 /** @throws Error if something other than a regular file of a supported size is at this path. */
 export function refuseUnmanageable(path: string): void {
@@ -39,26 +47,18 @@ async function readVersion(path: string): Promise<FileVersion | null> {
   return { sha256: sha256Of(bytes), bytes, mode: found.mode & 0o777, uid: found.uid, gid: found.gid };
 }
 
-/**
- * Replaces or removes the file atomically. If the path is a symbolic link, the link stays, and its target changes.
- * @param inherit gets the file that is replaced, and the descriptor of the new one
- */
-export async function writeVersion(
-  path: string,
-  version: FileVersion | null,
-  inherit?: (from: string, descriptor: number) => void,
-): Promise<void> {
+/** Replaces or removes the file atomically. If the path is a symbolic link, the link stays, and its target changes. */
+export async function writeVersion(path: string, version: FileVersion | null, inherit?: Inherit): Promise<void> {
   const target = targetOf(path);
   if (version === null) {
     await promises.rm(target, { force: true });
     return syncFolder(dirname(target));
   }
-  // The program usually runs as another user, so the agent's umask must not close a new folder to it.
-  for (const created of makeDirectory(dirname(target))) chmodSync(created, folderMode);
+  makeReadableFolder(dirname(target));
   const { bytes, mode, uid, gid } = version;
   assert(bytes !== undefined);
   const owner = permittedOwner(uid, gid);
-  const prepare = existsSync(target) ? inherit?.bind(null, target) : undefined;
+  const prepare = existsSync(target) ? (descriptor: number) => inherit?.(target, descriptor, target) : undefined;
   try {
     await replaceFile(target, [bytes], { mode, owner, prepare });
   } catch (error) {
@@ -93,6 +93,12 @@ export function targetOf(path: string): string {
   return isLink ? targetOf(resolve(realpathSync(dirname(path)), readlinkSync(path))) : path;
 }
 
+/** Like {@link targetOf}, but it also follows the links among the folders of a path that does not exist. */
+export function realPathOf(path: string): string {
+  const target = tryOr(() => targetOf(path), path);
+  return existsSync(target) ? target : join(realPathOf(dirname(target)), basename(target));
+}
+
 /** Replaces each id that this process may not give to a file with -1. */
 export function permittedOwner(uid: number, gid: number): { readonly uid: number; readonly gid: number } {
   const own = process.geteuid?.();
@@ -103,8 +109,15 @@ export function permittedOwner(uid: number, gid: number): { readonly uid: number
 /** The versions of files, by path. */
 export type FileSet = Readonly<Record<string, FileVersion | null>>;
 
-export async function readSet(paths: readonly string[]): Promise<FileSet> {
-  return Object.fromEntries(await Promise.all(paths.map(async (path) => [path, await readVersion(path)])));
+/** @param folder reads the paths that it has */
+export async function readSet(
+  paths: readonly string[],
+  folder?: { has(path: string): boolean; read(path: string): Promise<FileVersion | null> },
+): Promise<FileSet> {
+  const files: Record<string, FileVersion | null> = {};
+  // One by one, because a folder may have more files than a process may open.
+  for (const path of paths) files[path] = await (folder?.has(path) ? folder.read(path) : readVersion(path));
+  return files;
 }
 
 /** The paths at which `present` has other contents, permissions or owners than `wanted`. */

@@ -1,8 +1,8 @@
 /**
  * The agent applies a router's configs to any program, by writing files and running commands. `router.onConfig` decides
  * which data to apply and when to go back. The agent needs one rule for each program, from the local config file.
- * Data from the model reaches a command only on standard input or in the files, and never in a command line, a variable
- * or a path.
+ * Data from the model reaches a command only on standard input or in the files, and never in a command line or a
+ * variable. It chooses a path only below a rule's folder.
  */
 import { readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -13,9 +13,11 @@ import { tryOr } from '../../messaging/util/try-or.js';
 import { attributesWarning } from './attributes.js';
 import type { RuleContext } from './commands.js';
 import { EditKeeper } from './edit-keeper.js';
+import { leftBehind } from './left-behind.js';
 import { ManagedFiles } from './managed-files.js';
+import { realPathsProblem } from './real-paths.js';
 import { readRecord } from './record.js';
-import type { ApplyRules } from './rule.js';
+import { type ApplyRules, namedFiles, needsRealPaths } from './rule.js';
 
 export interface AgentOptions extends Omit<RuleContext, 'name' | 'folder'> {
   readonly dataDirectory: string;
@@ -34,6 +36,7 @@ export class Agent {
   readonly #managed: readonly ManagedFiles[];
   /** Rules that have a record, but were renamed or deleted since. */
   readonly #former: readonly RuleContext[];
+  readonly #nameLeftBehind: () => Promise<void>;
   #keeping: Promise<unknown> | undefined;
 
   /** @throws QuorateError `invalid-config` if a rule cannot work on this machine. */
@@ -41,15 +44,26 @@ export class Agent {
     const warning = shared.shell === undefined ? attributesWarning() : undefined;
     if (warning !== undefined)
       shared.log('warn', warning, { code: 'router.file.attributes' satisfies RouterLogCodeName });
-    const folder = resolve(dataDirectory, 'agent');
-    const contextOf = (name: string): RuleContext => ({ ...shared, name, folder: resolve(folder, name) });
+    const unchecked = Object.entries(rules).flatMap(([name, rule]) => (needsRealPaths(rule) ? name : []));
+    const problem = unchecked.length > 0 ? realPathsProblem(shared.env) : undefined;
+    for (const type of problem === undefined ? [] : unchecked)
+      shared.log('warn', `new data will be rejected: ${problem}`, {
+        code: 'router.check.namespace' satisfies RouterLogCodeName,
+        type,
+      });
+    this.#nameLeftBehind = async () => {
+      for (const sentence of await leftBehind(rules, dataDirectory))
+        shared.log('warn', sentence, { code: 'router.file.left' satisfies RouterLogCodeName });
+    };
+    const [folder, ruleFiles] = [resolve(dataDirectory, 'agent'), namedFiles(rules)];
+    const contextOf = (name: string): RuleContext => ({ ...shared, name, ruleFiles, folder: resolve(folder, name) });
     this.#managed = Object.entries(rules).map(([name, rule]) => new ManagedFiles(rule, contextOf(name)));
     const recorded = tryOr(() => readdirSync(folder), []);
     this.#former = recorded.filter((name) => !Object.hasOwn(rules, name)).map(contextOf);
   }
 
   attach(router: RouterClient): void {
-    this.#keeping = Promise.allSettled(this.#former.map(keepOriginals));
+    this.#keeping = Promise.allSettled([...this.#former.map(keepOriginals), this.#nameLeftBehind()]);
     for (const files of this.#managed) {
       // A failure recurs in the first call of the handler, which reports it.
       files.open().catch(() => undefined);

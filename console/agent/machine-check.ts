@@ -1,25 +1,70 @@
 /** Checks a rule against this machine at the start, so that a mistake does not first appear as a rejected config. */
 
+import { existsSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { idOf } from '../deploy/system.js';
-import { type FileVersion, permittedOwner, refuseUnmanageable } from './file-version.js';
-import type { FileRule } from './rule.js';
+import { type FileVersion, permittedOwner, realPathOf, refuseUnmanageable } from './file-version.js';
+import { isBelow } from './folder.js';
+import type { ApplyRules, FileRule } from './rule.js';
 
 /** The ids that a rule sets. */
 export type Owner = Partial<Pick<FileVersion, 'uid' | 'gid'>>;
 
+const invalidKey = (rule: string, key: string, message: string, remedy: string): QuorateError =>
+  new QuorateError('invalid-config', `router.apply.${rule}.${key}: ${message}`, { remedy });
+
 /** Returns the ids of the rule's owner. @throws QuorateError `invalid-config` */
-export function checkFileRule(rule: string, { path: file, owner = '' }: FileRule): Owner {
-  const invalid = (key: string, message: string, remedy: string): QuorateError =>
-    new QuorateError('invalid-config', `router.apply.${rule}.${key}: ${message}`, { remedy });
+export function checkFileRule(rule: string, { path, owner }: FileRule): Owner {
   try {
-    refuseUnmanageable(file);
+    refuseUnmanageable(path);
   } catch (error) {
     const message = systemFailureOf(error)?.message ?? reasonOf(error);
-    throw invalid('file', message, 'Name the file that the program reads, in a folder that the agent may write to.');
+    throw invalidKey(
+      rule,
+      'file',
+      message,
+      'Name the file that the program reads, in a folder that the agent may write to.',
+    );
   }
+  return ownerOf(rule, owner);
+}
+
+/**
+ * Whoever writes a config chooses the names in its folder, and must not reach the agent's own files or another rule's folder.
+ * @param own the agent's config file, keys and data directory
+ * @throws QuorateError `invalid-config`
+ */
+export function checkFolders(rules: ApplyRules, own: readonly string[]): void {
+  const folders = Object.entries(rules).flatMap(([rule, { folder }]) => (folder ? { rule, ...folder } : []));
+  const overlap = (one: string, other: string): boolean => {
+    const [a, b] = [realPathOf(one), realPathOf(other)];
+    return a === b || isBelow(a, b) || isBelow(b, a) || isBelow(one, other);
+  };
+  for (const { rule, path, owner } of folders) {
+    const refusal = (problem: string) =>
+      invalidKey(
+        rule,
+        'folder',
+        `${path} ${problem}`,
+        "Name a folder that holds only the program's files, such as its conf.d.",
+      );
+    const mine = own.find((each) => overlap(path, resolve(each)));
+    const other = folders.find((each) => each.rule !== rule && overlap(path, each.path));
+    if (mine !== undefined) throw refusal(`overlaps ${mine}, which belongs to the agent itself`);
+    if (other !== undefined) throw refusal(`overlaps the folder of the rule ${other.rule}`);
+    if (existsSync(path) && !statSync(path).isDirectory()) throw refusal('is not a folder');
+    if (!existsSync('/proc/self/fd'))
+      throw invalidKey(rule, 'folder', 'needs Linux with /proc', 'List the files under `files`.');
+    ownerOf(rule, owner);
+  }
+}
+
+/** @throws QuorateError `invalid-config` */
+export function ownerOf(rule: string, owner = ''): Owner {
+  const invalid = invalidKey.bind(null, rule);
   const numberOf = (kind: 'passwd' | 'group', name = ''): number | undefined => {
     if (name === '') return undefined;
     const id = /^\d+$/.test(name) ? Number(name) : idOf(kind, name);

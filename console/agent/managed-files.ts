@@ -13,6 +13,7 @@ import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import { abortAfter, CommandError, endingOf, RuleCommands, type RuleContext, succeeds } from './commands.js';
 import { EditKeeper } from './edit-keeper.js';
 import { effectsOf, effectsOfOneType } from './effects.js';
@@ -25,6 +26,7 @@ import {
   readSet,
   sha256Of,
 } from './file-version.js';
+import { Holdings } from './holdings.js';
 import {
   emptyRecord,
   legacyKeyOf,
@@ -55,6 +57,7 @@ export class ManagedFiles {
   readonly #context: RuleContext;
   readonly #commands: RuleCommands;
   readonly #keeper: EditKeeper;
+  readonly #holdings: Holdings;
   /** An aborted call may still be restoring the previous files. */
   readonly #queue = new SerialQueue();
   #record = emptyRecord;
@@ -75,7 +78,8 @@ export class ManagedFiles {
     this.rule = rule;
     this.#context = context;
     this.#commands = new RuleCommands(rule, context);
-    this.#keeper = new EditKeeper(context);
+    this.#keeper = new EditKeeper(context, this.#commands.folder);
+    this.#holdings = new Holdings(this.#commands.paths, this.#commands.folder?.has);
     this.types = rule.types;
     this.editsFolder = this.#keeper.folder;
   }
@@ -97,6 +101,7 @@ export class ManagedFiles {
       this.#slowRestore = undefined;
       if (slow?.key === call.key && call.reason === 'revert') throw slow.error;
       this.#untouched = this.#record.isReloadDue || call.reason === 'revert' ? undefined : this.#record;
+      if (call.passed.includes(this.#record.loaded ?? '')) this.#record = this.#holdings.settle(this.#record);
       if (data === undefined) return this.#release(call);
       const { sets } = this.#record;
       const saved = call.passed.includes(call.key) ? (sets[call.key] ?? sets[legacyKeyOf(data)]) : undefined;
@@ -115,7 +120,7 @@ export class ManagedFiles {
   }
 
   get hasFiles(): boolean {
-    return this.#commands.paths.some((path) => existsSync(path));
+    return this.#holdings.paths(this.#record).some((path) => existsSync(path));
   }
 
   get unchanged(): readonly string[] {
@@ -143,7 +148,7 @@ export class ManagedFiles {
   fingerprint(data: unknown, signal: AbortSignal): Promise<string | undefined> {
     return this.#inTurn(async () => {
       const { revision = '', files: loaded = {} } = this.#loaded() ?? {};
-      const present = await this.#read();
+      const present = await this.#read(tryOr(() => [...this.#commands.folderTexts(data).keys()], []));
       const files = await this.#commands
         .render(data, [present, loaded], { signal, revision })
         .catch((error: unknown) => {
@@ -162,7 +167,7 @@ export class ManagedFiles {
   async drift(): Promise<readonly string[]> {
     const { loaded, isReloadDue } = this.#record;
     if (loaded === null || isReloadDue) return [];
-    const { paths } = this.#commands;
+    const paths = this.#holdings.paths(this.#record);
     try {
       const times = paths.map((path) => statSync(path, { bigint: true, throwIfNoEntry: false })?.ctimeNs);
       const stamp = [loaded, ...times].join();
@@ -178,17 +183,23 @@ export class ManagedFiles {
   async #change(data: unknown, call: Call): Promise<void> {
     const { key, revision, passed, signal } = call;
     const commands = this.#commands;
-    const present = await this.#read();
+    const delivered = [...commands.folderTexts(data).keys()];
+    const { held = [], made = [] } = this.#record.folder ?? {};
+    commands.folder?.refuseObstacles(delivered, [...held, ...made]);
+    const present = await this.#read(delivered);
     const loaded = this.#loaded();
     const render = () => commands.render(data, [present, loaded?.files], { signal, revision });
+    const check = (files: FileSet) => commands.check(this.#filesOf({ revision, files }), { signal, revision }, made);
     const first = await render();
-    const isNew = hasOtherContents(first, present) || hasOtherContents(first, loaded?.files ?? present);
-    if (isNew) await commands.check(first, { signal, revision });
+    const isNew = [present, loaded?.files ?? present].some((each) =>
+      hasOtherContents(this.#filesOf({ revision, files: first }), each),
+    );
+    if (isNew) await check(first);
     const effects = await this.#effectsOf({ data, revision, files: first }, isNew, call);
     const hadFiles = Object.values(loaded?.files ?? present).some(Boolean);
     const { wasRunning, health } = isNew ? await this.#probe(hadFiles, call) : { wasRunning: false };
     const files = commands.hasRenderedLast(data, revision) ? first : await render();
-    if (hasOtherContents(files, first)) await commands.check(files, { signal, revision });
+    if (hasOtherContents(files, first)) await check(files);
     const set = { data, revision, files, ...effects };
     const { own, known, suspects } = this.#suspectsOf(data, call);
     signal.throwIfAborted();
@@ -197,7 +208,7 @@ export class ManagedFiles {
     const previousKey = isFirst ? noConfig.key : (this.#record.loaded ?? noConfig.key);
     const previous = (await this.#withContents(loaded)) ?? { revision: '', files: present };
     this.#record = await writeRecord(this.#context.folder, {
-      originals: { ...present, ...this.#record.originals },
+      ...this.#taking(set, present),
       links: { ...Object.fromEntries(commands.paths.map((path) => [path, linkAt(path)])), ...this.#record.links },
       sets: { ...setsToKeep(this.#record.sets, passed), [previousKey]: previous, [key]: set },
       loaded: previousKey,
@@ -264,7 +275,8 @@ export class ManagedFiles {
   /** The program was down before the change, so whoever starts it should find the new files. Returns the rejection. */
   async #leaveAsFix(set: SavedSet, error: unknown, signal: AbortSignal): Promise<Error> {
     await this.#commands.repeatRender(set, signal);
-    await this.#keeper.write(set.files);
+    await this.#saveIfPossible(this.#taking(set, await this.#read(Object.keys(set.files))));
+    await this.#write(set);
     this.#deadProgram = new StepError(
       `the program is down, and will start with the new files; ${reasonOf(error)}`,
       'reload',
@@ -296,7 +308,7 @@ export class ManagedFiles {
     const set = this.#loaded();
     if (!(await this.#commands.repeatRender(set, signal))) return undefined;
     // An edit by hand has passed no check, and must not be loaded.
-    if (!(await succeeds(this.#keeper.write(this.#filesOf(set))))) return undefined;
+    if (!(await succeeds(this.#write(set)))) return undefined;
     this.#deadProgram = undefined;
     this.#isInDoubt = false;
     return succeeds(this.#commands.reload({ signal, revision: set?.revision ?? '' }));
@@ -306,11 +318,10 @@ export class ManagedFiles {
   async #restore(key: string, set: SavedSet, signal?: AbortSignal): Promise<void> {
     const record = this.#record;
     const files = this.#filesOf(set);
-    const present = await this.#read();
+    const present = await this.#read(Object.keys(files));
     const isOther = [present, this.#filesOf(this.#loaded() ?? set)].some((each) => hasOtherContents(files, each));
     await this.#saveIfPossible({
-      ...record,
-      originals: { ...present, ...record.originals },
+      ...this.#taking(set, present),
       sets: { ...record.sets, [key]: set },
       loaded: key,
       isReloadDue: record.isReloadDue || isOther,
@@ -333,12 +344,12 @@ export class ManagedFiles {
 
   /** Ends the management of the files. After a failed first config, they return to what that config found. */
   async #release({ reason, passed }: Call): Promise<void> {
-    const { originals, sets, links } = this.#record;
-    if (Object.keys(originals).length === 0) return;
+    const { originals, sets, links, loaded } = this.#record;
+    if (Object.keys(originals).length === 0 && (loaded === null || this.#commands.folder === undefined)) return;
     const found = reason === 'change' ? undefined : sets[noConfig.key];
     // A path that has become a link to another file no longer names the one that the agent took over.
-    const { paths } = this.#commands;
-    const relinked = paths.filter((path) => !['', links?.[path] ?? linkAt(path)].includes(linkAt(path)));
+    const paths = this.#holdings.paths(this.#record);
+    const relinked = this.#commands.paths.filter((path) => !['', links?.[path] ?? linkAt(path)].includes(linkAt(path)));
     const homeless = Object.entries(originals).filter(([path]) => !paths.includes(path) || relinked.includes(path));
     await this.#keeper.keepOriginals(Object.fromEntries(homeless));
     await this.#restore(noConfig.key, found ?? { revision: '', files: { ...originals, ...(await readSet(relinked)) } });
@@ -349,7 +360,7 @@ export class ManagedFiles {
   async #load(key: string, verb: string, signal: AbortSignal | undefined): Promise<void> {
     const set = this.#record.sets[key];
     this.#deadProgram = undefined;
-    await this.#keeper.write(this.#filesOf(set)).catch(async (error: unknown) => {
+    await this.#write(set).catch(async (error: unknown) => {
       await this.#undoWrite();
       throw error;
     });
@@ -359,7 +370,10 @@ export class ManagedFiles {
       await this.#commands.reload({ signal, revision: set?.revision ?? '' });
       this.#context.log('info', `${verb} ${this.#names()} and reloaded`, { type: this.#context.name });
     }
-    await this.#saveIfPossible({ ...this.#record, loaded: key, isReloadDue: false });
+    // The original is still in the record if its copy fails.
+    const isKept = await succeeds(this.#keeper.keepOriginals(this.#holdings.displacedBy(this.#record, set)));
+    const record = isKept ? this.#holdings.release(this.#record, set, existsSync) : this.#record;
+    await this.#saveIfPossible({ ...record, loaded: key, isReloadDue: false });
   }
 
   /** The program has seen nothing of a write that has failed, so it needs no reload once its files are back. */
@@ -367,14 +381,25 @@ export class ManagedFiles {
     if (this.#untouched === undefined) return;
     const { loaded } = this.#untouched;
     const set = this.#record.sets[loaded ?? noConfig.key];
-    if (set !== undefined && (await succeeds(this.#keeper.write(this.#filesOf(set)))))
-      await this.#saveIfPossible({ ...this.#record, loaded, isReloadDue: false });
+    if (set !== undefined && (await succeeds(this.#write(set))))
+      await this.#saveIfPossible({
+        ...this.#holdings.release(this.#record, set, existsSync),
+        loaded,
+        isReloadDue: false,
+      });
   }
 
-  /** A file that the rule has gained since the set was saved has its original version. One that it has lost is left alone. */
   #filesOf(set: SavedSet | undefined): FileSet {
-    const all = Object.entries({ ...this.#record.originals, ...set?.files });
-    return Object.fromEntries(all.filter(([path]) => this.#commands.paths.includes(path)));
+    return this.#holdings.filesOf(this.#record, set);
+  }
+
+  #write(set: SavedSet | undefined): Promise<void> {
+    return this.#keeper.write(this.#filesOf(set), this.#record.folder?.made);
+  }
+
+  #taking(set: SavedSet, present: FileSet): RuleRecord {
+    const made = this.#commands.folder?.missingFolders(this.#holdings.deliveredBy(set)) ?? [];
+    return this.#holdings.take(this.#record, set, present, made);
   }
 
   async #withContents(set: SavedSet | undefined): Promise<SavedSet | undefined> {
@@ -390,11 +415,11 @@ export class ManagedFiles {
   }
 
   #names(): string {
-    return this.#commands.paths.join(', ');
+    return [...this.#commands.paths, this.#commands.folder?.path ?? []].flat().join(', ');
   }
 
-  #read(): Promise<FileSet> {
-    return readSet(this.#commands.paths);
+  #read(more: readonly string[] = []): Promise<FileSet> {
+    return readSet([...new Set([...this.#holdings.paths(this.#record), ...more])], this.#commands.folder);
   }
 
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -404,7 +429,7 @@ export class ManagedFiles {
         const sets = this.#record.isReloadDue ? Object.values(this.#record.sets) : [this.#loaded()];
         this.#keeper.expected = sets.map((set) => this.#filesOf(set));
         const due = this.#record.isReloadDue && (await this.#withContents(this.#loaded()));
-        if (due && !lostPath(due.files)) await this.#keeper.write(this.#filesOf(due));
+        if (due && !lostPath(due.files)) await this.#write(due);
         this.#isOpen = true;
       }
       return work();

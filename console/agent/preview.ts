@@ -17,7 +17,8 @@ import { clean } from '../presentation/text.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
 import { attributesWarning } from './attributes.js';
 import { previewRule, type RulePreview } from './dry-run.js';
-import type { ApplyRules } from './rule.js';
+import { leftBehind } from './left-behind.js';
+import { type ApplyRules, namedFiles } from './rule.js';
 
 type Model = Pick<ModelView, 'get' | 'position'>;
 
@@ -42,6 +43,7 @@ export async function dryRun(
   const { out, env, signal } = context;
   const warning = attributesWarning();
   if (warning !== undefined) out.warn(warning);
+  for (const sentence of await leftBehind(rules, router.dataDirectory)) out.warn(clean(sentence));
   const folder = makeTemporaryFolder('quorate-dry-run-');
   const previews: RulePreview[] = [];
   try {
@@ -52,6 +54,7 @@ export async function dryRun(
         name,
         folder,
         recordFolder,
+        ruleFiles: namedFiles(rules),
         routerId: router.id,
         env,
         signal,
@@ -79,11 +82,14 @@ export async function dryRun(
     });
 }
 
-function linesOf({ rule, hasConfig, files }: RulePreview): readonly string[] {
+function linesOf({ rule, hasConfig, files, others = [] }: RulePreview): readonly string[] {
   if (!hasConfig) return [`${rule}: the router has no such config`];
-  return files.flatMap(({ path, change, diff }) =>
-    change === 'none' ? `${rule}: ${path} is unchanged` : [`${rule}: ${path} would be ${change}`, ...diff.split('\n')],
+  const changes = files.flatMap(({ path, change, diff }) =>
+    change === 'none'
+      ? `${rule}: ${path} is unchanged`
+      : [`${rule}: ${path} would be ${change}`, ...(diff ? diff.split('\n') : [])],
   );
+  return [...changes, ...others.map((path) => `${rule}: ${path} is not the agent's, and stays`)];
 }
 
 /** Without `timeoutMs`, it gives up early unless the model is being loaded, which takes minutes on a slow link. */

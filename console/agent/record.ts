@@ -44,6 +44,17 @@ const recordSchema = z.object({
   isReloadDue: z.boolean(),
   /** The keys of configs that a running program was given, and that have not passed. If it is down, they are no fix. */
   suspects: z.array(z.string()).optional(),
+  /** For a rule with a folder. */
+  folder: z
+    .object({
+      /** The files that may have contents from the agent. */
+      held: z.array(z.string()),
+      /** The files that good data has had. They are deleted when they leave it, and their originals do not return. */
+      settled: z.array(z.string()),
+      /** The subfolders that the agent has created. */
+      made: z.array(z.string()),
+    })
+    .optional(),
 });
 export type RuleRecord = Readonly<z.infer<typeof recordSchema>>;
 

@@ -11,11 +11,19 @@ export interface FileRule {
   readonly owner?: string | undefined;
 }
 
+/** A folder whose files are the entries of a map in the data. */
+export interface FolderRule extends Omit<FileRule, 'render'> {
+  readonly field: string;
+}
+
 /** How the configs of one program are applied: an entry of `router.apply` in the config file. Times are in milliseconds. */
 export interface ApplyRule {
   readonly types: ConfigTypes;
   readonly files: readonly FileRule[];
+  readonly folder?: FolderRule | undefined;
   readonly check?: string | undefined;
+  /** Default: `real` with a folder, and otherwise `copies`. */
+  readonly checkPaths?: 'real' | 'copies' | undefined;
   readonly reload: string;
   readonly health?: string | undefined;
   readonly onRemove?: 'restore' | 'keep' | undefined;
@@ -30,3 +38,9 @@ export interface ApplyRule {
 
 /** The rules by name. */
 export type ApplyRules = Readonly<Record<string, ApplyRule>>;
+
+export const needsRealPaths = ({ check, checkPaths, folder }: ApplyRule): boolean =>
+  check !== undefined && (checkPaths ?? (folder && 'real')) === 'real';
+
+export const namedFiles = (rules: ApplyRules): readonly string[] =>
+  Object.values(rules).flatMap(({ files }) => files.map(({ path }) => path));

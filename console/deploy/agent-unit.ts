@@ -10,17 +10,22 @@ import { parseYaml } from '../model-files/yaml/typed-yaml.js';
 export interface AgentInstallation {
   /** The files that the agent writes. Symbolic links are already followed. */
   readonly files: readonly string[];
+  readonly folders?: readonly string[];
+  /** Whether a `check` sees the real paths. */
+  readonly needsNamespace?: boolean;
+  /** A sentence for each file that the agent has written, and that these rules do not name. */
+  readonly leftBehind?: readonly string[];
   /** The value of `router.apply` to write into the config file; undefined keeps the present one. */
   readonly section: unknown;
 }
 
 /** A file is replaced by renaming another, so the whole folder must be writable. */
-export function agentFolders({ files }: AgentInstallation): readonly string[] {
-  return [...new Set(files.map((file) => dirname(file)))];
+export function agentFolders({ files, folders = [] }: AgentInstallation): readonly string[] {
+  return [...new Set([...files.map((file) => dirname(file)), ...folders])];
 }
 
-export function agentFindings({ files }: AgentInstallation): readonly Finding[] {
-  return files
+export function agentFindings({ files, folders = [] }: AgentInstallation): readonly Finding[] {
+  return [...files, ...folders.map((folder) => `${folder}/`)]
     .filter((file) => /^\/(root|home|run\/user|tmp|var\/tmp)\//.test(file))
     .map((file) =>
       fail(
@@ -61,7 +66,7 @@ ProtectKernelTunables=no
 CapabilityBoundingSet=~
 RestrictAddressFamilies=
 SystemCallFilter=
-ProtectSystem=full
+${agent.needsNamespace ? 'RestrictNamespaces=mnt\n' : ''}ProtectSystem=full
 ReadWritePaths=${writable.join(' ')}
 # Only the agent receives SIGTERM, so that it can still restore a file and reload.
 KillMode=mixed

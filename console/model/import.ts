@@ -4,6 +4,7 @@ import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { nameOfGiven } from '../../messaging/files/given-file.js';
 import { whyUnreadable } from '../../messaging/files/source.js';
 import { isSqliteFile } from '../../messaging/files/sqlite-header.js';
+import { hasLargeData } from '../../messaging/rules/model/large-data.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
@@ -76,7 +77,10 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
     ];
     const missing =
       (source.entitiesSha256 === null || plan.kinds.length === 0 ? null : closedGate('model-import', leader)) ??
-      (plan.usesConfigs ? closedGate('typed-config', leader) : null);
+      (plan.usesConfigs ? closedGate('typed-config', leader) : null) ??
+      (Iterator.from(entitiesByKind(source).get('config') ?? []).some(({ spec }) => hasLargeData('config', spec))
+        ? closedGate('large-configs', leader)
+        : null);
     await warnOfRollout(context, client, leader, source);
     // Routers pass the checks of every write below.
     const unchecked = entitiesByKind(source)

@@ -1,4 +1,4 @@
-/** Shortens two versions of a long line to the places at which they differ. A config's value may have 64 KiB. Pure. */
+/** Shortens two versions of a long line to the places at which they differ. A config's value may have 240 KiB. Pure. */
 import { diffChars } from 'diff';
 import { rowsOf } from '../../messaging/rules/model/line-diff.js';
 import { plural } from '../../messaging/util/words.js';

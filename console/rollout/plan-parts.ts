@@ -66,7 +66,8 @@ export async function planInParts(
     begun !== undefined || isTooLarge
       ? await planSeries(state, change, { ...options, staging }, begun ?? { id: newSeries(input), done: 0 })
       : null;
-  const plan = inParts ?? (isTooLarge && whole.refusal ? { ...whole, refusal: unsplittable(whole.refusal) } : whole);
+  const plan =
+    inParts ?? (isTooLarge && whole.refusal ? { ...whole, refusal: unsplittable(whole.refusal, change) } : whole);
   const staying = plan.refusal && begun ? await stoppedSeries(state, begun) : [];
   return { ...plan, warnings: [...plan.warnings, ...earlier, ...staying] };
 }
@@ -177,10 +178,12 @@ function withOwnCanary(
   return isMatched ? sizes : [{ type: 'count', amount: 1, text: '1' }, ...later];
 }
 
-function unsplittable({ message, remedy }: QuorateError): QuorateError {
+function unsplittable({ message, remedy }: QuorateError, change: Change): QuorateError {
+  const shared = placeSteps(change).filter(({ step, concerned }) => step.kind === 'config' && concerned.size > 1);
+  const commits = shared.length > 1 ? ` Change these ${shared.length} shared configs in two commits, or more.` : '';
   return new QuorateError(
     'too-large',
     message,
-    `It cannot be split by router: each part with a router in service needs a healthy online one, and a changed shared config holds all its routers together. ${remedy}`,
+    `It cannot be split by router: each part with a router in service needs a healthy online one, and a changed shared config holds all its routers together.${commits} ${remedy}`,
   );
 }

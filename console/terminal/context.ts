@@ -20,6 +20,8 @@ export interface CommandContext {
   readonly signal: AbortSignal;
   /** The cluster that the command uses, and the source of that choice; null for commands without a cluster. */
   readonly target: Target | null;
+  /** The config file in use. */
+  readonly configFile?: string | undefined;
   /** The words after `quorate`, as they were typed. */
   readonly args?: readonly string[];
 }

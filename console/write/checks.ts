@@ -1,5 +1,6 @@
 /** The checks of every write. Each returns warnings as text, and refusals as errors, of which the first in this list counts. */
 
+import { hasLargeData, stagedSizeRefusal } from '../../messaging/rules/model/large-data.js';
 import { adminTags, deployRefusal, mayEnable } from '../../messaging/rules/registers/deploy-access.js';
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { parseStages } from '../../messaging/rules/rollout/stage-sizes.js';
@@ -9,9 +10,10 @@ import { formatCount, plural } from '../../messaging/util/words.js';
 import { softwareVersion } from '../../messaging/version.js';
 import type { QuorateError } from '../../messaging/wire/errors.js';
 import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
+import { smallDocumentBytesMax } from '../../messaging/wire/kinds/document.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
-import { entityRules } from '../model-files/cluster/entity-rules.js';
+import { atPlace, closedGate, entityRules } from '../model-files/cluster/entity-rules.js';
 import { allOfKind, enrolledRouters } from '../model-files/cluster/read-routers.js';
 import { uncheckedTexts } from '../model-files/formats/unquoted.js';
 import type { Change } from '../rollout/edit-plan.js';
@@ -33,6 +35,7 @@ type Findings = readonly (string | QuorateError)[];
 
 export const writeChecks = {
   'pending-rollout': pendingRollout,
+  'large-data': largeData,
   delivery: ({ delivery: { warnings, refusal } }) => [...warnings, refusal ?? []].flat(),
   replacement: ({ state: { unfinished }, change, delivery: { staged } }) =>
     unfinished && change.replacement && staged ? replacementWarnings(unfinished, staged.planned) : [],
@@ -48,6 +51,17 @@ export const writeChecks = {
 function pendingRollout({ state: { unfinished }, intent: { files }, change }: Facts): Findings {
   if (files === undefined || change.replacement) return [];
   return [contradiction(unfinished, pendingEntities(unfinished, files.held, files.unchanged)) ?? []].flat();
+}
+
+/** The leader would refuse large data only at its write, and one of an earlier release would undo a rollout for it. */
+function largeData({ state: { leader }, intent, change, delivery: { staged }, author }: Facts): Findings {
+  const isLarge = !intent.isUndo && intent.writes.some(({ kind, patch }) => hasLargeData(kind, patch.spec));
+  const closed = isLarge ? closedGate('large-configs', leader) : null;
+  if (closed !== null) return [atPlace(`data above ${smallDocumentBytesMax / 1024} KiB`, closed)];
+  const configOf = (id: string) => change.before.find((each) => each.kind === 'config' && each.id === id);
+  return [
+    (staged && stagedSizeRefusal(staged.planned.plan, configOf, author.payloadBytesMax ?? Infinity)) ?? [],
+  ].flat();
 }
 
 /** The leader judges a key with the access `deploy` write by write, so it would stop such a change halfway. */

@@ -25,6 +25,8 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
   readonly change?: Change | undefined;
   /** The hash by which a later run recognises the rollout of this change. Absent if no rollout is continued. */
   readonly input?: string | undefined;
+  /** Set if the writes only bring back what was stored. */
+  readonly isUndo?: boolean;
   /** Allows a series of rollouts. A later run with the same text continues it. */
   readonly inPartsAs?: string;
   /** The keys of the entities that an override takes from an unfinished rollout, besides those of the steps. */
@@ -39,13 +41,15 @@ export interface Author extends Pick<DeliveryOptions, 'args'> {
   /** Asks NATS, so it is called only if the answer matters. */
   access(): Promise<FoundAccess>;
   readonly hasStaticKey: boolean;
+  /** The `max_payload` of the NATS server. */
+  readonly payloadBytesMax?: number | undefined;
   /** Whether a rollout that is in the way may be aborted. */
   readonly mayAbort?: boolean;
 }
 
 export function authorOf(connection: NatsConnection, operator: Operator): Author {
   const hasStaticKey = multiplexerOf(connection)?.options.nkeySeedFile !== undefined;
-  return { access: () => accessOf(connection, operator), hasStaticKey };
+  return { access: () => accessOf(connection, operator), hasStaticKey, payloadBytesMax: connection.info?.max_payload };
 }
 
 export function writeOfStep({ type, kind, entity, before }: Step): PendingWrite {

@@ -1,5 +1,6 @@
 /** Carries out the plan of a write on the command line: dry run, access, confirmation, writing and waiting. */
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { hasLargeData } from '../../messaging/rules/model/large-data.js';
 import { isOpenPart } from '../../messaging/rules/rollout/parts.js';
 import type { Position } from '../../messaging/wire/position.js';
 import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
@@ -158,6 +159,7 @@ export async function creating(
 ): Promise<Pick<Write, 'state' | 'intent'>> {
   const isChecked = (write: IntendedWrite): boolean =>
     mayHarm(write) ||
+    hasLargeData(write.kind, write.patch.spec) ||
     keysIn(write.patch).hasKey ||
     (write.kind === 'router' ? Object.keys(write.patch.tags ?? {}).length > 0 : Boolean(write.unquoted?.length));
   return {

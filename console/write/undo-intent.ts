@@ -35,6 +35,7 @@ export async function undoIntent(
   // The leader also knows of conflicts that are not among the listed steps.
   const locked = plan.obstacles.some(isRolloutLock) ? (unfinished?.details.entities ?? []) : [];
   const common = {
+    isUndo: true,
     inPartsAs,
     input: mayContinue ? input : undefined,
     retry: flags.retry,

@@ -10,6 +10,7 @@ router:
         /etc/haproxy/site.key:
           render: jq -r '."site.v1".key' | age --decrypt -i /etc/quorate/age.key
           mode: "0600"
+      checkPaths: real
       check: /etc/quorate/haproxy-check "$QUORATE_DIR"
       reload: systemctl reload-or-restart haproxy
       health: /etc/quorate/haproxy-health http://127.0.0.1:8404/healthz

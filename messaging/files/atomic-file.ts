@@ -26,6 +26,8 @@ export interface ReplaceOptions {
    * Otherwise, that file has a fixed name, so that repeated crashes leave only one behind.
    */
   readonly isShared?: boolean;
+  /** The name of the temporary file, in place of one that is derived from the file's. */
+  readonly temporaryName?: string;
 }
 
 /** The whole text, or its pieces. */
@@ -125,8 +127,8 @@ export function syncFolder(path: string): void {
   syncFile(path);
 }
 
-function temporaryOf(path: string, { isShared = false }: ReplaceOptions): string {
-  return join(dirname(path), `.${basename(path)}${isShared ? `.${process.pid}` : ''}.new`);
+function temporaryOf(path: string, { isShared = false, temporaryName }: ReplaceOptions): string {
+  return join(dirname(path), temporaryName ?? `.${basename(path)}${isShared ? `.${process.pid}` : ''}.new`);
 }
 
 function piecesOf(contents: Contents): Iterable<string | Uint8Array> {

@@ -122,6 +122,10 @@ export const featureGates = {
     since: 14,
     summary: 'The journal stores which change an undo has taken back.',
   },
+  'large-configs': {
+    since: 14,
+    summary: 'The data of a config may have 240 KiB.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

@@ -7,10 +7,10 @@ import { readGiven } from '../../../messaging/files/given-file.js';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { entityIdSchema } from '../../../messaging/wire/schemas/model.js';
-import type { ApplyRules, FileRule } from '../../agent/rule.js';
+import { type ApplyRules, type FileRule, namedFiles, needsRealPaths } from '../../agent/rule.js';
 import type { EnrolmentToken } from '../../auth/token.js';
 import type { AgentInstallation } from '../../deploy/agent-unit.js';
-import { hostConfigPaths } from '../../deploy/layout.js';
+import { hostConfigPaths, routerFolder } from '../../deploy/layout.js';
 import { didYouMean } from '../../presentation/suggest.js';
 import { usageError } from '../../terminal/context.js';
 import { fileSetting, setting } from '../config/common.js';
@@ -48,7 +48,9 @@ const fields = {
   files: z
     .record(filePath, strictMap(fileFields, 'must be a map with field, render, mode or owner').nullable())
     .optional(),
+  folder: path.optional(),
   check: command.optional(),
+  checkPaths: choice(['real', 'copies']).optional(),
   reload: command,
   health: command.optional(),
   onRemove: choice(['restore', 'keep']).optional(),
@@ -74,21 +76,32 @@ function strictMap<Shape extends z.ZodRawShape>(shape: Shape, error: string) {
 const rule = strictMap(
   fields,
   'must be a map with the keys file and reload, below the name of a config type',
-).transform(({ file, files, render, field, mode, owner, ...others }, context) => {
+).transform(({ file, files, folder, render, field, mode, owner, ...others }, context) => {
   const refuse = (key: string, message: string): void => context.addIssue({ code: 'custom', path: [key], message });
   const given = Object.entries(files ?? (file === undefined ? {} : { [file]: { render, ...(field && { field }) } }));
-  if (files === undefined && file === undefined) refuse('file', 'is missing');
-  else if (given.length === 0) refuse('files', 'must name at least one file');
+  if ((files ?? file ?? folder) === undefined) refuse('file', 'is missing');
+  else if (files !== undefined && given.length === 0) refuse('files', 'must name at least one file');
   const repeated = others.types?.find((type, at, all) => all.indexOf(type) < at);
   if (repeated !== undefined) refuse('types', `has ${repeated} twice`);
-  for (const [key, value] of Object.entries(files === undefined ? {} : { file, render, field }))
-    if (value !== undefined) refuse(key, 'cannot be combined with files; move it there');
+  for (const [key, value] of Object.entries(folder ? { file, render } : files ? { file, render, field } : {}))
+    if (value !== undefined)
+      refuse(
+        key,
+        folder ? 'cannot be combined with folder; move it into files' : 'cannot be combined with files; move it there',
+      );
+  const ofFolder =
+    folder && (field === undefined ? 'is missing; it names the map of files' : fieldProblem({ field }, others.types));
+  if (ofFolder) refuse('field', ofFolder);
   for (const [name, own] of given) {
     const message = fieldProblem(own ?? {}, others.types);
     if (message !== undefined)
       context.addIssue({ code: 'custom', path: files ? ['files', name, 'field'] : ['field'], message });
   }
-  return { ...others, files: given.map(([name, own]) => ({ path: resolve(name), mode, owner, ...own })) };
+  return {
+    ...others,
+    files: given.map(([name, own]) => ({ path: resolve(name), mode, owner, ...own })),
+    ...(folder && field && { folder: { path: resolve(folder), field, mode, owner } }),
+  };
 });
 
 function fieldProblem(
@@ -134,9 +147,10 @@ export async function agentToInstall(given: string | undefined): Promise<AgentIn
   if (given === undefined && !existsSync(hostConfigPaths.router)) return null;
   const path = given ?? hostConfigPaths.router;
   readTextFile(path, { remedy: 'Correct the path given with --agent.' });
-  const [{ checkFileRule }, { targetOf }] = await Promise.all([
+  const [{ checkFileRule, checkFolders }, { targetOf }, { leftBehind }] = await Promise.all([
     import('../../agent/machine-check.js'),
     import('../../agent/file-version.js'),
+    import('../../agent/left-behind.js'),
   ]);
   const file = loadConfigFile(path, null);
   const { rules } = resolveSettings({ rules: applySetting }, { flags: {}, env: {}, file });
@@ -147,17 +161,22 @@ export async function agentToInstall(given: string | undefined): Promise<AgentIn
     });
   const section = file.get('router.apply');
   for (const [type, rule] of Object.entries(rules)) {
-    const { file: only, files = { [only]: null } } = Object(section)[type];
-    if (!Object.keys(files).every(isAbsolute))
+    const { file: only, folder, files = {} } = Object(section)[type];
+    const key = folder === undefined || isAbsolute(folder) ? 'file' : 'folder';
+    if (![only ?? [], folder ?? [], Object.keys(files)].flat().every(isAbsolute))
       throw new QuorateError(
         'invalid-config',
-        `${file.where('router.apply', [type, 'file'])}: router.apply.${type}.file is not an absolute path`,
+        `${file.where('router.apply', [type, key])}: router.apply.${type}.${key} is not an absolute path`,
         { remedy: 'Give the whole path, because the service runs in another working directory.' },
       );
     for (const each of rule.files) checkFileRule(type, each);
   }
+  checkFolders(rules, [hostConfigPaths.router, routerFolder]);
   return {
-    files: Object.values(rules).flatMap((rule) => rule.files.map((each) => targetOf(each.path))),
+    files: namedFiles(rules).map(targetOf),
+    folders: Object.values(rules).flatMap(({ folder }) => (folder ? targetOf(folder.path) : [])),
+    needsNamespace: Object.values(rules).some(needsRealPaths),
+    leftBehind: await leftBehind(rules, routerFolder),
     section: given === undefined ? undefined : section,
   };
 }

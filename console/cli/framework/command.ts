@@ -64,7 +64,10 @@ export function defineCommand<
     execute: (context, sources, words) => {
       // The schemas that produced these values also define the types, so the casts are safe.
       const values = resolveArguments(text.path, table, words) as ArgumentValues<Arguments>;
-      return run(context, { ...resolveSettings(text.settings, sources), ...values });
+      return run(
+        { ...context, configFile: sources.file?.path },
+        { ...resolveSettings(text.settings, sources), ...values },
+      );
     },
   };
 }

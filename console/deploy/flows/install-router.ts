@@ -48,6 +48,7 @@ export async function installRouter({ out, signal }: CommandContext, given: Rout
     used === undefined ? [] : [routerCopyFinding(used, { folder: packageRoot, version: softwareVersion })];
   report.check([...(agent === null ? [] : agentFindings(agent)), ...switched]);
   for (const { outcome, sentence } of switched) if (outcome === 'ok' && !given.verbose) out.note(`Note: ${sentence}.`);
+  for (const sentence of agent?.leftBehind ?? []) out.warn(sentence);
   if (agent === null)
     out.note('This router has no rule, so it will configure no program. --agent FILE installs rules.');
   report.apply(userChanges({ user: routerUser(agent), home: at.dataFolder }));

@@ -1,13 +1,15 @@
-/** The files that configs take as values with `!file`. No file outside the folders that `-f` has named is read. */
+/** The files that configs take as values with `!file` and `!folder`. No file outside the folders that `-f` has named is read. */
 import { isUtf8 } from 'node:buffer';
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve, sep } from 'node:path';
 import { readTextFile, reasonOf } from '../../../messaging/files/text-file.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { documentBytesMax } from '../../../messaging/wire/kinds/document.js';
-import { type FileReader, fileTag, taggedPaths } from '../yaml/file-tag.js';
+import { dataBytesMax } from '../../../messaging/wire/kinds/document.js';
+import { namesProblem } from '../formats/file-names.js';
+import { type FileReader, mayHaveFileTags, type TaggedPath, taggedPaths } from '../yaml/file-tag.js';
 import { type YamlTree, yamlTree } from '../yaml/typed-yaml.js';
+import { namesIn } from './value-folder.js';
 
 const realPath = (path: string): string => tryOr(() => realpathSync.native(path), resolve(path));
 
@@ -28,7 +30,14 @@ export interface FileWithEntities {
 
 function treeWithTags(file: string): YamlTree | undefined {
   const text = readTextFile(file);
-  return text.includes(fileTag) ? yamlTree(text) : undefined;
+  return mayHaveFileTags(text) ? yamlTree(text) : undefined;
+}
+
+/** For a folder that cannot be listed, this is a path that does not exist. */
+function takenBy(file: string, { tag, path }: TaggedPath): readonly string[] {
+  const taken = beside(file, path);
+  if (tag === '!file') return [taken];
+  return tryOr(() => namesIn(taken), ['\0']).map((name) => `${taken}${sep}${name}`);
 }
 
 /**
@@ -39,7 +48,7 @@ export function withoutValueFiles(files: readonly string[]): readonly FileWithEn
   const trees = new Map(files.filter(isInFolder).map((file) => [file, tryOr(() => treeWithTags(file), undefined)]));
   let open = [...trees].map(([file, tree]) => {
     const paths = tryOr(() => taggedPaths(tree?.documents ?? []), []);
-    return { file, real: realPath(file), takes: paths.map((path) => realPath(beside(file, path))) };
+    return { file, real: realPath(file), takes: paths.flatMap((each) => takenBy(file, each)).map(realPath) };
   });
   const mistyped = open.filter(({ takes }) => !takes.every((path) => existsSync(path))).map(({ file }) => file);
   const values = new Set<string>();
@@ -72,15 +81,33 @@ export class ValueFiles {
   /** The reader for the tags of a file. */
   readerFor(file: string): FileReader | undefined {
     if (!isInFolder(file)) return undefined;
-    return (path) => {
-      const { real, text } = readValue(file, path, this.#folders);
-      this.#read.add(real);
-      if (lfsPointer.test(text))
-        this.#warnings.add(
-          `${join(dirname(file), path)} is a pointer of Git LFS, not the file itself; run \`git lfs pull\``,
-        );
-      return text;
-    };
+    return ({ tag, path }) => (tag === '!file' ? this.#file(file, path) : this.#folder(file, path));
+  }
+
+  #file(file: string, path: string): string {
+    const place = new Place(file, path, 'text file');
+    const real = place.realWithin(this.#folders);
+    const text = readText(place, real);
+    this.#read.add(real);
+    if (lfsPointer.test(text))
+      this.#warnings.add(`${place.name} is a pointer of Git LFS, not the file itself; run \`git lfs pull\``);
+    return text;
+  }
+
+  #folder(file: string, path: string): Record<string, string> {
+    const place = new Place(file, path, 'folder');
+    const real = place.realWithin(this.#folders);
+    if (!place.attempt(() => statSync(real)).isDirectory()) throw place.refusal('is not a folder');
+    if (realPath(file).startsWith(join(real, sep)))
+      throw place.refusal('contains the file that names it', 'Keep the delivered files in a subfolder of their own.');
+    const enter = (name: string) => new Place(file, `${path}/${name}`, 'folder').realWithin(this.#folders);
+    const names = place.attempt(() => namesIn(real, enter));
+    const problem = namesProblem(names);
+    if (problem !== undefined) throw place.refusal(`cannot be delivered: ${problem}`, 'Rename, move or remove files.');
+    if (names.length === 0)
+      this.#warnings.add(`${place.name} has no files, so agents remove all that they have written there`);
+    this.#read.add(join(real, sep));
+    return Object.fromEntries(names.map((name) => [name, this.#file(file, `${path}/${name}`)]));
   }
 
   hasReadIn(folder: string): boolean {
@@ -95,37 +122,57 @@ export class ValueFiles {
 
 const lfsPointer = /^version https:\/\/\S+\/spec\/v1\r?\n(?:ext-.*\r?\n)*oid sha256:/;
 
-function readValue(file: string, path: string, folders: readonly string[]): Record<'real' | 'text', string> {
-  const name = isAbsolute(path) ? path : join(dirname(file), path);
-  const refusal = (problem: string, remedy: string) => new QuorateError('invalid-config', `${name} ${problem}`, remedy);
-  const relative = 'Give the path of a readable text file, relative to the YAML file.';
-  const attempt = <Result>(look: () => Result): Result => {
+/** A path after a tag, with the refusals that name it. */
+class Place {
+  readonly name: string;
+  readonly #file: string;
+  readonly #path: string;
+  readonly #remedy: string;
+
+  constructor(file: string, path: string, what: 'text file' | 'folder') {
+    this.name = isAbsolute(path) ? path : join(dirname(file), path);
+    this.#file = file;
+    this.#path = path;
+    this.#remedy = `Give the path of a readable ${what}, relative to the YAML file.${what === 'folder' ? ' Git keeps an empty folder only if it has a file .gitkeep.' : ''}`;
+  }
+
+  refusal(problem: string, remedy = this.#remedy): QuorateError {
+    return new QuorateError('invalid-config', `${this.name} ${problem}`, remedy);
+  }
+
+  attempt<Result>(look: () => Result): Result {
     try {
       return look();
     } catch (error) {
-      throw refusal(`cannot be read: ${reasonOf(error)}`, relative);
+      throw error instanceof QuorateError ? error : this.refusal(`cannot be read: ${reasonOf(error)}`);
     }
-  };
-  if (isAbsolute(path)) throw refusal('is an absolute path', relative);
-  const real = attempt(() => realpathSync.native(beside(file, path)));
-  if (!folders.some((folder) => join(real, sep).startsWith(folder)))
-    throw refusal(
+  }
+
+  realWithin(folders: readonly string[]): string {
+    if (isAbsolute(this.#path)) throw this.refusal('is an absolute path');
+    const real = this.attempt(() => realpathSync.native(beside(this.#file, this.#path)));
+    if (folders.some((folder) => join(real, sep).startsWith(folder))) return real;
+    throw this.refusal(
       `leads outside the folder that -f has named, to ${real}`,
       'Move the file into that folder, or name a folder that contains both files.',
     );
-  const stat = attempt(() => statSync(real));
-  if (!stat.isFile()) throw refusal('is not a regular file', relative);
-  const bytes = stat.size > documentBytesMax ? undefined : attempt(() => readFileSync(real));
+  }
+}
+
+function readText(place: Place, real: string): string {
+  const stat = place.attempt(() => statSync(real));
+  if (!stat.isFile()) throw place.refusal('is not a regular file');
+  const bytes = stat.size > dataBytesMax ? undefined : place.attempt(() => readFileSync(real));
   if (bytes !== undefined && (bytes.includes(0) || !isUtf8(bytes)))
-    throw refusal(
+    throw place.refusal(
       'is binary, or is not saved as UTF-8',
       "Save it as UTF-8. To deliver other bytes, encode the file with base64, and decode it in the agent's `render`.",
     );
   const text = bytes?.toString();
-  if (text === undefined || Buffer.byteLength(JSON.stringify(text)) > documentBytesMax)
-    throw refusal(
-      `is too large: the data of a config holds ${documentBytesMax / 1024} KiB as JSON, where a line break, tab or quote takes two bytes`,
+  if (text === undefined || Buffer.byteLength(JSON.stringify(text)) > dataBytesMax)
+    throw place.refusal(
+      `is too large: the data of a config holds ${dataBytesMax / 1024} KiB as JSON, where a line break, tab or quote takes two bytes`,
       'Split it into several files, each in a config of another type.',
     );
-  return { real, text };
+  return text;
 }

@@ -12,7 +12,7 @@ import type { Position } from '../../../messaging/wire/position.js';
  * the leader's limit.
  */
 const underWayMax = 1_024;
-/** The limit is lower for configs and config types, because each may be 64 KiB. */
+/** The limit is lower for configs and config types, because each may be large. */
 const configsUnderWayMax = 64;
 /** Timeout of one attempt. On a busy machine, writes take seconds, and retrying sooner would only add to the load. */
 const attemptMs = 10_000;

@@ -1,24 +1,39 @@
-/** The tag `!file PATH`, which stands for the text of a file within the data of a config. */
-import { type Document, isScalar, visit } from 'yaml';
+/** The tags `!file PATH` and `!folder PATH`, which stand for the text of files within the data of a config. */
+import { type Document, isScalar, type Node, visit } from 'yaml';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { YamlProblem } from './yaml-checks.js';
 import { keyOf } from './yaml-data.js';
 
-export const fileTag = '!file';
+export const fileTags = ['!file', '!folder'] as const;
 
-/** Returns the text for a path as it was written. @throws QuorateError */
-export type FileReader = (path: string) => string;
+export interface TaggedPath {
+  readonly tag: (typeof fileTags)[number];
+  /** As it was written. */
+  readonly path: string;
+}
 
-/** The paths that documents name with the tag, even if they have errors. */
-export function taggedPaths(documents: readonly Document.Parsed[]): readonly string[] {
-  const paths: string[] = [];
+/** Returns the text of a file, or that of each file of a folder by its relative path. @throws QuorateError */
+export type FileReader = (tagged: TaggedPath) => string | Readonly<Record<string, string>>;
+
+export const mayHaveFileTags = (text: string): boolean => fileTags.some((tag) => text.includes(tag));
+
+const fileTagOf = (node: Node) => fileTags.find((tag) => tag === node.tag);
+
+/** The paths that documents name with the tags, even if they have errors. */
+export function taggedPaths(documents: readonly Document.Parsed[]): readonly TaggedPath[] {
+  const paths: TaggedPath[] = [];
   for (const document of documents)
-    visit(document, { Scalar: (_key, { tag, value }) => void (tag === fileTag && paths.push(String(value))) });
+    visit(document, {
+      Scalar(_key, node) {
+        const tag = fileTagOf(node);
+        if (tag !== undefined) paths.push({ tag, path: String(node.value) });
+      },
+    });
   return paths;
 }
 
 /**
- * Replaces each tagged path with the text of its file.
+ * Replaces each tagged path with the text of its files.
  * @param readFile undefined if the document is in no folder
  * @throws YamlProblem
  */
@@ -29,24 +44,26 @@ export function resolveFileTags(
 ): void {
   visit(document, {
     Node(key, node, ancestors) {
-      if (node.tag !== fileTag) return;
+      const tag = fileTagOf(node);
+      if (tag === undefined) return;
       const problem = (message: string, remedy: string) => new YamlProblem(lineAt(node.range?.[0]), message, remedy);
       if (readFile === undefined)
         throw problem(
-          'the tag !file is not supported here',
+          `the tag ${tag} is not supported here`,
           'It works in a YAML file that is named with `quorate apply -f FILE`. Here, write the text itself.',
         );
       const keys = ancestors.map(keyOf).filter((each) => each !== undefined);
       const [field, inner] = keys.includes('spec') ? keys.slice(keys.indexOf('spec') + 1) : [];
       if (key === 'key' || field !== 'data' || inner === undefined || !isScalar(node) || node.value === '')
         throw problem(
-          '!file needs a path, and works only for a value within the data of a config',
-          'Write it below `spec` and `data`, as in `conf: !file nginx.conf`.',
+          `${tag} needs a path, and works only for a value within the data of a config`,
+          `Write it below \`spec\` and \`data\`, as in \`${tag === '!file' ? 'conf: !file nginx.conf' : 'files: !folder conf.d'}\`.`,
         );
       try {
-        const value = readFile(String(node.value));
+        const value = readFile({ tag, path: String(node.value) });
+        const source = typeof value === 'string' ? value : JSON.stringify(value);
         // As a quoted scalar, the text is never read as a number.
-        Object.assign(node, { value, source: value, tag: undefined, type: 'QUOTE_DOUBLE' });
+        Object.assign(node, { value, source, tag: undefined, type: 'QUOTE_DOUBLE' });
       } catch (error) {
         const { message, remedy } = toQuorateError(error);
         throw problem(message, remedy);

@@ -18,7 +18,7 @@ import {
   type SchemaOptions,
 } from 'yaml';
 import { type ErrorCode, QuorateError } from '../../../messaging/wire/errors.js';
-import { type FileReader, fileTag, resolveFileTags } from './file-tag.js';
+import { type FileReader, fileTags, mayHaveFileTags, resolveFileTags } from './file-tag.js';
 import { checkDocument, quoteRoles, YamlProblem, type YamlWarning } from './yaml-checks.js';
 import { readDataScalars } from './yaml-data.js';
 import { YamlSource } from './yaml-source.js';
@@ -44,7 +44,7 @@ const exactScalars: ScalarTag[] = [
 const options: ParseOptions & DocumentOptions & SchemaOptions = {
   schema: 'failsafe',
   // For a tag that it does not know, the library would build an error each time.
-  customTags: [...exactScalars, { tag: fileTag, resolve: (path: string) => path }],
+  customTags: [...exactScalars, ...fileTags.map((tag) => ({ tag, resolve: (path: string) => path }))],
   merge: true,
   // The library's check compares each key with all others, which takes a minute for 30,000 keys. `checkDocument`
   // finds duplicate keys with a set instead.
@@ -71,7 +71,7 @@ export interface YamlOptions {
   readonly hasRoles?: boolean;
   /** Set if the whole text is part of this field: a config's data, or a schema. */
   readonly within?: string | undefined;
-  /** Without it, the tag `!file` is refused. */
+  /** Without it, the tags `!file` and `!folder` are refused. */
   readonly readFile?: FileReader | undefined;
   /** The tree of this very text, if it was parsed already. Reading changes the tree, so it serves once. */
   readonly tree?: YamlTree | undefined;
@@ -101,7 +101,7 @@ export function* yamlDocuments(
   const lineAt = (offset = 0): number => Math.max(1, lines.linePos(offset).line);
   const reviver = texts ? numbersAsText : undefined;
   const mayHaveData = /data|schema/.test(text);
-  const mayHaveFiles = text.includes(fileTag);
+  const mayHaveFiles = mayHaveFileTags(text);
   let offset = 0;
   try {
     for (const document of tree?.documents ?? compose(text, lines)) {

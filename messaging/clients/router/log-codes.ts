@@ -79,8 +79,17 @@ export const routerLogCodes = {
   },
   'router.file.original': {
     meaning:
-      'The agent cannot put back a file that it took over: the rule was renamed or deleted, the file has left the rule, or its link points elsewhere.',
+      'The agent cannot put back a file that it took over: the rule was renamed or deleted, the file has left the rule or its folder, or its link points elsewhere.',
     remedy: 'If you need the original, copy it from the path in the log line.',
+  },
+  'router.file.left': {
+    meaning: 'No rule names a file that the agent has written. The file stays, and the program may still load it.',
+    remedy: 'Remove the file, and reload the program.',
+  },
+  'router.check.namespace': {
+    meaning: 'A rule has `checkPaths: real`, but the agent cannot create a mount namespace. The rule rejects new data.',
+    remedy:
+      'Run `quorate deploy router` again, or give a container `CAP_SYS_ADMIN`. Otherwise set `checkPaths: copies`.',
   },
   'router.file.attributes': {
     meaning: 'The agent cannot keep the ACL and the extended attributes of a file that it replaces.',

@@ -2,8 +2,10 @@
 import * as z from 'zod';
 import { formatCount } from '../../util/words.js';
 
-/** Maximum size of a document as compact JSON. */
-export const documentBytesMax = 64 * 1024;
+/** Maximum size of the data of a config as compact JSON. Two versions fit into the smallest accepted `max_payload`. */
+export const dataBytesMax = 240 * 1024;
+/** That of a schema, and of data before the feature `large-configs`. */
+export const smallDocumentBytesMax = 64 * 1024;
 /** Maximum nesting depth of maps and lists, including the document itself. */
 export const documentDepthMax = 32;
 
@@ -18,21 +20,24 @@ interface Problem {
 interface Rules {
   /** Returns the problem with a number that is too large to be exact, or null if it is allowed under this key. */
   readonly largeNumber: (key: string, value: number) => string | null;
+  readonly bytesMax: number;
   /** Appended to the message about the size. */
-  readonly sizeAdvice: string;
+  readonly sizeAdvice: (document: JsonMap) => string;
 }
 
 /** A JSON object that every programming language parses and hashes in the same way (I-JSON, RFC 7493). */
 export const document = documentWith({
   largeNumber: () => 'is too large a number to be kept exactly; write it as text',
-  sizeAdvice: '',
+  bytesMax: dataBytesMax,
+  sizeAdvice: (data) => `; ${largestTexts(data)}split it into configs of several types, which one rule can combine`,
 });
 
 /** A JSON Schema. It is like any other document, except that its limits may be larger than any data. */
 export const schemaDocument = documentWith({
   largeNumber: (key, value) =>
     isSchemaLimit(key, value) ? null : 'is a larger number than the data of a config can hold; remove it',
-  sizeAdvice: '; remove descriptions, examples and unused definitions, or split the schema into several types',
+  bytesMax: smallDocumentBytesMax,
+  sizeAdvice: () => '; remove descriptions, examples and unused definitions, or split the schema into several types',
 });
 
 /**
@@ -42,6 +47,20 @@ export const schemaDocument = documentWith({
  */
 export function isSchemaLimit(key: string, value: number): boolean {
   return /^(?:(?:m|exclusiveM)(?:in|ax)imum|max(?:Length|Items|Properties))$/.test(key) && Math.abs(value) < 1e21;
+}
+
+/** Names the three largest texts of a kibibyte or more, which are usually files. */
+function largestTexts(data: JsonMap): string {
+  const textsIn = ([key, value]: readonly [string, unknown]): { key: string; bytes: number }[] =>
+    typeof value === 'string'
+      ? [{ key, bytes: Buffer.byteLength(value) }]
+      : Object.entries(value ?? {}).flatMap(textsIn);
+  const largest = textsIn(['', data])
+    .filter(({ bytes }) => bytes >= 1024)
+    .sort((one, other) => other.bytes - one.bytes)
+    .slice(0, 3)
+    .map(({ key, bytes }) => `${shortened(key)} (${formatCount(bytes)})`);
+  return largest.length === 0 ? '' : `the largest parts are ${largest.join(', ')}; `;
 }
 
 function documentWith(rules: Rules) {
@@ -64,10 +83,10 @@ function problemOfDocument(value: unknown, rules: Rules): Problem | null {
   const problem = problemWithin(value, [], rules);
   if (problem !== null) return problem;
   const bytes = Buffer.byteLength(JSON.stringify(value));
-  if (bytes <= documentBytesMax) return null;
+  if (bytes <= rules.bytesMax) return null;
   return {
     path: [],
-    message: `has ${formatCount(bytes)} bytes as JSON; the limit is ${formatCount(documentBytesMax)}${rules.sizeAdvice}`,
+    message: `has ${formatCount(bytes)} bytes as JSON; the limit is ${formatCount(rules.bytesMax)}${rules.sizeAdvice(value)}`,
   };
 }
 

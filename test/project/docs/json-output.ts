@@ -57,11 +57,13 @@ const routerDryRunSchema = z.object({
       files: z.array(
         z.object({
           path: z.string(),
-          change: z.enum(['created', 'updated', 'none']),
+          change: z.enum(['created', 'updated', 'removed', 'none']),
           /** A unified diff, or a sentence that says why there is none. Empty for an unchanged file. */
           diff: z.string(),
         }),
       ),
+      /** For a rule with a folder: the files there that the agent leaves alone. */
+      others: z.array(z.string()).optional(),
     }),
   ),
 });

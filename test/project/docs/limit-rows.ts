@@ -4,11 +4,12 @@ import { leafRoutersMax } from '../../../console/auth/operator/leaf.js';
 import { revocationsMax } from '../../../console/auth/operator/revocations.js';
 import { votersMax } from '../../../console/auth/plan-file.js';
 import { pastBytesMax, pastEventsMax } from '../../../console/inspect/events.js';
+import { folderDepthMax, folderFilesMax } from '../../../console/model-files/formats/file-names.js';
 import * as shown from '../../../console/tui/state/limits.js';
 import { routerLimits } from '../../../messaging/clients/router/limits.js';
 import { tagsMax, tagValueLengthMax } from '../../../messaging/rules/model/labels.js';
 import { messageBytesMax } from '../../../messaging/wire/change-message.js';
-import { documentBytesMax, documentDepthMax } from '../../../messaging/wire/kinds/document.js';
+import { dataBytesMax, documentDepthMax, smallDocumentBytesMax } from '../../../messaging/wire/kinds/document.js';
 import { roleAttributesMax, rolesMax } from '../../../messaging/wire/kinds/kind.js';
 import { configTypesReportedMax } from '../../../messaging/wire/schemas/rollout.js';
 import { bakeMsMax } from '../../../messaging/wire/schemas/rollout-policy.js';
@@ -50,9 +51,10 @@ export const limitRows: readonly (readonly [resource: string, limit: string])[] 
     `${tagsMax} tags of ${count(tagValueLengthMax)} characters, ${roleAttributesMax} role attributes, and ${rolesMax} roles in each list of a policy`,
   ],
   [
-    'the data of a config, or the schema of its type',
-    `${size(documentBytesMax)} as JSON, nested ${documentDepthMax} deep`,
+    'the data of a config, and the schema of its type',
+    `${size(dataBytesMax)} and ${size(smallDocumentBytesMax)} as JSON, nested ${documentDepthMax} deep`,
   ],
+  ['a delivered folder', `${folderFilesMax.toLocaleString('en')} files, ${folderDepthMax} levels deep`],
   ['config types that one router handles', `${configTypesReportedMax}`],
   ['the message of a change', `${messageBytesMax} bytes`],
   ['a rollout', `${stagesMax} stages, and a plan of ${size(planBytesMax)}. A larger change goes in parts.`],

@@ -166,9 +166,9 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     const { id } = await scene.api.request('operation.start', { workflow: 'upgrade', node: 'again' });
     await scene.cluster.restart('again');
     await operationIs(scene, id, 'failed');
-    return (
-      (await scene.api.request('operation.resume', { id })).state === 'running' && operationIs(scene, id, 'failed')
-    );
+    const { state } = await scene.api.request('operation.resume', { id });
+    await scene.cluster.restart('again');
+    return state === 'running' && operationIs(scene, id, 'failed');
   },
   'key-register': (scene) => recordKey(scene, {}),
   'key-confirmation': (scene) => recordKey(scene, { serial: 1, needsConfirmation: true, confirmedAt: 2 }),
@@ -250,6 +250,11 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     const { rollout } = await api.request('rollout.get', {});
     await scene.run('rollout resume');
     return rollout?.programFaults?.length === 1;
+  },
+  'large-configs': async ({ api }) => {
+    const data = { text: 'x'.repeat(200_000) };
+    await api.request('model.update', { kind: 'config', id: 'large', patch: { spec: { data } } });
+    return true;
   },
   'change-messages': async (scene) => {
     await scene.run(`apply -f ${configFile(scene, 5)} --message Öffnet`);

@@ -1,4 +1,5 @@
 /** Runs a real HAProxy under each of two agents, with the files of deploy/haproxy, and sends requests throughout. */
+
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -8,6 +9,7 @@ import test from 'ava';
 import { findTool } from '../../support/checkout.js';
 import { quorateOn } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
+import { hasRealPaths } from '../../support/namespaces.js';
 import { reservePort } from '../../support/ports.js';
 import { scenario } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -15,6 +17,7 @@ import { eventually } from '../../support/wait.js';
 import { exampleFile, Site, waitMs } from './support/haproxy-site.js';
 
 const hasTools =
+  hasRealPaths &&
   process.platform === 'linux' &&
   (['haproxy', 'jq', 'age', 'age-keygen'] as const).every((name) => findTool(name) !== undefined) &&
   spawnSync('sh', ['-c', 'curl --version && openssl version']).status === 0;

@@ -2,6 +2,7 @@
  * Every shipped rule meets every harm, with its real program. Only paths, ports, users and `systemctl` differ from the
  * examples. A harmful change must fail its command, and leave the site as it was.
  */
+
 import { execSync, spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -12,6 +13,7 @@ import { byText } from '../../../messaging/util/words.js';
 import { checkoutRoot, findTool, toolPath } from '../../support/checkout.js';
 import { endWithUs } from '../../support/children.js';
 import { startCluster } from '../../support/cluster.js';
+import { hasRealPaths } from '../../support/namespaces.js';
 import { reservePort } from '../../support/ports.js';
 import { runProcess, startProcess, startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -110,6 +112,7 @@ const examples: Readonly<Record<string, Example>> = {
 
 const timeoutMs = 120_000;
 const hasTools =
+  hasRealPaths &&
   (['nginx', 'haproxy', 'jq', 'age', 'age-keygen'] as const).every((name) => findTool(name) !== undefined) &&
   ['python3', 'curl'].every((name) => spawnSync(name, ['--version']).status === 0);
 

@@ -12,6 +12,7 @@ import test, { type ExecutionContext } from 'ava';
 import { findTool } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
+import { hasRealPaths } from '../../support/namespaces.js';
 import { reservePort } from '../../support/ports.js';
 import { once } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -19,7 +20,10 @@ import { eventually } from '../../support/wait.js';
 import { cutsOff, Edge, guideFile, guideFolder, killsAgent } from './nginx-edge.js';
 
 const hasTools =
-  findTool('nginx') !== undefined && findTool('jq') !== undefined && spawnSync('curl', ['--version']).status === 0;
+  hasRealPaths &&
+  findTool('nginx') !== undefined &&
+  findTool('jq') !== undefined &&
+  spawnSync('curl', ['--version']).status === 0;
 const withNginx = hasTools ? test.serial : test.serial.skip;
 const ids = ['edge-1', 'edge-2', 'edge-3'];
 const stages = ['--stages', '1,25%,100%', '--bake', '2s'];

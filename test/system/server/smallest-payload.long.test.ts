@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { connectRouter } from '../../../messaging/index.js';
 import { maxPayloadNeededBytes } from '../../../messaging/nats/needs.js';
-import { documentBytesMax } from '../../../messaging/wire/kinds/document.js';
+import { dataBytesMax, smallDocumentBytesMax } from '../../../messaging/wire/kinds/document.js';
 import { callWorkflow, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -16,9 +16,9 @@ function largeConfigs(count: number): string {
   const tags = Object.fromEntries(Array.from({ length: 64 }, (_, at) => [`tag-${at}`, '長'.repeat(1_024)]));
   const config = (at: number) => {
     const data = {
-      text: randomBytes(documentBytesMax)
+      text: randomBytes(smallDocumentBytesMax)
         .toString('base64')
-        .slice(0, documentBytesMax - 11),
+        .slice(0, smallDocumentBytesMax - 11),
     };
     return {
       kind: 'config',
@@ -119,4 +119,60 @@ test('with the default limit, lists of past changes hold 512 KiB', async (t) => 
   for (const letter of 'pqrs')
     await api.request('model.update', { kind: 'config', id: 'a', patch: { spec: spec(letter) } });
   t.is((await api.request('model.history', { kind: 'config', ref: 'a' })).changes.length, 4);
+});
+
+test('the largest data is staged, undone and listed at the smallest limit, unless its routers do not fit beside it', async (t) => {
+  t.timeout(200_000);
+  const cluster = await startCluster({ controllers: 1, natsConfig: `max_payload: ${maxPayloadNeededBytes}` });
+  t.teardown(() => cluster.end());
+  const cwd = temporaryDirectory('largest');
+  const call = quorateOn(cluster, { call: callWorkflow, cwd });
+  const texts = new Map<string, unknown>();
+  const apply = (letter: string, flags: string, { bytes = dataBytesMax, tags = {} } = {}) => {
+    const data = { text: letter.repeat(bytes - 11) };
+    const entities = [
+      { kind: 'configType', name: 'large', spec: { schema: {} } },
+      { kind: 'config', name: 'c', tags, spec: { type: 'large', data } },
+      ...['r1', 'r2'].map((name) => ({ kind: 'router', name, spec: { configs: ['c'] } })),
+    ];
+    writeFileSync(join(cwd, 'fleet.json'), JSON.stringify(entities));
+    return call(`apply -f fleet.json ${flags}`);
+  };
+  t.like(await apply('a', '--yes'), { code: 0 });
+  for (const [id, scope] of [
+    ['r1', 'own'],
+    ['r2', 'whole'],
+  ] as const) {
+    const options = { id, scope, cluster: cluster.name, servers: [cluster.natsUrl] };
+    const router = await connectRouter({ ...options, dataDirectory: temporaryDirectory(id) });
+    t.teardown(() => router.close());
+    router.onConfig('large', { apply: (data) => void texts.set(id, String(data?.['text'])[0]), probationMs: 0 });
+    await router.whenLive();
+  }
+  const stages = '--stages 1,100% --bake 100ms';
+  t.like(await apply('b', stages), { code: 0 });
+  t.deepEqual([...texts.values()], ['b', 'b']);
+  t.like(await call(`model undo ${/r\d+@\d+/.exec((await call('model history')).stdout)} --yes --wait`), { code: 0 });
+  t.deepEqual([...texts.values()], ['a', 'a']);
+  t.regex((await apply('c', '--yes', { bytes: dataBytesMax + 1 })).stderr, /largest parts are text \(245,750\)/);
+  const tags = Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`tag-${at}`, 'x'.repeat(1_000)]));
+  t.like(await apply('a', '--yes', { tags }), { code: 0 });
+  t.regex((await apply('d', `${stages} --dry-run`, { tags })).stderr, /would need messages of/);
+});
+
+test('before its gate, large data is refused by the command before any write, and by the leader', async (t) => {
+  const cluster = await startCluster({ controllers: 1, env: { QUORATE_PROTOCOL_MAX: '13' } });
+  t.teardown(() => cluster.end());
+  const cwd = temporaryDirectory('gate');
+  const type = { kind: 'configType', name: 'large', spec: { schema: {} } };
+  const config = {
+    kind: 'config',
+    name: 'c',
+    spec: { type: 'large', data: { text: 'x'.repeat(smallDocumentBytesMax) } },
+  };
+  writeFileSync(join(cwd, 'fleet.json'), JSON.stringify([type, config]));
+  for (const line of ['apply -f fleet.json', 'model create -f fleet.json'])
+    t.regex((await quorateOn(cluster, { cwd })(line)).stderr, /large-configs.*nothing was changed/s, line);
+  await cluster.api.request('model.create', type);
+  await t.throwsAsync(cluster.api.request('model.create', config), { code: 'gate-closed' });
 });

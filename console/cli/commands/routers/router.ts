@@ -96,6 +96,23 @@ export const routerCommand = defineCommand({
       keepaliveMs: given.keepaliveMs,
     };
     const { dryRun, recordPid } = await import('../../../agent/preview.js');
+    const { checkFolders } = await import('../../../agent/machine-check.js');
+    const { credsFile, nkeySeedFile, passwordFile, tokenFile, tlsCa, tlsCert, tlsKey } = given;
+    const own = [
+      context.configFile,
+      given.dataDirectory,
+      credsFile,
+      nkeySeedFile,
+      passwordFile,
+      tokenFile,
+      tlsCa,
+      tlsCert,
+      tlsKey,
+    ];
+    checkFolders(
+      given.apply ?? {},
+      own.filter((each) => each !== undefined),
+    );
     if (given.dryRun) return dryRun(context, given.apply, options, given.timeoutMs);
     makeDirectory(given.dataDirectory);
     await recordPid(given.dataDirectory);

@@ -1,7 +1,9 @@
 /** Verbs about routers and rollouts. */
 
+import { hasLargeData, largeDataRefusal, stagedSizeRefusal } from '../../../../messaging/rules/model/large-data.js';
 import { parsePartId } from '../../../../messaging/wire/identifiers.js';
 import type { ApiParsedParams, ApiResult } from '../../../../messaging/wire/schemas/api.js';
+import type { RolloutPlan } from '../../../../messaging/wire/schemas/stages.js';
 import { type RequestContext, readBarrier } from '../../../member/callers/requests.js';
 import { changesBack, firstOf } from '../../changes/past-changes.js';
 import type { Context } from '../../context/index.js';
@@ -79,6 +81,14 @@ export function rolloutVerbs(
 
   const rolloutTimer = new RolloutTimer(context, () => stagedRollouts.attend((from) => leading({ from })));
 
+  function refuseLargeData(plan: RolloutPlan, isUndo: boolean): void {
+    const isLarge = plan.writes.some(({ kind, patch }) => hasLargeData(kind, patch.spec));
+    if (isLarge && !isUndo && !gates.isRaised('large-configs')) throw largeDataRefusal();
+    const payloadBytesMax = context.connections.service.info?.max_payload ?? Infinity;
+    const refusal = stagedSizeRefusal(plan, (id) => context.storage.model.get('config', id), payloadBytesMax);
+    if (refusal !== undefined) throw refusal;
+  }
+
   const completedParts = new CompletedPartsReader(context.storage);
   /** A later run continues a change in parts, and may have another message. */
   async function messageOfSeries(id: string): Promise<string | undefined> {
@@ -91,6 +101,7 @@ export function rolloutVerbs(
       const plan = context.isDeployKey ? (await currentGuard()).plan(params.plan) : params.plan;
       const message = (await messageOfSeries(params.id)) ?? messageOf(context);
       const { undoes, ...given } = params;
+      refuseLargeData(plan, undoes !== undefined);
       const marks = {
         ...(message !== undefined && { message }),
         ...(undoes && gates.isRaised('undo-marks') && { undoes }),

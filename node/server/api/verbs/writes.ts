@@ -1,5 +1,6 @@
 /** Verbs that change entities, or undo such a change. */
 
+import { hasLargeData, largeDataRefusal } from '../../../../messaging/rules/model/large-data.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type RequestContext, readBarrier, refusalOf } from '../../../member/callers/requests.js';
@@ -9,6 +10,7 @@ import {
   prepareDelete,
   prepareImport,
   prepareUpdate,
+  subjectOf,
 } from '../../../model/index.js';
 import { failedBefore } from '../../changes/failed-changes.js';
 import type { Idempotency } from '../../changes/idempotency.js';
@@ -23,7 +25,14 @@ import type { Writer } from './writer.js';
 export function writeVerbs({ position }: Serving, writer: Writer) {
   const { gates, currentGuard, stamp, propose, write, resultOf } = writer;
 
+  /** An undo and a restore only bring back what was stored, and do not pass here. */
+  function refuseLargeData(command: EntityCommand): void {
+    const { kind, spec } = subjectOf(command);
+    if (!gates.isRaised('large-configs') && hasLargeData(kind, spec)) throw largeDataRefusal();
+  }
+
   async function writeAs({ isDeployKey }: RequestContext, command: EntityCommand): Promise<ApiResult<'model.create'>> {
+    refuseLargeData(command);
     return write(isDeployKey ? (await currentGuard()).command(command) : command);
   }
 
@@ -32,6 +41,7 @@ export function writeVerbs({ position }: Serving, writer: Writer) {
     'model.import': async ({ entity }, context) => {
       if (!gates.isRaised('model-import')) throw new QuorateError('gate-closed');
       const command = prepareImport(entity, stamp(context));
+      refuseLargeData(command);
       if (context.isDeployKey) (await currentGuard()).command(command);
       const outcome = await propose(command);
       if (outcome.type === 'unchanged') return { entity: outcome.entity, position: position(), existed: true };

@@ -6,6 +6,7 @@
 import { comparable } from '../../../../messaging/wire/position.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { Recipient } from '../presence/router-views.js';
+import { isLimited } from './push-limit.js';
 import type { Addressed, Tracked } from './tracker.js';
 
 export interface BroadcastPlan {
@@ -20,6 +21,7 @@ export function planBroadcast(
   { graph, log }: Tracked,
   { step: { position }, routers }: Addressed,
   recipientOf: (router: string) => Recipient | undefined,
+  isLarge: () => boolean = () => false,
 ): BroadcastPlan | null {
   if (routers.length < graph.routers.size - limits.broadcastExceptionsMax) return null;
   const hears = (id: string): boolean => {
@@ -32,6 +34,8 @@ export function planBroadcast(
   };
   const listeners = routers.filter(hears);
   if (listeners.length < limits.broadcastRoutersMin) return null;
+  // A broadcast would bypass the limit of such a link.
+  if (listeners.some((id) => isLimited(recipientOf(id))) && isLarge()) return null;
   // The highest index that every listener has reached, unless it has lost a message.
   const previousIndex = listeners.reduce(
     (lowest, id) => Math.min(lowest, Math.max(confirmedBy(id), log.lastBefore(id, position.index))),

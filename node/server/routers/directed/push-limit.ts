@@ -5,6 +5,11 @@
 import type { Position } from '../../../../messaging/wire/position.js';
 import { TokenBucket } from '../../limits/token-bucket.js';
 import { serviceLimits as limits } from '../limits.js';
+import type { Recipient } from '../presence/router-views.js';
+
+/** Whether the router's link is slow or metered. */
+export const isLimited = (recipient: Recipient | undefined): boolean =>
+  (recipient?.link ?? recipient?.keepaliveMs) !== undefined;
 
 interface Allowance {
   readonly bucket: TokenBucket;

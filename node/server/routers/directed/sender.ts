@@ -10,7 +10,7 @@ import type { Presence } from '../presence/presence.js';
 import { planBroadcast } from './broadcast.js';
 import type { StepEncoder } from './encoder.js';
 import type { LinkedStep, PartLog } from './part-log.js';
-import { PushLimit } from './push-limit.js';
+import { isLimited, PushLimit } from './push-limit.js';
 import type { Addressed, Tracked } from './tracker.js';
 
 export interface SenderOptions extends Pick<RouterServiceOptions, 'connection' | 'subjects' | 'isLeader' | 'model'> {
@@ -44,7 +44,9 @@ export class PartSender {
     for (const addressed of steps) {
       const { step, routers } = addressed;
       const { position } = step;
-      const plan = steps.length === 1 ? planBroadcast(tracked, addressed, (id) => presence.recipient(id)) : null;
+      const isLarge = () => encoder.take([{ step, previousIndex: 0 }]).text.length > limits.slowPushBurstBytes;
+      const plan =
+        steps.length === 1 ? planBroadcast(tracked, addressed, (id) => presence.recipient(id), isLarge) : null;
       for (const router of plan?.others ?? routers)
         if (this.#receives(router) || (router === disabled && presence.recipient(router)?.directed))
           this.#queue(router, { step, previousIndex: tracked.log.lastBefore(router, position.index) });
@@ -72,7 +74,9 @@ export class PartSender {
     let count = 0;
     for (const [subject, text] of this.#messages(this.#batches.splice(0))) {
       if (!isLeader() || connection.isClosed() || connection.isDraining()) return;
-      connection.publish(subject, Buffer.from(text));
+      const bytes = Buffer.from(text);
+      // The router notices the gap that an oversized message leaves, and the other routers still get theirs.
+      if (bytes.length <= (connection.info?.max_payload ?? Infinity)) connection.publish(subject, bytes);
       count += 1;
       this.#unconfirmedBytes += text.length;
       if (this.#unconfirmedBytes >= limits.directedWindowBytes) {
@@ -109,7 +113,7 @@ export class PartSender {
     const { presence, model } = this.#options;
     const recipient = presence.recipient(router);
     const newest = queued.at(-1);
-    if (newest === undefined || (recipient?.link ?? recipient?.keepaliveMs) === undefined) return true;
+    if (newest === undefined || !isLimited(recipient)) return true;
     // A router that has just been disabled could not fetch its last changes.
     if (refusalByModel(router, model) !== null) return true;
     return this.#pushLimit.admits(router, Buffer.byteLength(text), newest.step.position);

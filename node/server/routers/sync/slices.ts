@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { serviceLimits as limits } from '../limits.js';
 
-/** How much an entity of this kind counts toward the size of a slice. Configs and their types can be up to 64 KiB. */
+/** How much an entity of this kind counts toward the size of a slice. Configs and their types can be large. */
 export function weightOf(kind: string): number {
   return kind === 'config' || kind === 'configType' ? 50 : 1;
 }

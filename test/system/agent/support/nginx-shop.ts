@@ -2,16 +2,19 @@
  * A shop with a real nginx and an agent, whose rule keeps its own `check`, `reload` and `health`. All paths are relative to
  * the shop's folder, so that several shops can run the same file.
  */
+
 import { execSync, spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { checkoutRoot, findTool, toolPath } from '../../../support/checkout.js';
+import { hasRealPaths } from '../../../support/namespaces.js';
 import { startProcess, startQuorate } from '../../../support/process.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 import { eventually } from '../../../support/wait.js';
 
-export const hasNginx = findTool('nginx') !== undefined && spawnSync('curl', ['--version']).status === 0;
+export const hasNginx =
+  hasRealPaths && findTool('nginx') !== undefined && spawnSync('curl', ['--version']).status === 0;
 const timeoutMs = 120_000;
 const temporary = ['client_body', 'proxy', 'fastcgi', 'scgi', 'uwsgi'].map((name) => `${name}_temp_path temp;`);
 

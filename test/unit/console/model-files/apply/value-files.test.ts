@@ -31,8 +31,8 @@ for (const [name, content, problem] of [
   ['.', '', 'is not a regular file'],
   ['value', 'a\0', 'is binary'],
   ['value', Buffer.from('é', 'latin1'), 'is binary, or is not saved as UTF-8'],
-  ['value', 'é'.repeat(33_000), 'is too large'],
-  ['value', '\n'.repeat(33_000), 'is too large: '],
+  ['value', 'é'.repeat(123_000), 'is too large'],
+  ['value', '\n'.repeat(123_000), 'is too large: '],
 ] as const)
   test(`!file ${name} is refused if it ${problem}`, async (t) => {
     const fleet = fleetWith({ 'web.yaml': config(`!file ${name}`), value: content });

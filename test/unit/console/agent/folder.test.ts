@@ -1,0 +1,288 @@
+/** A rule with a folder, on a real disk: drawn changes, drawn names, and what `check` sees. */
+import * as fs from 'node:fs';
+import path from 'node:path';
+import test from 'ava';
+import * as fc from 'fast-check';
+import { checkFolders } from '../../../../console/agent/machine-check.js';
+import { ManagedFiles } from '../../../../console/agent/managed-files.js';
+import type { ApplyRule } from '../../../../console/agent/rule.js';
+import { noConfig } from '../../../../messaging/clients/router/config/guard-state.js';
+import { hasRealPaths } from '../../../support/namespaces.js';
+import { testSeed } from '../../../support/seed.js';
+import { temporaryDirectory } from '../../../support/temporary-directory.js';
+import { never } from '../../../system/agent/support/machine.js';
+
+type Tree = Record<string, string>;
+
+function treeAt(folder: string): Tree {
+  const entries = fs.existsSync(folder) ? fs.readdirSync(folder, { recursive: true, withFileTypes: true }) : [];
+  const files = entries.filter((each) => each.isFile()).map((each) => path.join(each.parentPath, each.name));
+  return Object.fromEntries(files.map((file) => [path.relative(folder, file), fs.readFileSync(file, 'utf8')]));
+}
+
+function site(byHand: Tree = {}, more: (at: (name: string) => string) => Partial<ApplyRule> = () => ({})) {
+  const here = temporaryDirectory('folder');
+  const at = (name: string): string => path.join(here, name);
+  const put = (name: string, text: string): void => {
+    fs.mkdirSync(path.dirname(at(name)), { recursive: true });
+    fs.writeFileSync(at(name), text);
+  };
+  for (const [name, text] of Object.entries(byHand)) put(`conf d/${name}`, text);
+  const folder = { path: at('conf d'), field: 'files' };
+  const rule: ApplyRule = {
+    types: 'web.v1',
+    files: [],
+    folder,
+    reload: 'reload',
+    timeout: 60_000,
+    healthDelay: 0,
+    ...more(at),
+  };
+  const state = { passed: [noConfig.key], loaded: byHand, reloads: 0, fails: false, logs: [] as string[] };
+  const shell = async (line: string) => {
+    if (line !== 'reload') return { isOk: true, output: Buffer.alloc(0) } as const;
+    state.reloads += 1;
+    const { fails } = state;
+    state.fails = false;
+    if (fails) return { isOk: false, ending: { type: 'exit', code: 1 }, said: '' } as const;
+    state.loaded = treeAt(folder.path);
+    return { isOk: true, output: Buffer.alloc(0) } as const;
+  };
+  const start = () =>
+    new ManagedFiles(rule, {
+      name: 'web',
+      folder: at('data'),
+      routerId: 'shop',
+      ruleFiles: [at('conf d/taken.conf')],
+      env: { PATH: process.env['PATH'], HERE: here },
+      log: (_level, message) => void state.logs.push(message),
+      ...(rule.reload === 'reload' && { shell }),
+    });
+  let managed = start();
+  const give = (data: unknown) => {
+    const key = data === undefined ? noConfig.key : JSON.stringify(data);
+    return managed.apply(data, { signal: never, key, passed: state.passed, reason: 'change', revision: 'r1' });
+  };
+  return {
+    at,
+    put,
+    state,
+    give,
+    tree: () => treeAt(folder.path),
+    drift: () => managed.drift(),
+    restart() {
+      managed = start();
+    },
+    apply: (files: unknown) => give({ files }),
+    pass(files: Tree) {
+      state.passed = [...state.passed, JSON.stringify({ files })].slice(-2);
+    },
+  };
+}
+
+const drawn = { seed: testSeed(), numRuns: 40 };
+const isBelowOther = (name: string, names: readonly string[]) => names.some((other) => name.startsWith(`${other}/`));
+const treeOf = (names: readonly string[], texts: readonly string[]) =>
+  fc
+    .dictionary(fc.constantFrom(...names), fc.constantFrom(...texts), { noNullPrototype: true })
+    .map((tree) => Object.fromEntries(Object.entries(tree).filter(([name]) => !isBelowOther(name, Object.keys(tree)))));
+
+test('after any changes, the folder has the data, and all else that the agent has not replaced for good', async (t) => {
+  const names = ['a', 'b', '.htpasswd', 'sub/a', 'new', 'new/a', 'new/deep/b', '.a.new'];
+  const step = fc.record({
+    files: treeOf(names, ['one', 'two', '']),
+    outcome: fc.constantFrom('passes', 'stays in probation', 'reload fails'),
+    restarts: fc.boolean(),
+  });
+  const property = fc.asyncProperty(
+    treeOf(['a', 'b', 'sub/a', 'sub/own'], ['by hand']),
+    fc.array(step, { maxLength: 6 }),
+    async (byHand, steps) => {
+      const { apply, give, pass, restart, state, tree, drift, at } = site(byHand);
+      const replaced = new Set<string>();
+      const foreign = (but = replaced) => Object.fromEntries(Object.entries(byHand).filter(([name]) => !but.has(name)));
+      let running: Tree = {};
+      for (const { files, outcome, restarts } of steps) {
+        const [expected, { reloads }] = [{ ...foreign(), ...files }, state];
+        const isSame =
+          JSON.stringify(Object.entries(expected).sort()) === JSON.stringify(Object.entries(tree()).sort());
+        const isGood = state.passed.includes(JSON.stringify({ files }));
+        state.fails = outcome === 'reload fails' && !isSame && !isGood;
+        if (state.fails) await t.throwsAsync(apply(files), { message: /reload failed/ });
+        else {
+          await apply(files);
+          t.is(state.reloads - reloads, isSame ? 0 : 1);
+          running = files;
+          if (outcome === 'passes') pass(files);
+          if (outcome === 'passes' || isGood) for (const name of Object.keys(files)) replaced.add(name);
+        }
+        if (restarts) restart();
+        t.deepEqual([tree(), state.loaded], [{ ...foreign(), ...running }, tree()]);
+        t.deepEqual(await drift(), []);
+      }
+      const lost = new Set([...replaced].filter((name) => !(name in running)));
+      await give(undefined);
+      t.deepEqual(tree(), foreign(lost));
+      t.false(fs.existsSync(at('conf d/new')));
+      const kept = Object.keys(treeAt(at('data/originals')));
+      for (const name of lost)
+        if (name in byHand)
+          t.true(
+            kept.some((each) => each.endsWith(`conf d/${name}`)),
+            name,
+          );
+    },
+  );
+  await fc.assert(property, drawn);
+});
+
+test('no name reaches outside the folder', async (t) => {
+  const parts = [
+    '..',
+    '.',
+    '',
+    'a',
+    'link',
+    'file-link',
+    'taken.conf',
+    'outside',
+    'secret',
+    '\0',
+    '.quorate-new',
+    'x'.repeat(255),
+  ];
+  const name = fc.array(fc.constantFrom(...parts), { minLength: 1, maxLength: 3 }).map((each) => each.join('/'));
+  const property = fc.asyncProperty(name, async (given) => {
+    const { apply, at, put, tree } = site({ own: 'by hand' });
+    put('outside/secret', 'kept');
+    fs.symlinkSync('../outside', at('conf d/link'));
+    fs.symlinkSync('../outside/secret', at('conf d/file-link'));
+    const isAccepted = await apply({ [given]: 'harm' }).then(
+      () => true,
+      () => false,
+    );
+    const isPlain = /^(?!link|file-link|taken)/.test(given) && given.split('/').every((each) => /^\w/.test(each));
+    t.is(isAccepted, isPlain, given);
+    t.is(tree()[given], isAccepted ? 'harm' : tree()[given] === 'kept' ? 'kept' : undefined);
+    t.deepEqual(
+      [treeAt(at('outside')), fs.readdirSync(at('')).filter((each) => each !== 'data')],
+      [{ secret: 'kept' }, ['conf d', 'outside']],
+    );
+  });
+  await fc.assert(property, { ...drawn, numRuns: 150 });
+});
+
+test('a subfolder that becomes a link after the check is not followed, to write or to delete', async (t) => {
+  const swap = 'cd "$HERE" && if [ -e race ]; then rm -r "conf d/sub"; ln -s ../outside "conf d/sub"; fi';
+  for (const next of [{ 'sub/a': 'two' }, {}]) {
+    const { apply, at, put } = site({}, () => ({ check: swap, checkPaths: 'copies', reload: 'true' }));
+    put('outside/a', 'kept');
+    await apply({ 'sub/a': 'one' });
+    put('race', '');
+    await apply(next).catch(() => undefined);
+    t.deepEqual(treeAt(at('outside')), { a: 'kept' });
+  }
+});
+
+test('an edit is drift, and is kept when its file leaves the data', async (t) => {
+  const { apply, at, put, drift } = site();
+  await apply({ a: 'one', b: 'one' });
+  put('conf d/a', 'edited');
+  put('conf d/other', 'by hand');
+  t.deepEqual(await drift(), [at('conf d/a')]);
+  await apply({ b: 'one' });
+  t.deepEqual(
+    [Object.values(treeAt(at('data/edits'))), treeAt(at('conf d'))],
+    [['edited'], { b: 'one', other: 'by hand' }],
+  );
+});
+
+test('the start after a kill before the reload restores the whole previous folder', async (t) => {
+  const copy = 'cd "$HERE" && if [ -e die ]; then cp -a data "conf d" die; fi';
+  const { apply, at, pass, restart, give, tree } = site({ a: 'by hand' }, () => ({ reload: copy }));
+  await apply({ old: 'one' });
+  pass({ old: 'one' });
+  fs.mkdirSync(at('die'));
+  await apply({ a: 'two', 'new/b': 'two' });
+  for (const name of ['data', 'conf d']) {
+    fs.rmSync(at(name), { recursive: true });
+    fs.renameSync(at(`die/${name}`), at(name));
+  }
+  fs.rmdirSync(at('die'));
+  restart();
+  await t.throwsAsync(give({}), { message: /files is missing/ });
+  t.deepEqual([tree(), fs.existsSync(at('conf d/new'))], [{ a: 'by hand', old: 'one' }, false]);
+});
+
+test('a folder whose type the router lacks has no files', async (t) => {
+  const { give, tree } = site({}, (at) => ({
+    types: ['main.v1', 'web.v1'],
+    folder: { path: at('conf d'), field: 'web.v1.files' },
+  }));
+  await give({ 'main.v1': {}, 'web.v1': { files: { a: 'one' } } });
+  t.deepEqual(tree(), { a: 'one' });
+  await give({ 'main.v1': {} });
+  t.deepEqual(tree(), {});
+});
+
+(hasRealPaths ? test : test.skip)('check sees under the real paths exactly what the program then loads', async (t) => {
+  const list = (to: string) =>
+    `cd "$HERE" && find etc "conf d" -printf '%p %y %m %l\\n' -type f -exec cat {} + | sort >${to}`;
+  const property = fc.asyncProperty(
+    fc.array(treeOf(['a', 'sub/a', 'new', 'new/deep/b'], ['one\n', 'two\n']), { maxLength: 3 }),
+    async (trees) => {
+      const { give, at, put } = site({ a: 'by hand\n', 'sub/own': 'by hand\n' }, (at) => ({
+        files: [{ path: at('etc/main.conf'), field: 'main' }],
+        check: `${list('checked')}; test "$QUORATE_FILE" = "$HERE/etc/main.conf"`,
+        reload: list('loaded'),
+      }));
+      put('etc/other', 'by hand\n');
+      fs.symlinkSync('../etc/other', at('conf d/link'));
+      for (const [count, files] of [{}, ...trees].entries()) {
+        await give({ main: `${count}\n`, files });
+        t.is(fs.readFileSync(at('checked'), 'utf8'), fs.readFileSync(at('loaded'), 'utf8'));
+      }
+    },
+  );
+  await fc.assert(property, { ...drawn, numRuns: 6 });
+});
+
+test('without a namespace, new data is rejected with the way out, and the files stay', async (t) => {
+  const { at, put, tree } = site({ a: 'by hand' });
+  put('bin/unshare', '#!/bin/sh\necho "unshare failed: Operation not permitted" >&2; exit 1');
+  fs.chmodSync(at('bin/unshare'), 0o755);
+  const rule = {
+    types: 'web.v1',
+    files: [],
+    folder: { path: at('conf d'), field: 'files' },
+    check: 'true',
+    reload: 'true',
+    timeout: 60_000,
+    healthDelay: 0,
+  };
+  const managed = new ManagedFiles(rule, {
+    name: 'web',
+    folder: at('data'),
+    routerId: 'shop',
+    env: { PATH: at('bin') },
+    log() {},
+  });
+  const call = { signal: never, key: 'one', passed: [], reason: 'change', revision: 'r1' } as const;
+  await t.throwsAsync(managed.apply({ files: { a: 'one' } }, call), { message: /not permitted.*checkPaths: copies/ });
+  t.deepEqual(tree(), { a: 'by hand' });
+});
+
+test("a folder may hold neither the agent's own files nor another rule's folder", (t) => {
+  const { at, put } = site();
+  put('etc/agent.yaml', '');
+  fs.symlinkSync('etc', at('alias'));
+  const check =
+    (...folders: string[]) =>
+    () => {
+      const rules = folders.map((each) => [each, { files: [], folder: { path: at(each), field: 'files' } }]);
+      checkFolders(Object.fromEntries(rules), [at('etc/agent.yaml'), at('data')]);
+    };
+  for (const folders of [['etc'], ['alias'], [''], ['data/agent'], ['web', 'web/sub'], ['etc/agent.yaml']])
+    t.throws(check(...folders), { code: 'invalid-config' }, folders.join());
+  t.notThrows(check('etc/web', 'etc/web.d', 'database'));
+});
