@@ -11,6 +11,7 @@ import { commandOfApply, prefixOf } from '../model-files/apply/apply-command.js'
 import { type ApplyOptions as PlanOptions, planApply } from '../model-files/apply/apply-plan.js';
 import { type DescribedConfigs, describedConfigs } from '../model-files/apply/described-configs.js';
 import { type Manifest, manifestOf } from '../model-files/apply/manifests.js';
+import { withSelectedConfigs } from '../model-files/apply/selected-configs.js';
 import { atPlace, closedGate, entityRules } from '../model-files/cluster/entity-rules.js';
 import { onlyInModelNote, onlyInModelOf } from '../model-files/cluster/only-in-model.js';
 import type { WholeModel } from '../model-files/cluster/read-model.js';
@@ -247,7 +248,8 @@ async function plan(
   options: Input & Pick<PlanOptions, 'overwrite' | 'enrolled'>,
 ): Promise<PlanView> {
   const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
-  const made = planApply(entities, held.entities, rules, options);
+  const selected = withSelectedConfigs(entities, held.entities);
+  const made = planApply(selected.manifests, held.entities, rules, options);
   const deletions = made.steps.filter(({ type }) => type === 'deleted').length;
   const [gap] = [...brokenLinks, ...empty];
   if (deletions > 0 && gap !== undefined) {
@@ -261,7 +263,7 @@ async function plan(
   const config = made.steps.find(({ kind, entity }) => usesConfigs(kind, entity.spec));
   const closed = config === undefined ? null : closedGate('typed-config', held.status);
   if (closed !== null) throw atPlace(`the ${config?.kind} ${config?.entity.name}`, closed);
-  const allNotes = [...notes, ...made.notes];
+  const allNotes = [...notes, ...selected.notes, ...made.notes];
   for (const note of allNotes) out.warn(clean(note));
   return new PlanView(Object.assign({}, made, { notes: allNotes }), held.entities);
 }

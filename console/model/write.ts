@@ -15,6 +15,7 @@ import {
   entityYaml,
   parseEdited,
   patchOf,
+  refuseSelector,
   tagsOfNew,
 } from '../model-files/formats/entity-document.js';
 import { withoutKeyTags, withoutSetTag } from '../model-files/formats/key-tags.js';
@@ -263,6 +264,7 @@ async function documentsOf({ out }: CommandContext, given: Input): Promise<reado
         'Give either --file or --name, --id, --tag and --set.',
       );
     const { documents, notes } = await readFiles([given.file], { kind: given.kind });
+    for (const each of documents) refuseSelector(each, each.placeOf('routers'));
     for (const note of notes) out.warn(clean(note));
     return documents;
   }

@@ -1,5 +1,6 @@
 /** Prints the changed lines of texts. */
 import { type FieldChange, isTextChange, lineDiff } from '../../messaging/rules/model/line-diff.js';
+import { certificateLines } from '../presentation/certificates.js';
 import { emphasisOfLine } from '../presentation/field-changes.js';
 import { clean } from '../presentation/text.js';
 import { type Output, styleOf } from './output.js';
@@ -14,7 +15,7 @@ export function diffLines(
   return changes.filter(isTextChange).flatMap((change) => {
     const { summary, lines } = lineDiff(change, changedMax);
     const heading = `${clean(change.field.replace(/^spec\./, ''))} ${change.after === undefined ? 'removed' : summary}`;
-    return [indent + heading, ...paintedDiff(out, lines, `${indent}  `)];
+    return [indent + heading, ...paintedDiff(out, [...certificateLines(change).map(clean), ...lines], `${indent}  `)];
   });
 }
 

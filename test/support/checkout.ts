@@ -17,6 +17,8 @@ export type ToolName =
   | 'kubectl'
   | 'nginx'
   | 'haproxy'
+  | 'dnsmasq'
+  | 'prometheus-node-exporter'
   | 'age'
   | 'age-keygen'
   | 'spin'

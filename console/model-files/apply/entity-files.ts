@@ -192,7 +192,7 @@ function placed(document: YamlDocument, where: string): PlacedDocument {
   const { lineOf } = document;
   const placeOf = (field = ''): string => {
     const path = /^tags\b/.test(field) ? ['tags', field.slice('tags.'.length)] : ['spec', ...field.split('.')];
-    return `${where}:${lineOf(['', 'id', 'name', 'version'].includes(field) ? [field] : path)}`;
+    return `${where}:${lineOf(['', 'id', 'name', 'version'].includes(field) || (field === 'routers' && 'routers' in Object(document.value)) ? [field] : path)}`;
   };
   return Object.assign(readDocument(document, where), { placeOf });
 }

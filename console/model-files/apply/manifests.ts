@@ -6,7 +6,7 @@ import type { Draft } from '../cluster/entity-rules.js';
 import { tagsOfNew } from '../formats/entity-document.js';
 import type { PlacedDocument } from './entity-files.js';
 
-export interface Manifest extends Draft, Pick<PlacedDocument, 'placeOf' | 'unquoted'> {
+export interface Manifest extends Draft, Pick<PlacedDocument, 'placeOf' | 'unquoted' | 'routers'> {
   /** The version on which the file was based. */
   readonly version?: number | undefined;
   /** Warnings about tags that are dropped. They matter only if the entity is new. */
@@ -21,11 +21,16 @@ export function manifestOf(
   document: PlacedDocument,
   given: { readonly kind?: string | undefined; readonly set?: string | undefined } = {},
 ): Manifest {
-  const { kind = given.kind, id, name = id, version, spec = {}, placeOf, unquoted } = document;
+  const { kind = given.kind, id, name = id, version, spec = {}, placeOf, unquoted, routers } = document;
   const refusal = (problem: string, remedy: string) =>
     new QuorateError('invalid-config', `${placeOf()}: ${problem}`, { remedy });
   if (kind === undefined) throw refusal('the entity has no kind', 'Write `kind:`, or give --kind.');
   if (name === undefined) throw refusal(`the ${kind} has no name`, 'Write `name:`.');
+  if (routers !== undefined && kind !== 'config')
+    throw refusal(
+      `only a config can select routers, not a ${kind}`,
+      'Remove the key `routers`, or move it into `spec`.',
+    );
   const { tags, warnings } = tagsOfNew(document.tags, given.set);
-  return { kind, id, name, version, tags, spec: merge({}, spec), placeOf, unquoted, droppedTags: warnings };
+  return { kind, id, name, version, tags, spec: merge({}, spec), placeOf, unquoted, routers, droppedTags: warnings };
 }

@@ -29,6 +29,8 @@ const documentSchema = z.strictObject({
   version: z.preprocess(asNumber, z.int().min(1).optional()).optional(),
   tags: z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.null()])).optional(),
   spec: z.record(z.string(), z.unknown()).optional(),
+  /** For a config: a selector, or `all`. */
+  routers: z.string({ error: 'must be one selector as text, such as region=north, or all' }).min(1).optional(),
   createdAt: z.unknown().optional(),
   updatedAt: z.unknown().optional(),
 });
@@ -74,7 +76,9 @@ function documentsIn(source: string, where: string): readonly EntityDocument[] {
         remedy:
           'Write kind, id, name, tags and spec as keys. `quorate apply -f FILE` also reads lists and tables (CSV).',
       });
-    parsed.push(readDocument(document, where));
+    const read = readDocument(document, where);
+    refuseSelector(read, `${where}:${lineOf(['routers'])}`);
+    parsed.push(read);
   }
   if (parsed.length === 0) throw invalid(`${where} is empty`);
   return parsed;
@@ -102,6 +106,16 @@ export function readDocument({ value: given, lineOf, source }: YamlDocument, whe
   const line = lineOf([...(issue?.path.map(String) ?? []), ...unknownKey]);
   const known = issue?.path[0] === 'kind' ? ` (${Object.keys(specFields).join(', ')})` : '';
   throw invalid(`${where}:${line}: ${firstProblem(result.error, 'the document')}${known}`);
+}
+
+/** For commands that write one entity after another, and so cannot expand a selector. @throws QuorateError `invalid-config` */
+export function refuseSelector({ routers }: EntityDocument, place: string): void {
+  if (routers !== undefined)
+    throw new QuorateError(
+      'invalid-config',
+      `${place}: this command cannot give a config to the routers that \`routers\` selects`,
+      'Use `quorate apply -f FOLDER`, with the routers in the same files.',
+    );
 }
 
 /** Drops `tags` and `spec` if they are null, which is what YAML yields after the last line below the key is deleted. */

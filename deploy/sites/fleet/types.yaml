@@ -18,3 +18,32 @@
         type: string
         pattern: '^[^"$\\;{}\x00-\x1f\x7f]*$'
         not: { pattern: "(^| )['#]" }
+- kind: configType
+  name: nginx-files.v1
+  spec:
+    schema: &folder
+      type: object
+      required: [files]
+      properties: { files: { type: object, additionalProperties: { type: string } } }
+- kind: configType
+  name: dnsmasq.v1
+  spec:
+    schema: *folder
+- kind: configType
+  name: certificate.v1
+  spec:
+    schema:
+      type: object
+      required: [certificate, key]
+      properties:
+        certificate: { type: string }
+        key: { type: string, pattern: '^-----BEGIN AGE ENCRYPTED FILE-----' }
+        recipient: { type: string }
+- kind: configType
+  name: exporter.v1
+  spec:
+    schema:
+      type: object
+      required: [args]
+      properties:
+        args: { type: array, items: { type: string, pattern: '^--[A-Za-z0-9._=:/,-]+$' } }

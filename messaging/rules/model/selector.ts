@@ -22,9 +22,11 @@ const forms = {
   among: new RegExp(`^${key}\\s+(in|notin)\\s*\\((.*)\\)$`),
 };
 
+export const termsOf = (text: string): readonly string[] => text.split(/,(?![^(]*\))/).map((term) => term.trim());
+
 /** @throws QuorateError `usage` */
 export function parseSelector(text: string): Selector {
-  const terms = text.split(/,(?![^(]*\))/).map((term) => parseTerm(term.trim()));
+  const terms = termsOf(text).map(parseTerm);
   return (entity) => terms.every((term) => term(entity));
 }
 

@@ -1,12 +1,12 @@
 /** Runs the commands of docs/guides/agent.md verbatim, on a machine where a real systemd runs nginx and the agent. */
-import { cpSync, existsSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
+import { existsSync } from 'node:fs';
 import test from 'ava';
-import { checkoutRoot, findTool } from '../../support/checkout.js';
+import { findTool } from '../../support/checkout.js';
 import { scenario } from '../../support/shared-setup.js';
 import { eventually } from '../../support/wait.js';
 import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
 import { blocksOf, Reader } from '../hosts/manual.js';
+import { installTool } from '../hosts/programs.js';
 
 const hasTools = findTool('nginx') !== undefined && findTool('jq') !== undefined && existsSync('/usr/bin/curl');
 const refused = machinesRefused('systemd') ?? (hasTools ? null : 'needs nginx, jq and curl');
@@ -15,16 +15,6 @@ const site = '/etc/nginx/conf.d/site.conf';
 let machines: Machines | undefined;
 let host: Machine;
 let reader: Reader;
-
-/** Installs a program that the setup has unpacked. If the setup found it on this machine, the test machine has it too. */
-function install(name: string, folder: string): void {
-  const unpacked = path.join(checkoutRoot, '.tools', name);
-  if (!existsSync(unpacked)) return;
-  cpSync(`${unpacked}/`, host.pathOf(`/opt/${name}`), { recursive: true, dereference: true });
-  const libraries = `$(echo /opt/${name}/usr/lib/*-gnu* /opt/${name}/lib/*-gnu* | tr ' ' :)`;
-  const wrapper = `#!/bin/sh\nLD_LIBRARY_PATH=${libraries} exec /opt/${name}${folder}/${name} "$@"\n`;
-  writeFileSync(host.pathOf(`${folder}/${name}`), wrapper, { mode: 0o755 });
-}
 
 const serves = (expected: string) =>
   eventually(async () => (await host.run('curl -s http://127.0.0.1:8080/')).stdout === expected, {
@@ -47,8 +37,8 @@ step('the guide installs an agent that configures nginx', async (t) => {
   // One machine is the operator's, the cluster and the router.
   host = await machines.at('10.0.0.7');
   reader = new Reader(machines, host);
-  install('nginx', '/usr/sbin');
-  install('jq', '/usr/bin');
+  installTool(host, 'nginx', '/usr/sbin');
+  installTool(host, 'jq', '/usr/bin');
   const backend = (port: number, name: string): string => `server { listen ${port}; return 200 ${name}; }`;
   const http = `access_log off; ${backend(3000, 'blue')} ${backend(3001, 'green')} include /etc/nginx/conf.d/*.conf;`;
   await host.succeed(`set -e

@@ -184,7 +184,7 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
   },
   'model-import': async (scene) => {
     await scene.run('model update service lasting --tag owner=ann');
-    await scene.run(`export ${scene.folder}/model.json`);
+    await scene.run(`export --file ${scene.folder}/model.json`);
     await scene.run('model delete service lasting --yes');
     await scene.run(`import ${scene.folder}/model.json --yes`);
     return (await lastChange(scene))?.entity.version === 2;

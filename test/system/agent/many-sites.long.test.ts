@@ -72,10 +72,10 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
     const credentials = { credsFile: creds, tls: { caFile: store.authorityFile } };
     const router = await connectRouter({ cluster: 'demo', id, servers: urls, credentials, dataDirectory: directory });
     t.teardown(() => router.close());
-    router.onConfig('template.v2', { apply() {} });
+    for (const type of ['template.v2', 'nginx-files.v1']) router.onConfig(type, { apply() {} });
     router.onConfig('shop.v2', { apply: (data) => void hours.set(id, data?.['hours']) });
     await router.whenLive(timeoutMs);
-    t.is(router.model.list('config').length, 2);
+    t.is(router.model.list('config').length, 3);
   };
 
   await enrol((await auth(store, 'enrol router first --scope own')).stdout.trim());
@@ -133,6 +133,7 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
   t.is(make('\ufeffname; REGION ;Opening Hours\r\na;süd;9\r\n').stdout, stdout);
   t.is(make(`\ufeff${clean}`, 'utf16le').stdout, stdout);
   t.is(make('sep=;\nName;Region;Opening hours;a,b,c,d,e\na;süd ;9;\n ; ; ; \n').stdout, stdout);
+  t.is(make('Our shops, 2027\n\nName, Region, Opening hours\na, süd, "9"\n').stdout, stdout);
   t.regex(make(`${clean}b,"x,9\n`).stderr, /^The file is not valid CSV/);
   t.regex(make(`${clean}a,x,9\n`).stderr, /^This row needs a name of its own.*'a'/);
   t.regex(make('Name,Region,Opening hours\n').stderr, /^The file lists no site/);
@@ -145,7 +146,8 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
   async (t) => {
     const cwd = temporaryDirectory('places');
     cpSync(path.join(checkoutRoot, 'deploy/sites'), cwd, { recursive: true });
-    const { render } = parse(readFileSync(path.join(cwd, 'agent.yaml'), 'utf8')).router.apply.shop;
+    const { files } = parse(readFileSync(path.join(cwd, 'agent.yaml'), 'utf8')).router.apply.shop;
+    const { render } = files['/etc/nginx/nginx.conf'];
     const env = { ...process.env, QUORATE_REVISION: 'r' };
     const fill = (text: string, shop: unknown) =>
       spawnSync('sh', ['-c', render], {
@@ -179,3 +181,16 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
     await fc.assert(property, drawn(30));
   },
 );
+
+(hasTools ? test : test.skip)('an apostrophe is refused exactly in a place within single quotes', (t) => {
+  const cwd = temporaryDirectory('quotes');
+  cpSync(path.join(checkoutRoot, 'deploy/sites'), cwd, { recursive: true });
+  writeFileSync(path.join(cwd, 'sites.csv'), "Name,Region,Owner\na,north,O'Neil\n");
+  const accepts = (line: string): boolean => {
+    writeFileSync(path.join(cwd, 'fleet/nginx.conf'), `{{revision}}\n${line}\n`);
+    return spawnSync('./make-sites', ['sites.csv'], { cwd }).status === 0;
+  };
+  const safe = ['a "{{owner}}";', `a "it's {{owner}}'";`, "# it's\na {{owner}}; b 'c';", "a '{{name}}' {{owner}};"];
+  const harmful = ["a '{{owner}}';", "a{b 'x\n{{ owner }}';}", `a '"{{owner}}"';`, "a 'it\\'s {{owner}}';"];
+  t.deepEqual([...safe, ...harmful].filter(accepts), safe);
+});

@@ -40,7 +40,10 @@ const shops = ['shop-1', 'shop-2', 'shop-3'];
           const file = at(`${shop}.conf`);
           const rule = {
             ...shipped,
-            file,
+            ...(shipped.files
+              ? { files: { [file]: Object.values(shipped.files)[0] }, folder: at(`${shop}.d`) }
+              : { file }),
+            checkPaths: 'copies',
             check: 'true',
             reload: 'true',
             health: `${health} ${file}`,

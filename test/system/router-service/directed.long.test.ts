@@ -286,3 +286,21 @@ test('a router on a metered link fetches large changes itself, and gets each of 
   }
   t.like(client.counters, { events: 0, changesFetched: 2, gaps: 2, resyncs: 1 });
 });
+
+test('a large change is not broadcast while a listener is metered, so that it fetches the change', async (t) => {
+  const { cluster, sites, write, agree } = await fleetOf(t, 6);
+  cluster.put('router', 'metered', 'metered', { configs: ['shared'] });
+  const metered = await siteOf(t, cluster, 'metered', 5_001);
+  const subjectsOfChange = async (data: string): Promise<string> => {
+    for (const { wire } of [...sites, metered]) wire.received.length = 0;
+    write('shared', data);
+    await agree();
+    await eventually(() => metered.client.model.get('config', 'shared')?.spec['data'] === data, { what: 'the change' });
+    return [...new Set([...sites, metered].flatMap(({ wire }) => wire.received))].join();
+  };
+  let count = 0;
+  await eventually(async () => (await subjectsOfChange(`${count++}`)) === subjects.routerBroadcast(), {
+    what: 'a broadcast',
+  });
+  t.false((await subjectsOfChange('x'.repeat(100_000))).includes(subjects.routerBroadcast()));
+});

@@ -23,6 +23,7 @@ export const localConf = (example: string): string =>
   readFileSync(path.join(checkoutRoot, 'deploy', example, 'fleet/nginx.conf'), 'utf8')
     .replace('/run/nginx.pid;', 'nginx.pid;\nerror_log stderr notice;')
     .replace('worker_processes auto', 'worker_processes 1')
+    .replace('/etc/nginx/shop.d', 'shop.d')
     .replace('8080', 'unix:web.sock')
     .replace('access_log off;', `$& ${temporary.join(' ')}`);
 
