@@ -20,7 +20,7 @@ let operator: Machine;
 const shops: Machine[] = [];
 
 const unit = (name: string, lines: string): string =>
-  `printf '[Service]\\n${lines}\\n' >/etc/systemd/system/${name}.service; systemctl start ${name}`;
+  `printf '[Service]\\n${lines}\\n' >/etc/systemd/system/${name}.service; systemctl start ${name} || { journalctl -u ${name}; exit 1; }`;
 const inFleet = (line: string): string => `set -e; cd sites; export QUORATE_AUTH_DIR=/root/quorate-auth; ${line}`;
 const onShops = (line: string): Promise<string[]> =>
   Promise.all(shops.map(async (shop) => (await shop.run(line)).stdout.trim()));

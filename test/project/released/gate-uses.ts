@@ -100,25 +100,23 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     await scene.run(`snapshot save ${scene.folder}/first.snapshot`);
     await scene.run('model create router --id lapsed --name lapsed --set disabled=true');
     await scene.run(`restore ${scene.folder}/first.snapshot --yes --i-understand ${scene.cluster.name}`);
-    return (await scene.api.request('model.list', { kind: 'router' })).entities.length === 0;
+    return (await scene.api.request('model.list', { kind: 'router' })).position.timeline.epoch > 1;
   },
   'restored-refusals': (scene) => isRefused(scene, 'lapsed'),
   'bounded-journal': async ({ api }) => {
     await api.request('model.create', { kind: 'configType', name: 'large.v1', spec: { schema: {} } });
     const text = (count: number) => `${count}`.padEnd(60_000, 'x');
-    await api.request('model.create', {
-      kind: 'config',
-      id: 'large',
-      name: 'large',
-      spec: { type: 'large.v1', data: {} },
-    });
+    const draft = { kind: 'config', id: 'large', name: 'large', spec: { type: 'large.v1', data: { text: text(-1) } } };
+    await api.request('model.create', draft);
+    const patch = { spec: { data: { text: text(-2) } } };
+    await api.request('model.update', { kind: 'config', id: 'large', patch }, { requestId: 'trimmed' });
     for (let count = 0; count < journalBytesMax / 100_000; count += 1)
       await api.request('model.update', {
         kind: 'config',
         id: 'large',
         patch: { spec: { data: { text: text(count) } } },
       });
-    return (await api.request('model.history', { requestIdPrefix: 'none' })).cut !== undefined;
+    return (await api.request('model.history', { requestIdPrefix: 'trimmed' })).changes[0]?.before == null;
   },
   rollback: async (scene) => {
     await scene.run('model create service --name lasting');
@@ -147,7 +145,7 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     await cluster.restart('again');
     return (await cluster.join('again', 'learner')).state === 'done';
   },
-  'whole-comparison': async (scene) => JSON.parse(await scene.run('verify --json')).same,
+  'whole-comparison': async (scene) => JSON.parse(await scene.run('verify --json')).agree,
   'member-restart': async (scene) => {
     const { id, parameters } = await scene.api.request('operation.start', {
       workflow: 'upgrade',

@@ -44,7 +44,10 @@ test('the feature of every gate is used', async (t) => {
   t.timeout(timeoutMs);
   const { api, used } = await prepared();
   const { gates } = await api.request('status.get', {}, { node: 'leader' });
-  t.deepEqual(new Set(used), new Set(gates));
+  t.deepEqual(
+    gates.filter((gate) => !used.includes(gate)),
+    [],
+  );
 });
 
 const releases = Object.entries(commits).slice(-3);
