@@ -15,6 +15,7 @@ import {
   ignoresSuccessor,
   ignoresType,
   isTroubled,
+  isTroubledIn,
   namesText,
 } from '../../messaging/rules/rollout/reports.js';
 import { type RouterEffect, routerEffects } from '../../messaging/rules/rollout/router-effects.js';
@@ -189,11 +190,13 @@ function bestFirst(
   const preferred = ids.toSorted((one, other) => Number(counted.has(other)) - Number(counted.has(one)));
   const lacksHandler = (id: string): boolean =>
     policy != null && !effects.get(id)?.changedTypes.every((type) => handlesType(appliedOf(id), type));
+  const troubleOf = (id: string): number =>
+    Number(isTroubled(appliedOf(id))) + Number(isTroubledIn(appliedOf(id), effects.get(id)?.changedTypes ?? []));
   const ranked = Map.groupBy(
     interleaved(preferred, (id) => ownValue(entities.get(id)?.tags ?? {}, spread) ?? ''),
-    (id) => 2 * Number(isTroubled(appliedOf(id))) + Number(lacksHandler(id)),
+    (id) => 2 * troubleOf(id) + Number(lacksHandler(id)),
   );
-  const best = [0, 1, 2, 3].flatMap((rank) => interleaved(ranked.get(rank) ?? [], sharedOf));
+  const best = [0, 1, 2, 3, 4, 5].flatMap((rank) => interleaved(ranked.get(rank) ?? [], sharedOf));
   const exposed = exposedTo(repeated).filter((id) => ids.includes(id));
   const reached = new Set(replacement?.reached);
   return [...new Set([...exposed, ...best.filter((id) => reached.has(id)), ...best])];

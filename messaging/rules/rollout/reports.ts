@@ -75,6 +75,13 @@ export function isTroubled(applied: RouterView['applied']): boolean {
   return applied?.health?.healthy === false || Boolean(applied?.rejectedCount);
 }
 
+/** Whether a program that handles one of these types is troubled. A router that names no programs counts as one. */
+export function isTroubledIn(applied: RouterView['applied'], types: readonly string[]): boolean {
+  const own = applied?.programs?.filter((each) => each.types.some((type) => types.includes(type))) ?? [];
+  if (own.length === 0 || own.some(({ unchecked }) => unchecked)) return isTroubled(applied);
+  return own.some(({ health, rejects }) => health?.healthy === false || rejects !== undefined);
+}
+
 /** Its program may run another revision than its files have, which a retry repairs. */
 export function isUnhealthyAgent(applied: RouterView['applied']): boolean {
   return applied?.ignoresOtherTypes === true && applied.health?.healthy === false;

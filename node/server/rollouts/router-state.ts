@@ -207,3 +207,5 @@ function faultsAtStage(
   }
   return [...faults.values()];
 }
+
+export const isReady = ({ wasUnhealthy, rejectedFor }: Condition): boolean => !wasUnhealthy && rejectedFor.length === 0;

@@ -6,6 +6,7 @@ import { idsOf } from '../../../messaging/rules/rollout-policy/admission.js';
 import { toleratedAmong } from '../../../messaging/rules/rollout-policy/settings.js';
 import { backgroundIn } from './background.js';
 import { isCutOff } from './cut-off.js';
+import { isReady } from './router-state.js';
 import {
   confirms,
   type GivenRouter,
@@ -99,8 +100,8 @@ function stopRefutedData(facts: StageFacts, { untestedOf }: Evidence): StageDeci
   return isRefuted ? undoOrHalt([], facts) : undefined;
 }
 
-function addCanaries(facts: StageFacts, { users }: Evidence): StageDecision | undefined {
-  const routers = nextCanaries(users, facts);
+function addCanaries(facts: StageFacts, { users, open }: Evidence): StageDecision | undefined {
+  const routers = nextCanaries(users, open, facts);
   return routers.length > 0 ? { type: 'add', routers, bakesFirst: facts.given.some(hasJustChanged(facts)) } : undefined;
 }
 
@@ -123,8 +124,14 @@ function chargeRefusalsOfUnseenData(facts: StageFacts, evidence: Evidence): Stag
   return rejecting.length > 0 ? excuseOrFail(rejecting, facts) : undefined;
 }
 
-function requireGoodRouter(facts: StageFacts, { good, users }: Evidence): StageDecision | undefined {
-  return good.length === 0 && facts.given.length + users.length > 0 ? waitOrFail(facts) : undefined;
+/** A good program does not vouch for the change of another program, which no router has shown to work. */
+function requireGoodRouter(
+  facts: StageFacts,
+  { good, users, untestedOf, rendered }: Evidence,
+): StageDecision | undefined {
+  const isEnough = (router: GivenRouter) =>
+    !router.isPartlyGood || untestedOf(router).every((each) => rendered.has(each));
+  return !good.some(isEnough) && facts.given.length + users.length > 0 ? waitOrFail(facts) : undefined;
 }
 
 /** Nobody is left to try the rest. Data that has left a router's files as they were is no reason to stop. */
@@ -174,10 +181,15 @@ function openSubjects(facts: StageFacts, untestedOf: (router: Router) => readonl
   return [wholeChange, ...own, ...orphaned];
 }
 
-/** Ready routers go first. */
-function nextCanaries(users: readonly LaterRouter[], { stage, given, roundSize }: StageFacts): readonly string[] {
+/** Ready routers go first, and then those whose troubles are in other programs. */
+function nextCanaries(
+  users: readonly LaterRouter[],
+  open: readonly string[],
+  { stage, given, roundSize }: StageFacts,
+): readonly string[] {
   const able = users.filter(({ presence }) => presence === 'able');
-  const ready = able.filter(({ condition }) => !condition.wasUnhealthy && condition.rejectedFor.length === 0);
+  const whole = able.filter(({ condition }) => isReady(condition));
+  const ready = whole.length > 0 ? whole : able.filter(({ readyFor }) => readyFor?.some((each) => open.includes(each)));
   const tried = given.filter((each) => each.stage === stage && isAsBefore(each));
   const chosen = ready.length > 0 || tried.length >= troubledRoundsMax * roundSize ? ready : able;
   // Routers of different stages may be each other's redundancy, so they do not go together.

@@ -8,7 +8,7 @@ import type { RouterVerdict } from './command-changes.js';
 import { silentWithoutChange } from './cut-off.js';
 import type { Participant, Participants, Stage } from './participants.js';
 import { isIllWithoutChange, type JudgedProgram, newIllnessOf, programsOf, worstOf } from './program-state.js';
-import { conditionsIn, type RouterReport, stateOf } from './router-state.js';
+import { conditionsIn, isReady, type RouterReport, stateOf } from './router-state.js';
 import type { GivenRouter, LaterRouter, StageFacts } from './stage-state.js';
 import type { StageWatch } from './stage-watch.js';
 
@@ -145,6 +145,15 @@ export function factsOf(
     const isAble = seen.applied !== undefined && configs.every(({ type }) => handlesType(seen.applied, type));
     return isAble && (!isBound || exposedTo(repeats).includes(id)) ? 'able' : 'online';
   };
+  const readySubjectsOf = ({ id, configs }: Participant): readonly string[] => {
+    const views = programsOf(
+      conditionOf(id),
+      reports.get(id)?.applied,
+      configs.map(({ type }) => type),
+    );
+    const ready = views.flatMap(({ condition, types }) => (isReady(condition) ? types : []));
+    return configs.flatMap(({ type, subjects }) => (ready.includes(type) ? subjects : []));
+  };
   const sizeOf = (at: number): number => (plan.stages[at - 1]?.length ?? 0) - earlyRouters(rollout, at).length;
   const untriedMax = reservation?.limit ?? Infinity;
   const reached = new Set(given.flatMap(({ id, state }) => (state.type === 'offline' ? [] : id)));
@@ -159,7 +168,7 @@ export function factsOf(
     illAhead: ahead.filter((id) => illnessOf(id) !== undefined),
     silent: silentWithoutChange(rollout, reports, reached),
     onlineAtStart: rollout.onlineAtStart?.count ?? 0,
-    later: others.map((each) => ({ ...routerOf(each), presence: presenceOf(each) })),
+    later: others.map((each) => ({ ...routerOf(each), presence: presenceOf(each), readyFor: readySubjectsOf(each) })),
     latest: plan.stages[stage - 1]?.slice(-(rollout.early?.find((each) => each.stage === stage)?.latest ?? 0)) ?? [],
     hasPassed: hasStagePassed(rollout),
     hasLostCanary: withdrawn.length > 0,

@@ -42,6 +42,8 @@ export interface GivenRouter extends Router {
 /** A router of a later stage. `able` means that it is online, and can get its data early. */
 export interface LaterRouter extends Router {
   readonly presence: 'able' | 'online' | 'unknown' | 'offline';
+  /** Those of its subjects whose programs were ready at the start, even if another program was not. */
+  readonly readyFor?: readonly string[];
 }
 
 export interface StageFacts {

@@ -226,3 +226,17 @@ test.serial('a list of types is applied as one, and only the config that changed
   t.is(runs, undefined);
   t.like(await appliedOf('i'), { rejectedCount: 0, notServing: ['site.v1', 'more.v1'] });
 });
+
+test.serial("a program with a long interval is checked soon after another program's change", async (t) => {
+  await api.request('model.create', { kind: 'configType', name: 'proxy.v1', spec: { schema: {} } });
+  await api.request('model.create', { kind: 'config', id: 'proxy', name: 'proxy', spec: { type: 'proxy.v1' } });
+  await create('pair');
+  await api.request('model.update', { kind: 'router', id: 'pair', patch: { spec: { configs: ['pair', 'proxy'] } } });
+  const { router, calls } = await start(t, 'pair');
+  let checks = 0;
+  const health = (): boolean => ++checks > 0 && calls.at(-1) !== 'moved';
+  router.onConfig('proxy.v1', { apply() {}, health, healthIntervalMs: 3_600_000, probationMs: 0 });
+  await eventually(() => checks > 0 && calls.length > 0, { what: 'both programs' });
+  await set('pair', 'moved');
+  t.true(await eventually(async () => (await appliedOf('pair'))?.health?.healthy === false, { what: 'the harm' }));
+});

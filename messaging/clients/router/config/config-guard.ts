@@ -4,7 +4,7 @@ import type { Position } from '../../../wire/position.js';
 import type { RouterHealth } from '../../../wire/schemas/rollout.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
-import type { ApplyReason, HandlerCalls } from './config-handler.js';
+import { type ApplyReason, defaultTimes, type HandlerCalls } from './config-handler.js';
 import type { ConfigRecord, ConfigStore, Content } from './config-store.js';
 import type { Outcome } from './config-versions.js';
 import { nextTask, plan, retry, type Task, takeResult, want } from './guard-reducer.js';
@@ -39,6 +39,8 @@ export class ConfigGuard {
   /** Set during a task that has begun after the health check was overdue. */
   #isCatchingUp = false;
   #hasReportedHeldUp = false;
+  /** Until then, another program's change may harm this one. */
+  #watchedUntilMs = 0;
 
   constructor(options: ConfigGuardOptions) {
     this.#options = options;
@@ -91,6 +93,14 @@ export class ConfigGuard {
     this.#enter(want(this.#state, { content, position, router, isStaged }, this.#context()));
   }
 
+  /** Call this when another program has got new data. Health is then checked soon, and at least at the default interval. */
+  watchFor(durationMs: number): void {
+    const nowMs = this.#options.clock.now();
+    const { checkAtMs } = this.#state;
+    this.#watchedUntilMs = Math.max(this.#watchedUntilMs, nowMs + durationMs);
+    if (checkAtMs < Infinity) this.#enter({ ...this.#state, checkAtMs: Math.min(checkAtMs, nowMs) });
+  }
+
   /** Tries rejected data again, at an operator's request. */
   retry(): void {
     this.#options.calls.rendering?.retry?.();
@@ -116,7 +126,11 @@ export class ConfigGuard {
 
   #context(): GuardContext {
     const { clock, calls, store } = this.#options;
-    return { ...calls.traits, nowMs: clock.now(), random: this.#random, isDisabled: store.disabled };
+    const { traits } = calls;
+    const nowMs = clock.now();
+    const intervalMaxMs = nowMs < this.#watchedUntilMs ? defaultTimes.healthIntervalMs : Infinity;
+    const times = { ...traits.times, healthIntervalMs: Math.min(traits.times.healthIntervalMs, intervalMaxMs) };
+    return { ...traits, times, nowMs, random: this.#random, isDisabled: store.disabled };
   }
 
   #enter(state: GuardState): void {

@@ -80,7 +80,7 @@ export interface RenderingHandler extends ConfigHandler {
   apply(data: JsonMap | undefined, context: ConfigContext & ApplyCall): void | Promise<void>;
 }
 
-const defaultTimes = {
+export const defaultTimes = {
   applyTimeoutMs: 30_000,
   healthTimeoutMs: 10_000,
   healthIntervalMs: 5_000,

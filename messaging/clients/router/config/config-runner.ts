@@ -223,12 +223,16 @@ export class ConfigRunner {
         const work = guard?.next();
         nextAtMs = Math.min(nextAtMs, work?.atMs ?? Infinity);
         if (work === undefined || work.atMs > clock.now()) continue;
+        const ran = guard?.ran?.key;
         await work.run().catch((error: unknown) => {
           if (calls.isStopped) return;
           const code = 'router.message.failed' satisfies RouterLogCodeName;
           log('error', 'a config could not be handled', { code, error: reasonOf(error) });
           return calls.within(calls.times.healthIntervalMs).catch(() => {});
         });
+        if (guard?.ran?.key === ran) continue;
+        for (const other of this.#handled.values())
+          if (other.guard !== guard) other.guard?.watchFor(calls.times.probationMs);
       }
     } while (nextAtMs <= clock.now());
     this.#isRunning = false;

@@ -258,3 +258,12 @@ test('a final `all` means 100%, unless a router has that tag', (t) => {
   const tagged = fleet.map((each) => (each.id === 'edge-5' ? { ...each, tags: { all: 'yes' } } : each));
   t.deepEqual(planOf(tagged, [config('web', 81)], everyone, '1,all')?.plan.stages[1], ['edge-5']);
 });
+
+test('among troubled routers, one whose ill program the change does not concern goes first', (t) => {
+  const health = { healthy: false };
+  const illIn = (id: string, ill: string) => {
+    const programs = ['web.v1', 'dns.v1'].map((type) => ({ types: [type], ...(type === ill && { health }) }));
+    return able(id, { applied: { ...reporting, configTypes: ['web.v1', 'dns.v1'], health, programs } });
+  };
+  t.deepEqual(stagesOf([illIn('edge-1', 'web.v1'), illIn('edge-2', 'dns.v1')], '1,100%')?.[0], ['edge-2']);
+});

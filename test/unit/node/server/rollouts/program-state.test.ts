@@ -87,7 +87,7 @@ for (const [title, before, after, outcome, changed] of [
   ['its recovery is no obstacle', down, {}, 'pass'],
   ['a program that the change breaks indirectly is harm', {}, down, 'undo'],
   ['a program that stays down is no evidence for itself', { web: 'down' }, { web: 'down' }, 'late undo'],
-  ['one good program among the changed ones is evidence', down, down, 'pass', ['web', 'exporter']],
+  ['a good program is no evidence for the change of one that stays down', down, down, 'late undo', ['web', 'exporter']],
   [
     'an excused rejection does not hide another',
     { web: 'refuses' },
@@ -127,7 +127,7 @@ test('checks that are held up in turn do not keep a stage waiting', (t) => {
   );
 });
 
-test('a change of a healthy program passes exactly if no healthy program falls ill', (t) => {
+test('a change of a healthy program passes exactly if no healthy program falls ill', async (t) => {
   const states = fc.constantFrom<State>('up', 'down');
   const sites = fc.record({ web: states, dns: states, exporter: states });
   const holds = fc.property(sites, sites, fc.constantFrom(...types), (before, after, changed) => {
@@ -135,5 +135,5 @@ test('a change of a healthy program passes exactly if no healthy program falls i
     const isHarmed = types.some((type) => before[type] === 'up' && after[type] === 'down');
     t.is(outcomeOf(before, after, [changed]) === 'pass', !isHarmed);
   });
-  fc.assert(holds, { seed: testSeed() });
+  await fc.assert(holds, { seed: testSeed() });
 });
