@@ -1,4 +1,5 @@
 /** `quorate router --dry-run`: shows what the agent would write. */
+
 import { promises, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,6 +16,7 @@ import { formatPosition } from '../../messaging/wire/position.js';
 import { commandLineOf } from '../local/command-line.js';
 import { clean } from '../presentation/text.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
+import { warnOfShownKeys } from '../write/key-warnings.js';
 import { attributesWarning } from './attributes.js';
 import { previewRule, type RulePreview } from './dry-run.js';
 import { leftBehind } from './left-behind.js';
@@ -64,9 +66,10 @@ export async function dryRun(
       previews.push(await previewRule(rule, effectiveData(model, router.id, rule.types), about));
     }
     out.result({ position: model.position, rules: previews }, () =>
-      [...previews.flatMap(linesOf), `Nothing was changed; the model is at ${formatPosition(model.position)}.`].map(
-        clean,
-      ),
+      [
+        ...warnOfShownKeys(out, previews.flatMap(linesOf)),
+        `Nothing was changed; the model is at ${formatPosition(model.position)}.`,
+      ].map(clean),
     );
   } finally {
     rmSync(folder, { recursive: true, force: true });

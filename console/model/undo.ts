@@ -28,6 +28,7 @@ import { type ClientSettings, withSession } from '../session/session.js';
 import { type ConfirmFlags, refuseOutdated, replanning } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, followUp, inTarget } from '../terminal/context.js';
 import { diffLines } from '../terminal/diff-lines.js';
+import { warnOfShownKeys } from '../write/key-warnings.js';
 import { ownRollout, type WritePlan } from '../write/plan.js';
 import { rolloutNotices, runWrite, type Write } from '../write/run.js';
 import { isRolloutLock, undoIntent } from '../write/undo-intent.js';
@@ -67,7 +68,7 @@ async function prepareUndo(
   const state = await readRolloutState(client, given);
   const plan = state.isOverride && state.unfinished && !hasAborted ? withoutRolloutLocks(asked) : asked;
   const linesOf = (writePlan: WritePlan) => [
-    ...planLines(context, plan, writePlan.staged !== undefined),
+    ...warnOfShownKeys(out, planLines(context, plan, writePlan.staged !== undefined)),
     ...stageLines(writePlan),
     ...rolloutNotices(writePlan),
   ];

@@ -1,10 +1,21 @@
-/** The warnings about private keys in a change. Pure. */
+/** The warnings about private keys in a change. */
 import { type FoundKeys, findKeys } from '../../messaging/util/key-forms.js';
 import { formatCount } from '../../messaging/util/words.js';
+import type { Output } from '../terminal/output.js';
 
 interface Content {
   readonly tags?: unknown;
   readonly spec?: unknown;
+}
+
+/** For output that may show any data, such as the history. @returns the lines */
+export function warnOfShownKeys(out: Pick<Output, 'warn'>, lines: readonly string[]): readonly string[] {
+  const { unmasked } = findKeys(lines.join('\n'));
+  if (unmasked.length > 0)
+    out.warn(
+      `this output shows a private key that cannot be masked (${unmasked.join(', ')}). Replace the key if the output reaches a log`,
+    );
+  return lines;
 }
 
 export const keysIn = ({ tags, spec }: Content) => findKeys([tags, spec]);

@@ -17,9 +17,18 @@ function hasEncoded(...marks: readonly string[]): (text: string) => boolean {
   };
 }
 
+/** Every form of a private key in DER, and PKCS #12, is a sequence that begins with a small version number. */
+function hasKeyInDer(text: string): boolean {
+  return [...withoutMaskedBlocks(text).matchAll(/(?<![A-Za-z\d/+]\n?)\+?(M[A-Za-z\d+/]{63})/g)].some(([, start = '']) =>
+    /^30(?:[0-7].|81..|82....)0201(?:00(?:30|02)|0104|0130|0330)/.test(Buffer.from(start, 'base64').toString('hex')),
+  );
+}
+
 /** Each form that is shown as it is, with its test. Quotes may be escaped, because a text may hold JSON. */
 const unmaskedForms: Readonly<Record<string, (text: string) => boolean>> = {
-  PEM: (text) => /BEGIN [A-Z\d ]*PRIVATE KEY/.test(withoutMaskedBlocks(text)),
+  PEM: (text) => /BEGIN(?: |%20|\+)(?:[A-Z\d +]|%20){0,64}?PRIVATE(?: |%20|\+)KEY/.test(withoutMaskedBlocks(text)),
+  'DER in base64': (text) => !/BEGIN [A-Z\d ]*PRIVATE KEY/.test(withoutMaskedBlocks(text)) && hasKeyInDer(text),
+  "OpenSSL's text": (text) => /(?:\bpriv|\\npriv|privateExponent):[\s\\n+-]{1,32}(?:[\da-f]{2}:){8}/.test(text),
   'PEM in base64': hasEncoded('PRIVATE KEY-----', 'PRIVATE KEY BLOCK-----'),
   'a key file in base64': hasEncoded(
     'AGE-SECRET-KEY-',
@@ -28,7 +37,11 @@ const unmaskedForms: Readonly<Record<string, (text: string) => boolean>> = {
     'PuTTY-User-Key',
     'BEGIN OpenVPN',
   ),
-  WireGuard: (text) => /(?:private|preshared)[-_ ]?key[\s\\"':=]{1,32}(?:[a-z\d+]|\\?\/){43}=/i.test(text),
+  WireGuard: (text) =>
+    /(?:private|preshared)[-_ ]?key[\s\\"':=]{1,32}(?:[a-z\d+]|\\?\/){43}=/i.test(text) ||
+    // As netplan writes it.
+    (/mode[\s\\"':]{1,32}wireguard/.test(text) &&
+      /(?:\b|\\n)(?:key|private|shared)[\s\\"':]{1,32}[a-z\d+/]{43}=/i.test(text)),
   JWK: (text) =>
     /(?:\b|\\n)kty[\\"']{0,8}\s*:/.test(text) && /(?:\b|\\n)[dk][\\"']{0,8}\s*:[\s\\"']{0,32}[\w-]{22}/.test(text),
   PuTTY: (text) => /PuTTY-User-Key-File-\d|Private-Lines: *\d/.test(text),

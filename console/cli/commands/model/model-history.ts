@@ -19,7 +19,7 @@ import { type CommandContext, usageError } from '../../../terminal/context.js';
 import { diffLines } from '../../../terminal/diff-lines.js';
 import { type Column, printedColumns, tableLines } from '../../../terminal/table.js';
 import { printList } from '../../../terminal/watch.js';
-import { privateKeyWarnings } from '../../../write/key-warnings.js';
+import { privateKeyWarnings, warnOfShownKeys } from '../../../write/key-warnings.js';
 import {
   clientSettings,
   dryRunSetting,
@@ -79,6 +79,7 @@ export const modelHistoryCommand = defineCommand({
   async run(context, { kind, ref, since, from, limit = since === undefined ? limitDefault : Infinity, ...given }) {
     if (kind !== undefined && ref === undefined)
       throw usageError('NAME is missing: which entity?', `Name it: \`quorate model history ${kind} NAME\`.`);
+    const shown = (lines: readonly string[]) => (given.watch ? lines : warnOfShownKeys(context.out, lines));
     const print = (source: HistorySource) =>
       printList(
         context,
@@ -95,7 +96,7 @@ export const modelHistoryCommand = defineCommand({
           const more = limit < limitMax ? `--limit ${Math.min(limit * 5, limitMax)}` : '--since instead of --limit';
           return {
             json,
-            lines: changes.length === 0 ? [] : tableLines(context.out, changes, columns(context)),
+            lines: changes.length === 0 ? [] : shown(tableLines(context.out, changes, columns(context))),
             notes: next === null ? [all, ...gaps] : [`To see older changes, give ${more}.`],
           };
         },

@@ -7,6 +7,8 @@ import { testSeed } from '../../../support/seed.js';
 
 const { privateKey, publicKey } = generateKeyPairSync('ed25519');
 const pem = String(privateKey.export({ type: 'pkcs8', format: 'pem' }));
+const ecKey = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
+const rsaKey = generateKeyPairSync('rsa', { modulusLength: 1024 }).privateKey;
 const jwk = privateKey.export({ format: 'jwk' });
 const raw = randomBytes(32).toString('base64');
 const encoded = (text: string): string => Buffer.from(text).toString('base64');
@@ -14,11 +16,24 @@ const configOf = (data: unknown) => ({ kind: 'config', spec: { data } });
 const warningsOf = (data: unknown): string => privateKeyWarnings([configOf(data)]).join('\n');
 
 for (const [form, ...values] of [
-  ['PEM', pem.split('\n').slice(0, 2)],
+  ['PEM', pem.split('\n').slice(0, 2), encodeURIComponent(pem)],
   ['PEM in base64', encoded(pem), encoded(pem).match(/.{1,30}/g)],
   ['a key file in base64', encoded(`[Interface]\nPrivateKey = ${raw}\n`)],
-  ['WireGuard', `[Interface]\nPrivateKey = ${raw}\n`, `option private_key '${raw}'`, { presharedKey: raw }],
+  [
+    'WireGuard',
+    `[Interface]\nPrivateKey = ${raw}\n`,
+    `option private_key '${raw}'`,
+    { presharedKey: raw },
+    `wg0:\n  mode: wireguard\n  key: ${raw}\n`,
+  ],
   ['JWK', jwk, JSON.stringify(jwk, null, 1), `kty: OKP\nd: ${jwk.d}\n`, { kty: 'oct', k: jwk.d }],
+  [
+    'DER in base64',
+    ...[privateKey, ecKey, rsaKey].map((key) => key.export({ type: 'pkcs8', format: 'der' }).toString('base64')),
+    ecKey.export({ type: 'sec1', format: 'der' }).toString('base64'),
+    rsaKey.export({ type: 'pkcs1', format: 'der' }).toString('base64'),
+  ],
+  ["OpenSSL's text", `ED25519 Private-Key:\npriv:\n    ${'0a:'.repeat(15)}\n`],
   ['PuTTY', `PuTTY-User-Key-File-3: ssh-ed25519\nPrivate-Lines: 1\n${raw}\n`],
   ['OpenVPN', '-----BEGIN OpenVPN Static key V1-----\n00ff', '-----BEGIN OpenVPN tls-crypt-v2 client key-----\nAA'],
 ] as const)
@@ -27,7 +42,7 @@ for (const [form, ...values] of [
       for (const data of [value, { deep: [value] }, JSON.stringify({ value })]) {
         t.regex(
           warningsOf(data),
-          new RegExp(`no secret store.*cannot be masked \\(${form}\\)`, 's'),
+          new RegExp(`no secret store.*cannot be masked \\(${form}[,)]`, 's'),
           JSON.stringify(data),
         );
         t.regex(privateKeyWarnings([], [configOf(data)]).join(), /^a private key in this change cannot be masked/);
