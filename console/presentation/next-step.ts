@@ -1,11 +1,21 @@
 /** What follows an operation that is done: the next step, or the way back. */
+import { type WorkflowStep, wordsOfStep } from '../../messaging/rules/health/workflow-step.js';
 import { attemptOf, safetyBackupName } from '../../messaging/rules/operations/attempts.js';
 import { isKnown, type OperationView } from '../../messaging/wire/schemas/operations.js';
 
-/** Empty if there is neither. @param hint spells a command of the palette */
-export function nextStepOf(operation: OperationView, hint: (command: string) => string): string {
+const repairs = ['join', 'promote', 'replace', 'remove'];
+
+/**
+ * Empty if there is neither.
+ * @param hint spells a command of the palette
+ * @param step the next step of the plan of repair
+ */
+export function nextStepOf(operation: OperationView, hint: (command: string) => string, step?: WorkflowStep): string {
   const { id, parameters, after } = operation;
   if (!isKnown(parameters)) return '';
+  // The statuses may not show the operation's own effect yet.
+  if (step !== undefined && repairs.includes(parameters.workflow) && !Object.values(parameters).includes(step.node))
+    return `${step.kind === 'remove' || step.kind === 'replace' ? `If ${step.node} will not return` : 'Next'}: ${hint(wordsOfStep(step))}`;
   const joinTwo = `Join two more voters, so that the cluster survives a failure: ${hint('join')}`;
   switch (parameters.workflow) {
     case 'restore':

@@ -21,6 +21,7 @@ import { type Series, startPart } from '../rollout/plan-parts.js';
 import { stagingOf } from '../rollout/stage-flags.js';
 import { startRollout } from '../rollout/start.js';
 import { type Author, type IntendedWrite, type Intent, writeOfStep } from './intent.js';
+import { privateKeyWarnings } from './key-warnings.js';
 import { planWrite, type WritePlan } from './plan.js';
 import { type UndoTarget, undoIntent } from './undo-intent.js';
 
@@ -75,10 +76,13 @@ export async function checkWrite(
   return {
     concerned: [...concerned].map((id) => names.get(id) ?? id).sort(byText),
     routers: names.size,
-    ...(refusal && { forbidden: refusal.message }),
+    ...(refusal && { forbidden: forbiddenBy(refusal) }),
     ...(warnings.length > 0 && { warnings }),
   };
 }
+
+const forbiddenBy = (refusal: QuorateError): string =>
+  `${refusal.message}${refusal.details?.['allowedInMs'] === undefined ? '' : '. Try again after that time'}`;
 
 function stepOf(trial: TrialModel, rules: EntityRules, write: EntityWrite): Step {
   const step = (type: Step['type'], before: Entity | null, entity: Entity): Step => ({
@@ -103,7 +107,7 @@ function stepOf(trial: TrialModel, rules: EntityRules, write: EntityWrite): Step
 }
 
 export type CheckedUndo = ApiResult<'model.plan-undo'> &
-  Pick<Reach, 'warnings'> & {
+  Pick<Reach, 'warnings' | 'forbidden'> & {
     /** Whether the command line would roll this undo out. */
     readonly hasStages?: boolean;
   };
@@ -125,7 +129,12 @@ export async function checkUndo(
     author,
   );
   if (refusal?.code === 'access-denied') throw refusal;
-  return { ...plan, warnings, hasStages: staged !== undefined };
+  const forbidden = refusal?.code === 'policy-violation' ? forbiddenBy(refusal) : undefined;
+  const shown = privateKeyWarnings(
+    [],
+    plan.steps.map((step) => ({ spec: step })),
+  );
+  return { ...plan, warnings: [...new Set([...warnings, ...shown])], forbidden, hasStages: staged !== undefined };
 }
 
 export type StagedEdit =

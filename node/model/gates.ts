@@ -6,6 +6,7 @@
  * definite order only when they are applied. A concurrent join cannot bypass the check: no gate is raised while an
  * operation is running, and a join reads the gates again after its own record is committed.
  */
+import { gatesBeyond } from '../../messaging/rules/health/joining.js';
 import { type FeatureGate, isFeatureGate, understandsGate } from '../../messaging/wire/feature-gates.js';
 import type { VersionRange } from '../../messaging/wire/protocol.js';
 import { type Configuration, membersOf } from '../raft/index.js';
@@ -52,11 +53,6 @@ export class GateCache {
     this.#raisedIn.set(gate, timeline);
     return true;
   }
-}
-
-/** Gates that a controller with these protocol versions does not understand. */
-export function gatesBeyond(raised: readonly RaisedGate[], protocol: VersionRange): readonly RaisedGate[] {
-  return raised.filter(({ version }) => version > protocol.max);
 }
 
 /**

@@ -17,7 +17,7 @@ import type {
 } from '../../messaging/index.js';
 import { placeAmong } from '../../messaging/rules/health/places.js';
 import { remedyAmong } from '../../messaging/rules/health/two-clusters.js';
-import { type Inability, inabilitiesInWords, inabilityOf, lacksSpace } from '../../messaging/rules/health/voters.js';
+import { type Inability, inabilitiesInWords, inabilityForChange } from '../../messaging/rules/health/voters.js';
 import type { AffectedRouters } from '../../messaging/rules/rollout-policy/allowance.js';
 import type { Place } from '../../messaging/wire/schemas/hosts.js';
 import type { OperationPlan } from '../../messaging/wire/schemas/operations.js';
@@ -222,7 +222,7 @@ export function inabilityIn(facts: Facts, id: string): Inability | null {
   const status = heard !== undefined && heard.ageMs <= statusFreshMs ? heard.status : null;
   const progress = leads ? status?.raft?.progress.find((each) => each.id === id) : progressOf(facts, id);
   if (!leads && (progress?.lastContactMs ?? Number.POSITIVE_INFINITY) > contactHealthyMs) return 'away';
-  return inabilityOf({ progress, status, leads }) ?? (lacksSpace(status) ? 'full' : null);
+  return inabilityForChange({ progress, status, leads });
 }
 
 /** The same facts, in which the members that have not answered are unreachable. */

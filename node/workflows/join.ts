@@ -2,9 +2,10 @@
  * Join: a blank controller becomes a learner, catches up, and becomes a voter. If the join fails, the controller is
  * removed again, and the operation records the reason.
  */
+
 import type { OperationParameters } from '../../messaging/index.js';
+import { gatesBeyond } from '../../messaging/rules/health/joining.js';
 import { formatCount } from '../../messaging/util/words.js';
-import { gatesBeyond } from '../model/index.js';
 import { membersOf } from '../raft/index.js';
 import { candidate, cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
@@ -200,7 +201,7 @@ export const configurationHoldsIt: Verification = {
       },
       otherwise: (last) => failed(`${last} after ${verificationMaxMs / 1_000} s`),
     });
-    return `it is a ${role} in the committed configuration`;
+    return `as a ${role}`;
   },
 };
 

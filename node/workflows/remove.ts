@@ -1,4 +1,5 @@
 /** Removal of a member, whose data directory can then never serve again. A leader transfers leadership first. */
+import { inOrder } from '../../messaging/util/words.js';
 import { membersOf } from '../raft/index.js';
 import type { Actions } from './actions.js';
 import { cluster, member } from './checks/index.js';
@@ -63,7 +64,7 @@ export const configurationWithoutIt: Verification = {
       },
       otherwise: failed,
     });
-    return 'it is no longer in the committed configuration';
+    return `the voters are ${inOrder(work.actions.configuration().voters)}`;
   },
 };
 

@@ -81,8 +81,8 @@ function factsOf({ now, wallOffsetMs, startedAt, cluster, connection, nodes, pro
   return { now, wallOffsetMs, startedAt, cluster, connection, nodes, processes, origin };
 }
 
-function recordsOf({ operations, connection, now, wallOffsetMs, cluster, origin }: State): Records {
-  return { operations, connection, now, wallOffsetMs, cluster, origin };
+function recordsOf({ operations, connection, now, wallOffsetMs, cluster, origin, nodes, startedAt }: State): Records {
+  return { operations, connection, now, wallOffsetMs, cluster, origin, nodes, startedAt };
 }
 
 function Body({ state }: { readonly state: State }) {

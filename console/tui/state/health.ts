@@ -15,6 +15,7 @@ function remedyCommands(facts: Facts, paletteKey: string): RemedyCommands {
   return {
     join: (id) => commandHint(paletteKey, `join ${id}`),
     remove: (id) => commandHint(paletteKey, `remove ${id}`),
+    promote: (id) => commandHint(paletteKey, `promote ${id}`),
     replace: (id, blank) => commandHint(paletteKey, `replace ${id} ${blank}`),
     migrate: (id) => commandHint(paletteKey, `migrate ${id}`),
     offlineRouters: commandHint(paletteKey, 'routers offline'),

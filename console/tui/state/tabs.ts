@@ -19,13 +19,14 @@ import type { State } from './state.js';
 
 export interface Tab {
   readonly screen: MainScreen;
+  /** Empty if the tab only keeps the place for its badge. */
   readonly key: string;
   /** Shortened or empty if the terminal is narrow. */
   readonly title: string;
   readonly badge: Badge | null;
   readonly active: boolean;
-  /** The spaces before the tab. */
-  readonly gap: string;
+  /** The cells of the tab, with the room for its badge and the gap before it. They do not depend on any badge. */
+  readonly width: number;
 }
 
 interface Badge {
@@ -36,52 +37,59 @@ interface Badge {
 
 /** Ends the row if tabs were dropped. */
 export const moreTabs = ' …';
-/** Overview, Controllers and Routers keep their names for as long as possible. */
-const leadingTabs = 3;
-const shortTitleWidth = 5;
-
-export function tabWidth({ gap, key, title, badge }: Tab): number {
-  return cells(gap + [key, title, badge?.text ?? ''].filter((part) => part !== '').join(' '));
-}
-
-function allTabsOf(state: State): readonly Tab[] {
-  const badges = badgesOf(state);
-  return mainScreens.map(({ screen, action }, at) => ({
-    screen,
-    key: keysIn(state.keymap, ['everywhere'], [action]),
-    title: screenTitles[screen],
-    badge: badges[screen] ?? null,
-    active: state.view.places[0].screen === screen,
-    gap: at === 0 ? ' ' : '  ',
-  }));
-}
-
-const dropped = (tab: Tab): Tab | null => (tab.active || tab.badge !== null ? tab : null);
-const shortened = (tab: Tab): Tab => (tab.active ? tab : { ...tab, title: cut(tab.title, shortTitleWidth) });
-const untitled = (tab: Tab): Tab => (tab.active ? tab : { ...tab, title: '' });
-
-/** The ways to save room, the mildest first. Each applies to the tabs from the index `from`. */
-const savings: readonly { readonly from: number; readonly change: (tab: Tab) => Tab | null }[] = [
-  { from: leadingTabs, change: dropped },
-  { from: leadingTabs, change: shortened },
-  { from: leadingTabs, change: untitled },
-  { from: 0, change: (tab) => ({ ...tab, gap: ' ' }) },
-  { from: 0, change: dropped },
-  { from: 0, change: untitled },
-  { from: 0, change: (tab) => ({ ...tab, title: '' }) },
+const badgeWidth = 2;
+const screensWithBadge: readonly MainScreen[] = [
+  'members',
+  'routers',
+  'operations',
+  'attention',
+  'rollout',
+  'hosts',
+  'backups',
 ];
 
-/** The tabs that fit into one row. The last ones give up their room first. The current tab and all badges stay. */
-export function tabsOf(state: State): readonly Tab[] {
-  const tabs: (Tab | null)[] = [...allTabsOf(state)];
+type Place = Pick<Tab, 'screen' | 'key' | 'title' | 'active'>;
+
+const labelOf = ({ key, title }: Place): string => [key, title].filter((part) => part !== '').join(' ');
+const roomOf = (place: Place): number => (screensWithBadge.includes(place.screen) ? badgeWidth : 1);
+const widthOf = (place: Place): number => 1 + cells(labelOf(place)) + roomOf(place);
+
+/** Without its title, a tab is left only if it can have a badge. */
+const reduced = (place: Place): Place | null =>
+  place.active ? place : screensWithBadge.includes(place.screen) ? { ...place, title: '' } : null;
+
+/** The last tabs give up their room first. The open one keeps its title. */
+function placesOf({ keymap, view, size }: State): readonly Place[] {
+  const places: (Place | null)[] = mainScreens.map(({ screen, action }) => ({
+    screen,
+    key: keysIn(keymap, ['everywhere'], [action]),
+    title: screenTitles[screen],
+    active: view.places[0].screen === screen,
+  }));
   const width = () =>
-    tabs.reduce((sum, tab) => sum + (tab === null ? 0 : tabWidth(tab)), tabs.includes(null) ? moreTabs.length : 0);
-  for (const { from, change } of savings)
-    for (let at = tabs.length - 1; at >= from && width() > state.size.columns; at -= 1) {
-      const tab = tabs[at];
-      tabs[at] = tab ? change(tab) : null;
-    }
-  return tabs.filter((tab) => tab !== null);
+    places.reduce(
+      (sum, place) => sum + (place === null ? 0 : widthOf(place)),
+      places.includes(null) ? moreTabs.length : 0,
+    );
+  for (let at = places.length - 1; at >= 0 && width() > size.columns; at -= 1) {
+    const place = places[at];
+    places[at] = place ? reduced(place) : null;
+  }
+  return places.filter((place) => place !== null);
+}
+
+/** The tabs that fit into one row. A badge moves no tab: it has its own room, and a long one shortens its title. */
+export function tabsOf(state: State): readonly Tab[] {
+  const badges = badgesOf(state);
+  return placesOf(state).map((place): Tab => {
+    const [found, width] = [badges[place.screen] ?? null, widthOf(place)];
+    if (found === null) return { ...place, width, badge: null, key: place.title === '' ? '' : place.key };
+    const excess = cells(found.text) - badgeWidth;
+    if (excess <= 0) return { ...place, width, badge: found };
+    return place.title === ''
+      ? { ...place, width, badge: { ...found, text: `${glyphs[found.level]}+` } }
+      : { ...place, width, badge: found, title: cut(place.title, cells(place.title) - excess) };
+  });
 }
 
 function badgesOf(state: State): Partial<Record<MainScreen, Badge | null>> {

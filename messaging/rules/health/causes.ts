@@ -4,12 +4,13 @@ import { inOrder } from '../../util/words.js';
 import type { Place } from '../../wire/schemas/hosts.js';
 import type { Cause, OperationParameters } from '../../wire/schemas/operations.js';
 import type { RemedyCommands } from './commands.js';
+import type { JoinObstacle } from './joining.js';
 import { type ClusterFacts, leaderOf } from './members.js';
 import { joinerOf } from './operator-wait.js';
 import { placeOf, statusesOf } from './places.js';
 import { forPod, ifNodeIsOff, isPod } from './pods.js';
 import { howTo } from './remedies.js';
-import { isSpareCutOff, repairPlan } from './repair-plan.js';
+import { fullVotersInTheWay, obstacleOf, type RepairStep, repairPlan } from './repair-plan.js';
 import { behindLostRoute, mayRunAdvice, routeRemedy } from './route-reasons.js';
 
 export interface RemedyContext {
@@ -92,12 +93,33 @@ function unreachableRemedy(nodes: readonly string[], names: string, context: Rem
     : `Start ${names}${start}, or fix ${nodes.length === 1 ? 'its' : 'their'} network. ${orElse}`;
 }
 
+const obstacleRemedies: Readonly<Record<JoinObstacle, (spare: string) => string>> = {
+  route: (spare) => `repair the lost route to ${spare}`,
+  disk: (spare) => `free space on the data disk of ${spare}`,
+  release: (spare) => `install the version of the members on ${spare}`,
+};
+
+/** What must happen before the checks accept a change of membership with this spare. Undefined if nothing must. */
+export function prerequisiteOf(facts: ClusterFacts, spare?: string, lost?: readonly string[]): string | undefined {
+  const full = fullVotersInTheWay(facts, lost);
+  if (full.length > 0) return obstacleRemedies.disk(inOrder(full));
+  const obstacle = spare === undefined ? undefined : obstacleOf(facts, spare);
+  return obstacle && obstacleRemedies[obstacle](spare ?? '');
+}
+
+/** The command that adds a voter after the removals of a plan. */
+export function additionIn(steps: readonly RepairStep[], commands: RemedyCommands): string | undefined {
+  const promotion = steps.find(({ kind }) => kind === 'promote');
+  return promotion && commands.promote(promotion.node);
+}
+
 /** Words the first step of the plan of repair for these members. Only one membership change can run at a time. */
 function retirementOf(
   nodes: readonly string[],
   { facts, commands, during, isLater, isBusy = leaderOf(facts)?.record.status.operation != null }: RemedyContext,
 ): { readonly ifLost: string; readonly ifDamaged: string } {
-  const step = repairPlan(facts, { during, lost: nodes }).find(({ node }) => nodes.includes(node));
+  const steps = repairPlan(facts, { during, lost: nodes });
+  const step = steps.find(({ node }) => nodes.includes(node));
   const id = step?.node ?? '';
   const lost = `If ${nodes.length === 1 ? 'it' : id} will not return${isBusy ? ', and once the running operation is over or cancelled' : ''}`;
   if (during?.workflow === 'rollback') {
@@ -114,23 +136,26 @@ function retirementOf(
     return { ifLost: remedy, ifDamaged: remedy };
   }
   if (isLater) return { ifLost: `${lost}, repair it afterwards.`, ifDamaged: `Repair ${id} afterwards.` };
+  const first = prerequisiteOf(facts, step?.kind === 'replace' ? step.spare : undefined, nodes);
+  if (first !== undefined && step?.kind !== 'renew-volume')
+    return { ifLost: `${lost}, first ${first}.`, ifDamaged: `To give it up, first ${first}.` };
   if (step?.kind === 'replace-host')
     return { ifLost: `${lost}, replace it: \`${step.command}\``, ifDamaged: `${wait}Replace it: \`${step.command}\`` };
   if (step?.kind === 'renew-volume') {
     const renew = `delete its volume claim, and the leader sends the data again: \`${step.command}\``;
     return { ifLost: `If its volume is lost or damaged, ${renew}`, ifDamaged: `To replace its data, ${renew}` };
   }
+  const addition = leaderOf(facts)?.raft.configuration.voters.includes(id) ? additionIn(steps, commands) : undefined;
   if (step?.kind !== 'replace')
     return {
       // A removal alone gives a restart no further voter to rely on.
       ifLost:
         during?.workflow === 'upgrade'
           ? `${lost}, start a blank controller: ${commands.replace(id, 'NEW')}`
-          : `${lost}: ${commands.remove(id)}`,
+          : `${lost}: ${commands.remove(id)}${addition === undefined ? '' : `, and then ${addition}`}`,
       ifDamaged: `${wait}${commands.remove(id)}, reset its data directory, and join it again.`,
     };
-  const route = isSpareCutOff(facts, step.spare) ? `repair the lost route to ${step.spare}, and then ` : '';
-  const replace = `${route}${commands.replace(id, step.spare)}`;
+  const replace = commands.replace(id, step.spare);
   const isOwnStep = during?.workflow === 'replace' && during.node === id;
   const isInstead = during !== undefined && joinerOf({ parameters: during }) === step.spare && !isOwnStep;
   return {

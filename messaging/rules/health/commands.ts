@@ -6,6 +6,7 @@ import { shellOperands } from '../../util/shell-word.js';
 export interface RemedyCommands {
   readonly join: (id: string) => string;
   readonly remove: (id: string) => string;
+  readonly promote: (id: string) => string;
   readonly replace: (id: string, blank: string) => string;
   readonly migrate: (id: string) => string;
   readonly offlineRouters: string;
@@ -24,6 +25,7 @@ export interface RemedyCommands {
 export const shellCommands: RemedyCommands = {
   join: (id) => `quorate members join ${shellOperands(id)}`,
   remove: (id) => `quorate members remove ${shellOperands(id)}`,
+  promote: (id) => `quorate members promote ${shellOperands(id)}`,
   replace: (id, blank) => `quorate members replace ${shellOperands([id, blank])}`,
   migrate: () => 'quorate migrate',
   offlineRouters: 'quorate routers --offline',

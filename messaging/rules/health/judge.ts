@@ -89,7 +89,7 @@ function judgeView(remembered: ClusterFacts, commands: RemedyCommands): Health {
     ...alarmReasons(facts),
     ...surroundingReasons(facts),
     ...scatteredReasons(facts),
-    ...configurationReasons(known.configuration, rows),
+    ...configurationReasons(facts, known.configuration, rows, commands),
     ...leftoverReasons(facts),
     ...routerReasons(leader, commands),
     ...instabilityReasons(facts),

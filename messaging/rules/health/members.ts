@@ -262,6 +262,7 @@ export function knowsEarlierCluster({ alarms }: NodeStatus): boolean {
 
 function rankOf(row: MemberRow): number {
   if (row.membership !== 'none') return 0;
+  if (row.silent) return 3;
   return row.record?.status.state === 'removed' ? 2 : 1;
 }
 

@@ -1,5 +1,6 @@
 import { asPhrase, type Phrase } from '../../util/phrase.js';
 import type { Level } from './level.js';
+import type { WorkflowStep } from './workflow-step.js';
 
 /** A sentence about the health of a cluster. */
 export interface Statement {
@@ -28,6 +29,8 @@ export interface Reason extends Statement {
   readonly node: string | null;
   /** True if the remedy needs a shell, so that the console must not offer a workflow in its place. */
   readonly shellOnly?: boolean;
+  /** The step of the plan of repair that the remedy advises, if it can start now. */
+  readonly step?: WorkflowStep | undefined;
   /** The operation concerned. */
   readonly operation?: string;
   /** For a failed operation, whether it can be resumed. */

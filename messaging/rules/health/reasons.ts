@@ -10,7 +10,7 @@ import { relateTimelines } from '../../wire/position.js';
 import type { Place } from '../../wire/schemas/hosts.js';
 import type { Cause } from '../../wire/schemas/operations.js';
 import type { ConfigurationView, NodeStatus } from '../../wire/schemas/status.js';
-import { keepDamaged, remedyFor } from './causes.js';
+import { keepDamaged, prerequisiteOf, remedyFor } from './causes.js';
 import type { RemedyCommands } from './commands.js';
 import type { Level } from './level.js';
 import { contactMsMax, lagEntriesMax, silentAfterMs, staleAfterMs } from './limits.js';
@@ -30,8 +30,9 @@ import { alarmRemedy, isPod, planAgain, rejoinAdvice } from './pods.js';
 import { type Reason, statementOf } from './reason.js';
 import { howTo } from './remedies.js';
 import { isLeftBehind, leftBehindRemedy } from './removed.js';
-import { isSpareCutOff, type RepairStep, repairPlan, repairStepOf } from './repair-plan.js';
+import { mayStart, nextWorkflowOf, obstacleOf, type RepairStep, repairPlan, repairStepOf } from './repair-plan.js';
 import { behindLostRoute, routeRemedy } from './route-reasons.js';
+import { remedyAmong } from './two-clusters.js';
 import { versionReasons } from './version-reasons.js';
 import { isStalled, isUnheard } from './voters.js';
 
@@ -85,18 +86,29 @@ export function memberReasons(
   commands: RemedyCommands,
 ): readonly Reason[] {
   const steps = leader === null ? [] : repairPlan(facts);
-  return rows.flatMap((row) =>
-    row.membership === 'none'
-      ? outsiderReasons(facts, row, rows, leader, commands, repairStepOf(steps, row.id))
-      : insiderReasons(facts, row, leader, commands),
-  );
+  return rows.flatMap((row) => {
+    const step = repairStepOf(steps, row.id);
+    const found =
+      row.membership === 'none'
+        ? outsiderReasons(facts, row, rows, leader, commands, step)
+        : insiderReasons(facts, row, leader, commands);
+    if (step === undefined || !mayStart(facts, step)) return found;
+    return found.map((reason) =>
+      codesWithStep.includes(reason.code) && !reason.shellOnly ? { ...reason, step } : reason,
+    );
+  });
 }
 
+const codesWithStep = ['member-silent', 'damaged', 'waits-to-join', 'id-used'];
+
 function blankRemedy(facts: ClusterFacts, id: string, commands: RemedyCommands, step: RepairStep | undefined): string {
-  if (isSpareCutOff(facts, id))
+  if (obstacleOf(facts, id) === 'route')
     return `The leader has no route to its NATS server. ${routeRemedy(statusesOf(facts), [id])}`;
   if (leaderOf(facts) === null && configurationOf(facts) !== null)
     return 'Keep it running. It can join only when there is a leader.';
+  if (step?.kind === 'await') return 'The running operation adds it. Keep it running.';
+  const first = prerequisiteOf(facts, id);
+  if (first !== undefined) return `Before it can join, ${first}.`;
   const once = statusesOf(facts).some(({ operation }) => operation !== null)
     ? ' once the running operation is over'
     : '';
@@ -132,7 +144,7 @@ function outsiderReasons(
             'info',
             'is blank, and is not joined automatically: its id belonged to a member that was removed.',
             leader.record.status.gates.includes('id-reuse')
-              ? `Join it as a new member: ${commands.join(row.id)}`
+              ? blankRemedy(facts, row.id, commands, step).replace('Join it', 'Join it as a new member')
               : 'Upgrade all members, make the upgrade final, and join it. Or start it with a new --id, and join that one.',
           ),
         ];
@@ -247,6 +259,14 @@ function insiderReasons(
   if (hasLostFiles(row)) return [];
   const place = placeOf(facts, row.id);
   const remedy: Remedy = (type) => remedyFor({ type, nodes: [row.id] }, { facts, commands });
+  const [own, led] = [row.silent ? undefined : row.record?.status.clusterId, leader?.record.status.clusterId];
+  if (own != null && led != null && own !== led) {
+    const level = row.membership === 'voter' ? 'bad' : 'warn';
+    const sentence = `(${row.membership}) now runs in another cluster of the same name.`;
+    return [
+      { ...about(row, 'out-of-contact', level, sentence, remedyAmong(statusesOf(facts), led, own)), shellOnly: true },
+    ];
+  }
   const contact = contactReason(row, leader, place, remedy);
   const found = [contact && givenLostRoutes(facts, row, contact), catchUpReason(row, remedy)];
   const { record } = row;
@@ -403,7 +423,19 @@ export function alarmReasons(facts: ClusterFacts): readonly Reason[] {
   );
 }
 
-export function configurationReasons(configuration: ConfigurationView, rows: readonly MemberRow[]): readonly Reason[] {
+/** Names the controller that the plan makes a voter next. */
+function nextVoterAdvice(facts: ClusterFacts, commands: RemedyCommands): Pick<Reason, 'remedy' | 'step'> | undefined {
+  const step = statusesOf(facts).some(({ operation }) => operation !== null) ? undefined : nextWorkflowOf(facts);
+  if (step?.kind !== 'promote') return undefined;
+  return { remedy: `Make the learner ${step.node} a voter: ${commands.promote(step.node)}`, step };
+}
+
+export function configurationReasons(
+  facts: ClusterFacts,
+  configuration: ConfigurationView,
+  rows: readonly MemberRow[],
+  commands: RemedyCommands,
+): readonly Reason[] {
   const { voters, votersOutgoing } = configuration;
   const reasons: Reason[] = [];
   const isDeployed = rows.some(({ record }) => record?.status.host?.platform === 'systemd');
@@ -429,7 +461,7 @@ export function configurationReasons(configuration: ConfigurationView, rows: rea
       level: 'warn',
       sentence: 'There is only one voter: if it fails, the cluster stops.',
       remedy: 'Join two more controllers.',
-      ...addHosts('two hosts'),
+      ...(nextVoterAdvice(facts, commands) ?? addHosts('two hosts')),
       node: null,
     });
   } else if (voters.length % 2 === 0) {
@@ -438,7 +470,7 @@ export function configurationReasons(configuration: ConfigurationView, rows: rea
       level: voters.length === 2 ? 'warn' : 'info',
       sentence: `${voters.length} voters survive no more failures than ${voters.length - 1}, and need a larger quorum.`,
       remedy: voters.length === 2 ? 'Join a third controller.' : 'Join or remove one controller.',
-      ...addHosts('a host'),
+      ...(nextVoterAdvice(facts, commands) ?? addHosts('a host')),
       node: null,
     });
   }

@@ -49,7 +49,7 @@ export function lostRoutesAmong(statuses: readonly NodeStatus[]): readonly LostR
       // A member that has just returned is still missed for a moment, so it must have been running for as long.
       const provesRunning = (each: NodeStatus) =>
         each.node === node ? hears(each, own.node) !== undefined : hears(each, node);
-      if (!(heard ? isOneWay(own, node, members) : members.some(provesRunning))) continue;
+      if (!(heard ? isOneWay(own, node, statuses) : members.some(provesRunning))) continue;
       const [first = '', second = ''] = [own.node, node].sort(byText);
       const endOf = (id: string): RouteEnd => ({ node: id, server: serverOfMember(members, id) });
       const route = [endOf(first), endOf(second)] as const;

@@ -35,6 +35,8 @@ export interface ClusterContents {
   /** The controllers of the cluster, as a sentence names them. */
   readonly controllers: readonly string[];
   readonly entities: number | 'unknown';
+  /** The ids in its configuration, if they are known. */
+  readonly members?: readonly string[];
   /** The data directory, if there is one controller and its directory is known. */
   readonly directory?: string;
 }
@@ -55,6 +57,7 @@ export function contentsOf(statuses: readonly NodeStatus[]): ClusterContents {
   });
   return {
     controllers: statuses.map(({ node }) => node),
+    members: statuses.flatMap(({ members }) => members.map(({ id }) => id)),
     entities: counts.length === 0 ? 'unknown' : Math.max(...counts),
   };
 }
@@ -70,13 +73,15 @@ export function twoClustersRemedy(first: ClusterContents, second: ClusterContent
   const held = `The ${contentsInWords(first)}; the ${contentsInWords(second)}.`;
   const [kept, empty] = second.entities === 0 ? [first, second] : [second, first];
   if (empty.entities !== 0)
-    return `${held} Stop the one that must not serve, and keep its data directories. To merge them, run \`quorate export\` while only that cluster runs, and \`quorate import\` on the other.`;
+    return `${held} Stop the one that must not serve, and keep its data directories. To merge them, run \`quorate export --file FILE\` while only that cluster runs, and \`quorate import FILE\` on the other.`;
   const ids = inOrder(empty.controllers);
   const them = empty.controllers.length === 1 ? 'it' : 'them';
   const [id = ''] = empty.controllers;
   const join = them === 'it' && nodeIdSchema.safeParse(id).success ? `: \`${shellCommands.join(id)}\`` : '';
+  const isCalledBack = empty.controllers.every((each) => kept.members?.includes(each));
+  const then = isCalledBack ? '. The leader then sends the data again' : `, and join ${them}${join}`;
   const reset = `quorate reset --data-dir ${shellWord(empty.directory ?? 'DIR')}`;
-  return `${held} Stop ${ids}, and make ${them} blank: \`${reset}\`. Then, while the cluster of ${inOrder(kept.controllers)} runs, start ${ids} without --bootstrap or --standalone, and join ${them}${join}.`;
+  return `${held} Stop ${ids}, and make ${them} blank: \`${reset}\`. Then, while the cluster of ${inOrder(kept.controllers)} runs, start ${ids} without --bootstrap or --standalone${then}.`;
 }
 
 /** The remedy for the clusters with these two ids. Controllers of both clusters arrive at the same one. */

@@ -60,6 +60,10 @@ export function inabilityOf({ progress, status, leads }: Evidence): Inability | 
   return isStalled(progress) ? 'unanswered' : null;
 }
 
+/** For a change of membership, a voter without free space does not count either, because its next write may fail. */
+export const inabilityForChange = (evidence: Evidence): Inability | null =>
+  inabilityOf(evidence) ?? (lacksSpace(evidence.status) ? 'full' : null);
+
 /** Whether the member has acknowledged nothing for longer than is normal for this cluster's timing and disks. */
 export const isStalled = (progress: ProgressView | null | undefined): boolean =>
   (progress?.stalledMs ?? 0) > (progress?.stalledMsMax ?? acknowledgedMsMax);

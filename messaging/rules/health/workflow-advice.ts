@@ -1,9 +1,10 @@
 /** Gives the findings of a workflow the advice of the plan of repair. A client may hear more than the leader. Pure. */
 import type { Finding } from '../../wire/schemas/operations.js';
-import { type RemedyContext, remedyFor } from './causes.js';
+import { additionIn, prerequisiteOf, type RemedyContext, remedyFor } from './causes.js';
+import { leaderOf } from './members.js';
 import { joinerOf } from './operator-wait.js';
 import { statusesOf } from './places.js';
-import { isSpareCutOff, repairPlan, repairStepOf } from './repair-plan.js';
+import { obstacleOf, repairPlan, repairStepOf } from './repair-plan.js';
 import { behindLostRoute, routeRemedy } from './route-reasons.js';
 
 /** These warnings all follow from the absence of a workflow's target, so they share one remedy. */
@@ -28,11 +29,14 @@ export function withRepairAdvice(findings: readonly Finding[], context: RemedyCo
     during?.workflow === 'demote' && repairStepOf(repairPlan(facts), during.node)?.kind === 'replace';
   const leaving = findings.some(missesTarget) || isDemotingLost ? leavingRemedy(context) : undefined;
   const isLater =
-    during?.workflow === 'replace' && leaving !== undefined && findings.every(({ outcome }) => outcome !== 'fail');
+    during?.workflow === 'replace' &&
+    leaving !== undefined &&
+    rivalOf(context) === undefined &&
+    findings.every(({ outcome }) => outcome !== 'fail');
   const spare = during && joinerOf({ parameters: during });
   return findings.map((finding) => {
     const { cause, outcome, check, remedy } = finding;
-    if (missesSpare(finding) && spare !== undefined && isSpareCutOff(facts, spare))
+    if (missesSpare(finding) && spare !== undefined && obstacleOf(facts, spare) === 'route')
       return { ...finding, remedy: `${spare} runs behind a lost route. ${routeRemedy(statusesOf(facts), [spare])}` };
     if (cause !== undefined) return { ...finding, remedy: remedyFor(cause, { ...context, isLater }) || remedy };
     return outcome === 'warn' && aboutLeaving.includes(check) ? { ...finding, remedy: leaving ?? remedy } : finding;
@@ -45,16 +49,36 @@ function leavingRemedy(context: RemedyContext): string | undefined {
   if (during?.workflow !== 'remove' && during?.workflow !== 'replace' && during?.workflow !== 'demote')
     return undefined;
   const { node } = during;
-  const step = repairStepOf(repairPlan(facts, { during, lost: [node] }), node);
+  const steps = repairPlan(facts, { during, lost: [node] });
+  const step = repairStepOf(steps, node);
   const ofStatus = remedyFor({ type: 'unreachable', nodes: [node] }, context);
   if (step?.kind === 'fix-route')
     return behindLostRoute(facts, node) === 'runs' ? `${node} runs behind a lost route. ${ofStatus}` : ofStatus;
-  if (step?.kind === 'renew-volume') return ofStatus;
+  const isHeldUp = prerequisiteOf(facts, undefined, [node]) !== undefined;
+  if (step?.kind === 'renew-volume' || step?.kind === 'await' || isHeldUp) return ofStatus;
   if (step?.kind === 'replace-host')
     return `Replace its host instead, which also revokes its key: \`${step.command}\`.`;
   const proceed = `You can continue without ${node}. If it returns, it stays out of the cluster.`;
-  if (during.workflow === 'replace') return proceed;
-  return step?.kind === 'replace'
-    ? `${step.spare} is blank, and can take its place: ${commands.replace(node, step.spare)}`
-    : `${proceed} Afterwards, start a blank controller, and join it.`;
+  if (during.workflow === 'replace') {
+    const rival = rivalOf(context);
+    return rival === undefined ? proceed : remedyFor({ type: 'unreachable', nodes: [rival] }, context);
+  }
+  if (step?.kind === 'replace') {
+    const first = prerequisiteOf(facts, step.spare);
+    return `${step.spare} is blank, and can take its place${first ? `, but first ${first}.` : `: ${commands.replace(node, step.spare)}`}`;
+  }
+  const voters = leaderOf(facts)?.raft.configuration.voters ?? [];
+  const addition = additionIn(steps, commands);
+  const left = voters.length - 1;
+  if (!voters.includes(node) || (left >= 3 && left % 2 === 1)) return proceed;
+  return `${proceed} Afterwards${addition === undefined ? ', start a blank controller, and join it.' : `: ${addition}`}`;
+}
+
+/** The other member to which the plan gives the spare of this replacement. */
+function rivalOf({ facts, during }: RemedyContext): string | undefined {
+  if (during?.workflow !== 'replace') return undefined;
+  const steps = repairPlan(facts, { during, lost: [during.node] });
+  const taker = repairStepOf(steps, during.with);
+  const isLeftWithout = repairStepOf(steps, during.node)?.kind === 'remove';
+  return isLeftWithout && taker?.kind === 'replace' ? taker.node : undefined;
 }

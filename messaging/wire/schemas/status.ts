@@ -1,6 +1,7 @@
 /** Status that a controller publishes on `status.<node>`: on change and once a second. */
 
 import * as z from 'zod';
+import { historyMarkSchema } from '../history-mark.js';
 import { nodeIdSchema } from '../identifiers.js';
 import { positionSchema, timelineSchema } from '../position.js';
 import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
@@ -181,6 +182,12 @@ export const nodeStatusSchema = z.object({
   supersededBy: z.object({ clusterId: z.string(), epoch: z.int() }).optional(),
   /** On a blank controller, the first sign that a cluster with its name has existed, as a sentence. */
   earlierCluster: z.string().optional(),
+  /** On a blank controller, the free space for its data directory. Absent before 0.12.0. */
+  diskFreeBytes: z.number().optional(),
+  /** On a controller that a recovery has left behind, the last change that it has. Absent if that is unknown. */
+  lastChange: historyMarkSchema.optional(),
+  /** The controllers that a recovery has left behind, and all of whose changes this cluster has. Only the leader reports it. */
+  superseded: z.array(z.string()).optional(),
   /** True if the data directory was found to be a copy during the current timeline. */
   copied: z.boolean().optional(),
   /** Members that have stopped publishing their status, with the state of their logs in the last status. */

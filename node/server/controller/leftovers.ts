@@ -3,6 +3,7 @@
 import { absentHosts, isPushedAfter, noHosts } from '../../../messaging/rules/registers/host-register.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import { descendsFrom, endOf } from '../../model/history.js';
 import { isGateRaised } from '../../model/index.js';
 import { storedOperations } from '../../model/operations.js';
 import type { Context } from '../context/index.js';
@@ -43,6 +44,21 @@ export class Leftovers {
       hadBackups: this.#hadBackups,
     };
     return found.absentHosts.length > 0 || found.isPushDue || found.hadBackups ? found : undefined;
+  }
+
+  /** What lets the status tell whether a controller that a recovery has left behind holds anything that was lost. */
+  ofSurvivors(heard: () => readonly NodeStatus[]): Pick<NodeStatus, 'lastChange' | 'superseded'> {
+    const { state, storage } = this.#context;
+    if (state.isLeftBehind && state.now === 'removed') {
+      const meta = storage.model.meta();
+      const hasWholeLog = meta !== undefined && meta.position.index >= storage.raft.lastIndex();
+      return hasWholeLog && meta.history ? { lastChange: endOf(meta.history) } : {};
+    }
+    if (!state.isLeading || !state.hasModel) return {};
+    const superseded = heard().flatMap(({ node, lastChange }) =>
+      lastChange && descendsFrom(storage.model, lastChange) ? node : [],
+    );
+    return superseded.length > 0 ? { superseded } : {};
   }
 
   #recoveryId(timeline: string | undefined): string | undefined {

@@ -1,8 +1,10 @@
 /** Gathers a controller's status, and the facts for health and metrics, from its parts. */
 
+import { freeBytesAt } from '../../../messaging/files/free-space.js';
 import { judgeHealth } from '../../../messaging/rules/health/judge.js';
 import { lostRoutesOf } from '../../../messaging/rules/health/route-reasons.js';
 import { otherMembersOf } from '../../../messaging/rules/health/routes.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { requestsMax } from '../api/index.js';
 import type { ScheduledBackups } from '../backups/schedule.js';
@@ -99,6 +101,8 @@ export class Report {
       uninstalled: watches.uninstalled.ids,
       untestedLeaves: serverAudit.untestedLeaves(),
       leftovers: this.#deps.leftovers.of(status),
+      ...this.#deps.leftovers.ofSurvivors(() => watches.board.all().map((each) => each.status)),
+      ...(state.now === 'blank' && { diskFreeBytes: tryOr(() => freeBytesAt(config.dataDirectory), undefined) }),
       ...rollouts,
     };
   }

@@ -52,7 +52,7 @@ export class Candidate {
   #measureDisk(): ReturnType<typeof measureDisk> {
     const now = this.#context.clock.monotonicMs();
     if (this.#disk === undefined || now - this.#disk.atMs > diskMeasuredMs)
-      this.#disk = { atMs: now, found: measureDisk(this.#context.config.dataDirectory) };
+      this.#disk = { atMs: now, found: measureUnlessFull(this.#context.config.dataDirectory) };
     return this.#disk.found;
   }
 
@@ -130,6 +130,16 @@ export class Candidate {
 }
 
 const syncSamples = 5;
+
+/** A full disk is an answer. Without one, the leader would take the candidate for unreachable. */
+function measureUnlessFull(directory: string): ReturnType<typeof measureDisk> {
+  try {
+    return measureDisk(directory);
+  } catch (error) {
+    if (!['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    return { diskFreeBytes: 0, syncLatencyMs: 0 };
+  }
+}
 
 function measureDisk(directory: string): { readonly diskFreeBytes: number; readonly syncLatencyMs: number } {
   const path = join(directory, `.probe-${process.pid}`);

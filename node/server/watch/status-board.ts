@@ -118,7 +118,9 @@ export class StatusBoard {
       for (const listener of this.#listeners) listener(status);
       return;
     }
-    this.peers.heard(status);
+    // A controller of another cluster is not the member with its id.
+    if ((status.clusterId ?? this.#context.state.clusterId()) === this.#context.state.clusterId())
+      this.peers.heard(status);
     const last = this.#heard.peek(status.node);
     const entry = last !== undefined && isOfEarlierDirectory(last.status, status) ? undefined : last;
     const held = entry?.status;

@@ -5,6 +5,7 @@
 
 import { advertisedOf, advertiseRemedy, skippedInWords } from '../../../messaging/nats/advertised.js';
 import { maxPayloadNeededBytes, natsRoundTripFailMs, natsRoundTripWarnMs } from '../../../messaging/nats/needs.js';
+import { diskBytesNeeded, gatesBeyond, mayUseId, sharingNoProtocol } from '../../../messaging/rules/health/joining.js';
 import { isPod, planAgain } from '../../../messaging/rules/health/pods.js';
 import { isLeftBehind, reuseRemedy } from '../../../messaging/rules/health/removed.js';
 import { membersAt } from '../../../messaging/rules/health/route-reasons.js';
@@ -12,9 +13,7 @@ import { lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { gateRemedy } from '../../../messaging/wire/errors.js';
-import { agreeVersion } from '../../../messaging/wire/protocol.js';
 import { controllersMax } from '../../../messaging/wire/schemas/router.js';
-import { gatesBeyond } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
 import { type Facts, heardOf, isMemberNow, type Probe, placeIn, rivalRemedy, statusesNow } from '../facts.js';
 import { type Answer, blaming, bytes, type Check, fail, milliseconds, ok, type Subject, warn } from './check.js';
@@ -24,9 +23,6 @@ export const clockOffsetFailMs = 10_000;
 export const syncLatencyWarnMs = 20;
 /** Limit on sync latency. With a slower sync, acknowledging an append may take longer than an election timeout. */
 export const syncLatencyFailMs = 150;
-/** Free space needed, as a multiple of the leader's data size: for the data, a snapshot being received, and growth. */
-export const diskFactor = 3;
-export const diskFreeMinBytes = 256 * 1024 * 1024;
 
 /** The limits on latency are those for this election timeout, which is the default. They grow with a longer one. */
 const baseTimeoutMs = 200;
@@ -114,7 +110,11 @@ export const candidateIdUnused: Check = {
   answer: ({ configuration, gates }, { target }) => {
     if (!configuration.removed.includes(target)) return ok(`the id ${target} was never used`);
     const said = `a member with the id ${target} was removed earlier`;
-    return gates.some(({ gate }) => gate === 'id-reuse')
+    return mayUseId(
+      target,
+      configuration.removed,
+      gates.map(({ gate }) => gate),
+    )
       ? warn(
           `${said}; the blank controller joins as a new member, and the old data directory stays removed`,
           'Check that this is the controller that you mean. No data from the old directory is used.',
@@ -203,9 +203,7 @@ export const candidateVersion = ofCandidate({
   name: 'candidate-version',
   remedy: 'Install the version of the members on the candidate, and restart it.',
   judge: (candidate, { leader, members }, { target }) => {
-    const strangers = [leader, ...members].filter(
-      (member) => agreeVersion(member.protocol, candidate.protocol) === null,
-    );
+    const strangers = sharingNoProtocol([leader, ...members], candidate.protocol);
     if (strangers.length > 0) {
       return fail(
         `${target} (version ${candidate.version}) shares no protocol version with ${[...new Set(strangers.map(({ id }) => id))].join(', ')}`,
@@ -248,7 +246,7 @@ export const candidateDiskSpace = ofCandidate({
   name: 'candidate-disk-space',
   remedy: 'Free or add space on the disk of its data directory.',
   judge: ({ diskFreeBytes }, { leader }) => {
-    const needed = Math.max(diskFreeMinBytes, leader.dataBytes * diskFactor);
+    const needed = diskBytesNeeded(leader.dataBytes);
     const said = `${bytes(diskFreeBytes)} are free, ${bytes(needed)} are needed`;
     if (diskFreeBytes < needed) return fail(said);
     return diskFreeBytes < 2 * needed ? warn(said) : ok(said);

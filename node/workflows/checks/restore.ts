@@ -4,7 +4,7 @@ import { plural } from '../../../messaging/util/words.js';
 import { formatPosition, relateTimelines } from '../../../messaging/wire/position.js';
 import { votersOf } from '../../raft/index.js';
 import type { KindDifference } from '../../storage/types.js';
-import type { Facts, RestoreAnswer, RestoreFacts } from '../facts.js';
+import { type Facts, heardOf, type RestoreAnswer, type RestoreFacts } from '../facts.js';
 import { blaming, bytes, type Check, fail, gateCheck, ok, warn } from './check.js';
 
 /** Room is needed for the file itself, and for the copy of it that becomes the model. */
@@ -108,11 +108,13 @@ const journalCleared =
 export const whatIsLost: Check = {
   name: 'what-is-lost',
   remedy: 'The current model is backed up first; `quorate snapshot create` makes another copy.',
-  answer: withFile(({ differences }) =>
-    differences.length === 0
-      ? ok(`the file contains the same entities as the model; ${journalCleared}`)
-      : warn(`${inWords(differences)}; ${journalCleared}`),
-  ),
+  answer: (facts, subject) =>
+    withFile(({ differences }) => {
+      const rollout = heardOf(facts, facts.leader.id)?.status.rollout;
+      const ended = rollout === undefined ? '' : `; the running rollout of ${rollout.title} ends`;
+      const said = `${differences.length === 0 ? 'the file contains the same entities as the model' : inWords(differences)}${ended}; ${journalCleared}`;
+      return differences.length === 0 && rollout === undefined ? ok(said) : warn(said);
+    })(facts, subject),
 };
 
 export const routersAffected: Check = {

@@ -134,6 +134,14 @@ const statusSchema = z.object({
         node: z.string().nullable(),
         /** True if the remedy is a command of the deployment, which the console cannot run. */
         shellOnly: z.boolean().optional(),
+        /** The workflow that the remedy advises, if it can start now: its kind, its controller, and the spare of a replacement. */
+        step: z
+          .object({
+            kind: z.enum(['replace', 'remove', 'join', 'promote']),
+            node: z.string(),
+            spare: z.string().optional(),
+          })
+          .optional(),
         /** The operation concerned. */
         operation: z.string().optional(),
         /** For a failed operation, whether it can be resumed. */

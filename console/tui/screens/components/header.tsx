@@ -61,13 +61,14 @@ export function Header({
   return <Lines lines={lines} width={width} height={height} />;
 }
 
-function tabSpans({ gap, key, title, badge, active }: Tab): Spans {
-  return [
-    { text: gap },
+function tabSpans({ width, key, title, badge, active }: Tab): Spans {
+  const spans: Spans = [
+    { text: ' ' },
     { text: key, tone: active ? 'badge-info' : 'key' },
     { text: key === '' || title === '' ? title : ` ${title}`, tone: active ? 'badge-info' : 'dim' },
-    ...(badge === null ? [] : [{ text: ` ${badge.text}`, tone: badge.level }]),
+    ...(badge === null ? [] : [{ text: badge.text, tone: badge.level }]),
   ];
+  return [...spans, { text: ' '.repeat(width - cells(spans.map(({ text }) => text).join(''))) }];
 }
 
 /** Screen readers get only the tabs with a badge, because the whole bar would be read before every screen. */

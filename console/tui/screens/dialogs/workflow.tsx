@@ -1,5 +1,6 @@
 import type { OperationView } from '../../../../messaging/index.js';
 import { isCancellable, joinerOf } from '../../../../messaging/rules/health/operator-wait.js';
+import { nextWorkflowOf } from '../../../../messaging/rules/health/repair-plan.js';
 import { volatile } from '../../../../messaging/util/phrase.js';
 import { isResumable } from '../../../../messaging/wire/schemas/operations.js';
 import { outdatedHeading } from '../../../presentation/confirmation.js';
@@ -35,7 +36,10 @@ import { keyLine, remedyLines, sentenceLines, TextScreen } from '../pages/text.j
 import { type Page, planPage } from './plan.js';
 
 /** The parts of the state that are needed to draw the record of an operation. */
-export type Records = Pick<State, 'operations' | 'connection' | 'now' | 'wallOffsetMs' | 'cluster' | 'origin'>;
+export type Records = Pick<
+  State,
+  'operations' | 'connection' | 'now' | 'wallOffsetMs' | 'cluster' | 'origin' | 'nodes' | 'startedAt'
+>;
 
 interface WorkflowProps {
   readonly dialog: WorkflowOverlay;
@@ -277,7 +281,11 @@ function resultLines(viewport: Viewport, records: Records, operation: OperationV
     all && seen > 0
       ? `Done in ${where}, and verified by ${plural(seen, 'check')}.`
       : `Done in ${where}; ${seen} of ${plural(operation.verifications.length, 'check')} verified it.`;
-  const next = nextStepOf(operation, (command) => commandHint(viewport.keyOf('palette'), command));
+  const next = nextStepOf(
+    operation,
+    (command) => commandHint(viewport.keyOf('palette'), command),
+    nextWorkflowOf(records),
+  );
   return [
     ...sentenceLines(glyphs[all ? 'ok' : 'warn'], sentence, viewport.width, all ? 'ok' : 'warn'),
     ...remedyLines(next, viewport.width),

@@ -92,7 +92,7 @@ function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
         ),
         ...warningLines(phase.plan.warnings, width),
         ...(phase.plan.exceedsPolicy
-          ? overrideLines('the rollout policy forbids this undo without stages', width)
+          ? overrideLines(phase.plan.forbidden ?? 'the rollout policy forbids this undo without stages', width)
           : []),
         ...planLines(viewport, phase.plan, mayOverwrite(dialog)),
       ];

@@ -154,7 +154,7 @@ function problemSpans(error: WireError | null): Spans {
 /** Each state has a character of its own, so that the bar can be read without colours. */
 const fills: readonly (readonly [RolloutState, string])[] = [
   ['applied', '█'],
-  ['undone', '-'],
+  ['as before', '-'],
   ['received', '▓'],
   ['superseded', '~'],
   ['rejected', '▒'],
@@ -180,7 +180,7 @@ function barSpans(rollout: ReportSummary, width: number): Spans {
 }
 
 function countSpans(rollout: ReportSummary, hasLegend: boolean, isUndo: boolean): Spans {
-  const counts = { ...countsOf(rollout), ...(isUndo && { applied: 0, undone: rollout.counts.applied }) };
+  const counts = { ...countsOf(rollout), ...(isUndo && { applied: 0, 'as before': rollout.counts.applied }) };
   const present = fills.filter(([state]) => counts[state] > 0);
   const { unconcerned } = rollout.counts;
   if (present.length === 0 && unconcerned === undefined) return [dim(' There are no routers.')];
@@ -193,5 +193,5 @@ function countSpans(rollout: ReportSummary, hasLegend: boolean, isUndo: boolean)
 
 function countsOf({ counts }: ReportSummary): Readonly<Record<RolloutState, number>> {
   const { superseded = 0, lost = 0, disabled = 0 } = counts;
-  return { ...counts, superseded, lost, disabled, offline: counts.offline - disabled, waiting: 0, undone: 0 };
+  return { ...counts, superseded, lost, disabled, offline: counts.offline - disabled, waiting: 0, 'as before': 0 };
 }

@@ -2,7 +2,8 @@
 
 import { worstFirst } from '../../../../messaging/rules/health/judge.js';
 import type { Reason } from '../../../../messaging/rules/health/reasons.js';
-import { repairPlan } from '../../../../messaging/rules/health/repair-plan.js';
+import { mayStart, repairPlan } from '../../../../messaging/rules/health/repair-plan.js';
+import { wordsOfStep } from '../../../../messaging/rules/health/workflow-step.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
 import { retryInShell, withRouterReasons } from '../../../presentation/rejections.js';
@@ -24,7 +25,7 @@ export interface QuickFix {
   readonly others: readonly string[];
   /** The short form of a reason with several ways out, for the overview. */
   readonly waysOut: WaysOut | undefined;
-  /** The command's number in the menu that `m` opens. Several reasons may share one command. */
+  /** The number of the fix in the menu that `m` opens. Several reasons may share one command. */
   readonly number: number | null;
   /** How to run the command, such as `press m then 1`; empty if it has no number. */
   readonly hint: string;
@@ -65,7 +66,9 @@ export function quickFixesOf(state: State): readonly QuickFix[] {
     const all = commandsFor(state, reason);
     const [command = null, ...others] = all;
     for (const id of all) if (!numbers.has(id) && numbers.size < quickFixesMax) numbers.set(id, numbers.size + 1);
-    const number = command === null ? null : (numbers.get(command) ?? null);
+    // A workflow that gives a member up is never first in the menu, but it is the fix.
+    const fix = processCommandFor(state, reason) ?? commandOfStep(reason) ?? command;
+    const number = fix === null ? null : (numbers.get(fix) ?? null);
     const hint = number === null ? '' : `press ${keyFor(state.keymap, 'mend')} then ${number}`;
     return { reason, command, others, waysOut: waysOutOf(state, reason), number, hint };
   });
@@ -82,8 +85,10 @@ const directCodes = ['damaged', 'single-voter', 'even-voters'];
 /** For other reasons, a command that may give something up never comes first. */
 const harmlessVerbs = ['start', 'join', 'migrate', 'resume', 'watch', 'routers', 'deploy renew'];
 
+const commandOfStep = ({ step }: Reason): string | undefined => step && wordsOfStep(step);
+
 function commandsFor(state: State, reason: Reason): readonly string[] {
-  const advised = advisedIn(state, reason.remedy);
+  const advised = [...new Set([commandOfStep(reason) ?? [], advisedIn(state, reason.remedy)].flat())];
   const mayLead = (id: string) =>
     directCodes.includes(reason.code) || harmlessVerbs.some((verb) => id.startsWith(verb));
   const first = processCommandFor(state, reason) ?? advised.slice(0, 1).find(mayLead) ?? commandFor(state, reason);
@@ -101,7 +106,8 @@ function processCommandFor({ processes }: State, { code, node, shellOnly }: Reas
 }
 
 /** The blank controllers that no lost member needs. */
-const joinable = (state: State) => repairPlan(state).flatMap(({ kind, node }) => (kind === 'join' ? node : []));
+const joinable = (state: State) =>
+  repairPlan(state).flatMap((step) => (step.kind === 'join' && mayStart(state, step) ? step.node : []));
 
 function commandFor(state: State, { code, node, operation, resumable, change, shellOnly }: Reason): string | null {
   switch (code) {

@@ -7,7 +7,7 @@ import { headerRows, listRows, overviewLayoutOf, rowsAbove, tabsTop } from '../l
 import { cursorOf, selectedRow, shownRows, topOf, withCursor } from '../lists/rows.js';
 import type { MousePress, Step } from '../messages.js';
 import { type ListName, placeOf, type State, withView } from '../state.js';
-import { tabsOf, tabWidth } from '../tabs.js';
+import { tabsOf } from '../tabs.js';
 import { contextsOf, pressKey } from './keys.js';
 import { goTo, listOf } from './navigation.js';
 
@@ -19,7 +19,7 @@ const headed = 2;
 export function pressMouse(state: State, press: MousePress): Step<State> {
   if (press.button !== 'left') return turnWheel(state, press.button === 'wheel-down' ? 'down' : 'up');
   if (state.view.overlay !== null || state.view.prompt !== null) return [state, []];
-  const tab = itemAt(press.row === tabsTop ? tabsOf(state) : [], tabWidth, press.column);
+  const tab = itemAt(press.row === tabsTop ? tabsOf(state) : [], ({ width }) => width, press.column);
   if (tab !== undefined) return goTo(state, tab.screen);
   const kinds = placeOf(state).screen === 'model' && press.row === headerRows(state) ? kindsOf(state) : [];
   const chosen = itemAt(kinds, (each) => cells(kindTabText(each)), press.column);

@@ -9,8 +9,8 @@ import { followsUndo } from '../data/rollout.js';
 import { routerName } from '../data/router-entities.js';
 import type { State } from '../state.js';
 
-/** Only a staged rollout has lost routers, routers that are `waiting` for their stage, and an undo. */
-export type RolloutState = Exclude<keyof ReportSummary['counts'], 'unconcerned' | 'stopped'> | 'waiting' | 'undone';
+/** Only a staged rollout has `lost` and `waiting` routers. After its undo, a router runs `as before`, whether or not it had the change. */
+export type RolloutState = Exclude<keyof ReportSummary['counts'], 'unconcerned' | 'stopped'> | 'waiting' | 'as before';
 
 /** Routers that need attention come first. */
 const order: readonly RolloutState[] = [
@@ -22,7 +22,7 @@ const order: readonly RolloutState[] = [
   'superseded',
   'received',
   'applied',
-  'undone',
+  'as before',
   'waiting',
 ];
 export const rolloutLevels: Readonly<Record<RolloutState, Level>> = {
@@ -32,7 +32,7 @@ export const rolloutLevels: Readonly<Record<RolloutState, Level>> = {
   superseded: 'info',
   lost: 'bad',
   waiting: 'info',
-  undone: 'info',
+  'as before': 'info',
 };
 
 export interface RolloutRow {
@@ -78,7 +78,7 @@ function summaryRows(state: State, summary: ReportSummary): readonly RolloutRow[
   const all =
     stages === undefined ? plainRows(heard, summary) : stagedRows(heard, summary, stages, staged?.rollout?.stage ?? 0);
   const named = followsUndo(state)
-    ? all.map((row): RolloutRow => (row.state === 'applied' ? { ...row, state: 'undone' } : row))
+    ? all.map((row): RolloutRow => (row.state === 'applied' ? { ...row, state: 'as before' } : row))
     : all;
   // An unhealthy router is listed with the lost ones, even if it has applied the change.
   const byState = Map.groupBy(named, (row) =>

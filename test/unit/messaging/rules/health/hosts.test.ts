@@ -1,9 +1,11 @@
 /** The health of NATS servers and certificates, and the remedies for deployed hosts, from given statuses. */
+
 import test from 'ava';
 import { judgeHost } from '../../../../../console/deploy/flows/host-doctor.js';
 import { credsFile } from '../../../../../console/deploy/layout.js';
 import { deployedPlace } from '../../../../../console/deploy/own-place.js';
 import type { Inspection } from '../../../../../messaging/nats/probes/server-inspector.js';
+import { shellCommands } from '../../../../../messaging/rules/health/commands.js';
 import { hostsOf } from '../../../../../messaging/rules/health/hosts.js';
 import { judgeHealth } from '../../../../../messaging/rules/health/judge.js';
 import { type ClusterFacts, heard, membersOf } from '../../../../../messaging/rules/health/members.js';
@@ -225,7 +227,10 @@ test('the work that is left after a disaster is listed in notes, which leave the
   const alone = deployed(1, servers, lost);
   const configuration = alone.raft && { ...alone.raft.configuration, voters: ['n1'] };
   const rows = membersOf(factsOf(alone));
-  t.regex((configuration && configurationReasons(configuration, rows)[0]?.remedy) ?? '', /^Remove the lost hosts.*add/);
+  t.regex(
+    (configuration && configurationReasons(factsOf(alone), configuration, rows, shellCommands)[0]?.remedy) ?? '',
+    /^Remove the lost hosts.*add/,
+  );
   t.regex(remediesWith(lost, blankStatus('n4')), /`quorate deploy remove n5`/);
   t.regex(remediesWith({ leftovers: { ...none, isPushDue: true } }), /`quorate auth push`/);
   const leftovers = { ...none, hadBackups: true };

@@ -23,12 +23,15 @@ import { blankStatus, failedJoin, progressOf, statusOf } from '../../../../ui/co
 const voters = ['n1', 'n2', 'n3', 'n4', 'n5'];
 const members = [...voters, 'a1'];
 
-/** The leader n1 hears neither the dead nor those that are cut off. a1 is a learner. */
+/** The leader n1 hears neither the dead nor those that are cut off. a1 is a learner that lags. */
 function clusterWith(dead: readonly string[], spares: readonly string[], cutOff: readonly string[] = []) {
   const away = [...dead, ...cutOff];
   const configuration = Object.assign({}, statusOf('n1').raft?.configuration, { voters, learners: ['a1'] });
   const progress = members.map((id) =>
-    progressOf(id, away.includes(id) ? { active: false, lastContactMs: 9_000 } : {}),
+    progressOf(
+      id,
+      away.includes(id) ? { active: false, lastContactMs: 9_000 } : id === 'a1' ? { state: 'snapshot' } : {},
+    ),
   );
   const running = members
     .filter((id) => !dead.includes(id))
@@ -131,8 +134,10 @@ test('a member that is being replaced gets no second spare', (t) => {
 });
 
 test('a spare with the id of a removed member has one job, and none before the gate', (t) => {
+  const withSpareOf = (protocol: NodeStatus['protocol']) =>
+    factsOf([...statusesOf(clusterWith(['n4'], [])), { ...blankStatus('x1'), protocol }], 'demo');
   const reusing = (gates: string[]) =>
-    withLeader(clusterWith(['n4'], ['x1']), ({ raft }) => ({
+    withLeader(withSpareOf({ min: 1, max: 14 }), ({ raft }) => ({
       gates,
       raft: raft && { ...raft, configuration: { ...raft.configuration, removed: ['x1'] } },
     }));

@@ -40,7 +40,7 @@ import { frameOf } from '../../../../../ui/console/frame.js';
 test('health problems are listed with numbered quick fixes, and a disconnected console offers none', (t) => {
   t.deepEqual(
     quickFixesOf(degradedState()).map(({ reason, command, number }) => `${reason.code}: m${number} ${command}`),
-    ['member-silent: m1 member n3', 'routers-offline: m3 routers offline', 'waits-to-join: m4 member n4'],
+    ['member-silent: m2 member n3', 'routers-offline: m3 routers offline', 'waits-to-join: m2 member n4'],
   );
   t.is(selectedRow(stateAfter(degradedState(), ...keys('m', '3')), 'routers')?.id, 'edge-fra-2');
   t.deepEqual(

@@ -144,9 +144,9 @@ test('the undo key does nothing on the Rollout tab once the rollout has ended', 
 });
 
 test('a failed rollout keeps its badge and its cause, and its undo does not look like a success', (t) => {
-  t.regex(frameOf(afterRollout()), /f Rollout ✖1/u);
+  t.regex(frameOf(afterRollout()), / f✖1/u);
   const undo = frameOf(following(afterRollout(), stagedView.progress?.routers));
-  t.regex(undo, /failed in stage 2 of 3: edge-2: port 8443 is in use[\s\S]*1 undone/u);
+  t.regex(undo, /failed in stage 2 of 3: edge-2: port 8443 is in use[\s\S]*1 as before/u);
   t.notRegex(undo, /█|applied/u);
   t.regex(frameOf(following(afterRollout({ position: at(5) }))), /failed in stage 2[\s\S]*Newest change/u);
   t.notRegex(frameOf(watchingStages(afterRollout())), /failed|Rollout ✖/u, 'the next rollout replaces it');

@@ -5,7 +5,7 @@ import { goTo, mainScreens, screenTitles } from '../../../../../../console/tui/s
 import { foldedEvents } from '../../../../../../console/tui/state/lists/folded-events.js';
 import { reduceAll } from '../../../../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../../../../console/tui/state/state.js';
-import { tabsOf, tabWidth } from '../../../../../../console/tui/state/tabs.js';
+import { tabsOf } from '../../../../../../console/tui/state/tabs.js';
 import {
   clusterEvent,
   degradedState,
@@ -27,21 +27,21 @@ function clickOn(state: State, text: string): State {
   return stateAfter(state, { type: 'mouse', button: 'left', row, column: lines[row]?.indexOf(text) ?? 0 });
 }
 
-test('the tabs fit into one row in the order of their keys, with the open screen and every badge', (t) => {
+test('the tabs fit into one row in the order of their keys, with the open screen and every badge, which moves no tab', (t) => {
   for (const { screen } of mainScreens) {
     const [state] = goTo(degradedState(), screen);
     const tabsAt = (columns: number) => tabsOf({ ...state, size: { columns, rows: 24 } });
     const all = tabsAt(200);
     t.is(all.map(({ key }) => key).join(''), '1234567890fHK');
-    for (let columns = 40; columns <= 200; columns += 1) {
+    const [healthy] = goTo(healthyState(), screen);
+    for (let columns = 48; columns <= 200; columns += 1) {
       const tabs = tabsAt(columns);
-      const expected = all.filter(({ key, active, badge }) => active || badge || tabs.some((tab) => tab.key === key));
-      t.deepEqual(
-        tabs.map(({ key, badge }) => [key, badge]),
-        expected.map(({ key, badge }) => [key, badge]),
-      );
+      const badges = (each: typeof tabs) => each.flatMap(({ key, badge }) => (badge ? [[key, badge]] : []));
+      const places = (each: typeof tabs) => each.map((tab) => [tab.screen, tab.width]);
+      t.deepEqual(badges(tabs), badges(all));
+      t.deepEqual(places(tabs), places(tabsOf({ ...healthy, size: { columns, rows: 24 } })));
       t.is(tabs.find(({ active }) => active)?.title, screenTitles[screen]);
-      t.true(tabs.reduce((sum, tab) => sum + tabWidth(tab), 0) <= columns);
+      t.true(tabs.reduce((sum, { width }) => sum + width, 0) <= columns);
       if (columns >= 80) t.like(tabs, [{ title: 'Overview' }, { title: 'Controllers' }, { title: 'Routers' }]);
     }
   }
@@ -58,14 +58,14 @@ test('a row that disappears is no longer selected or marked, and no other row ta
 });
 
 test('a badge counts the problems of its screen, but not from data that is no longer current', (t) => {
-  t.regex(frameOf(rejectingState(small)), /3 Routers ✖1/u);
-  t.regex(frameOf(stateAfter(rejectingState(small), { type: 'connection', up: false })), /3 Routers {2}4/u);
+  t.regex(frameOf(rejectingState(small)), /3 Routers✖1/u);
+  t.regex(frameOf(stateAfter(rejectingState(small), { type: 'connection', up: false })), /3 Routers {3}4/u);
 });
 
 test('a click opens a tab, and selects a row of the overview, at each size', (t) => {
   for (const size of sizes) {
     const state = degradedState(size);
-    t.is(placeOf(clickOn(clickOn(state, '2 C'), '7 Attention')).screen, 'attention');
+    t.is(placeOf(clickOn(clickOn(state, '2 C'), size.columns > 80 ? '7 Attention' : '7✖')).screen, 'attention');
     t.is(clickOn(state, 'edge-ams-1').view.lists['overview.routers'].id, 'edge-ams-1');
     t.like(placeOf(clickOn(clickOn(state, 'edge-fra-2 offline'), 'edge-fra-2 offline')), { screen: 'event' });
   }

@@ -1,0 +1,173 @@
+/** Turns a state into the statuses that an operator sees, and into the facts on which the leader runs its checks. */
+import { factsOf } from '../../../console/session/cluster-view.js';
+import type { ClusterFacts } from '../../../messaging/rules/health/members.js';
+import { membersChangedBy } from '../../../messaging/rules/health/operator-wait.js';
+import type { WorkflowStep } from '../../../messaging/rules/health/workflow-step.js';
+import { featureGateNames, featureGates } from '../../../messaging/wire/feature-gates.js';
+import { supportedVersions } from '../../../messaging/wire/protocol.js';
+import type { Operation, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import { initialConfiguration } from '../../../node/raft/index.js';
+import type { Facts, Probe } from '../../../node/workflows/index.js';
+import { healthy, join } from '../../core/workflows/check-cases.js';
+import { healthyProbe } from '../../core/workflows/world.js';
+import { blankStatus, progressOf, runningJoin, statusOf } from '../../ui/console/fixtures.js';
+import { type Controller, isReached, type State, withRole } from './states.js';
+
+const base = healthy(join);
+const sample = statusOf('n1');
+const fullDisk = { code: 'no-free-space', severity: 'warning', message: 'the disk is full', since: 0 } as const;
+const idsOf = (controllers: readonly Controller[]) => controllers.map(({ id }) => id);
+const releaseOf = ({ fault }: Controller) =>
+  fault === 'older'
+    ? { version: '0.11.0', protocol: { min: 1, max: 13 } }
+    : { version: '0.12.0', protocol: supportedVersions };
+
+export function parametersOf(step: WorkflowStep): WorkflowParameters {
+  if (step.kind === 'replace') return { workflow: 'replace', node: step.node, with: step.spare, role: 'voter' };
+  return step.kind === 'join'
+    ? { workflow: 'join', node: step.node, role: 'voter' }
+    : { workflow: step.kind, node: step.node };
+}
+
+export class Views {
+  readonly cluster: ClusterFacts;
+  readonly #state: State;
+  readonly #members: readonly Controller[];
+  readonly #configuration: Facts['configuration'];
+  readonly #statuses: readonly NodeStatus[];
+
+  constructor(state: State) {
+    const { controllers, operation } = state;
+    const joiner = operation?.state === 'failed' ? Object.values(operation.step).at(-1) : undefined;
+    this.#state = state;
+    this.#members = controllers.filter(({ role }) => role !== 'spare');
+    this.#configuration = {
+      ...initialConfiguration(idsOf(withRole(state, 'voter'))),
+      learners: idsOf(withRole(state, 'learner')),
+      removed: idsOf(withRole(state, 'spare')).filter((id) => id === joiner),
+    };
+    this.#statuses = controllers.flatMap((each) => (each.fault === 'dead' ? [] : this.#statusOf(each)));
+    this.cluster = factsOf(this.#statuses, 'demo');
+  }
+
+  factsFor(step: WorkflowStep): Facts {
+    const [leader = sample] = this.#statuses;
+    const { controllers, operation } = this.#state;
+    const heard = this.#statuses.filter(({ node }) => controllers.find(({ id }) => id === node)?.fault !== 'cut off');
+    const running: Operation | null =
+      operation?.state === 'running'
+        ? { ...(runningJoin as Operation), parameters: parametersOf(operation.step) }
+        : null;
+    return {
+      ...base,
+      cluster: 'demo',
+      clusterId: leader.clusterId ?? '',
+      leader: { ...base.leader, id: leader.node, version: leader.version, protocol: leader.protocol, commit: 18_204 },
+      configuration: this.#configuration,
+      members: leader.members,
+      gates: featureGateNames.flatMap((gate) =>
+        leader.gates.includes(gate) ? { gate, version: featureGates[gate].since, index: 1, at: 0 } : [],
+      ),
+      progress: leader.raft?.progress ?? [],
+      heard: heard.map((status) => ({ status, ageMs: 0, twice: false })),
+      running,
+      probe: probeOf(heard.find(({ node }) => node === (step.kind === 'replace' ? step.spare : step.node))),
+    };
+  }
+
+  #statusOf(controller: Controller): NodeStatus {
+    const { id, role, fault } = controller;
+    const alarms = fault === 'full' ? [{ ...fullDisk, remedy: `Free space on the data disk of ${id}.` }] : [];
+    const common = { ...releaseOf(controller), alarms, nats: { server: id, name: id, servers: 3 } };
+    if (fault === 'foreign') {
+      const configuration = {
+        ...initialConfiguration([id]),
+        voters: [id],
+        votersOutgoing: [],
+        learners: [],
+        learnersNext: [],
+        removed: [],
+      };
+      const raft = {
+        role: 'leader',
+        leader: id,
+        term: 1,
+        configuration,
+        progress: [],
+        applied: 1,
+        lastIndex: 1,
+      } as const;
+      const writesRefused = { code: 'standing-aside', message: 'another cluster has this name', remedy: '' };
+      const storage = { raftBytes: 0, modelBytes: 0, entities: {} };
+      return statusOf(id, {
+        ...common,
+        clusterId: 'other',
+        raft: { ...raft, progress: [] },
+        writesRefused,
+        storage,
+        members: [this.#memberOf(controller)],
+      });
+    }
+    if (fault === 'left behind')
+      return statusOf(id, { ...common, state: 'removed', raft: null, logTimeline: { id: 'recovered', epoch: 1_001 } });
+    if (role === 'spare' || fault === 'wiped') return { ...blankStatus(id), ...common };
+    return this.#statusOfMember(controller, common);
+  }
+
+  #statusOfMember({ id, fault }: Controller, common: Partial<NodeStatus>): NodeStatus {
+    const { controllers, operation } = this.#state;
+    const leads = id === controllers[0]?.id;
+    const others = this.#members.filter((each) => each.id !== id);
+    const protocol = Math.min(...this.#members.map((each) => releaseOf(each).protocol.max));
+    const isRunning = leads && operation?.state === 'running';
+    const { voters, learners, removed } = this.#configuration;
+    const away = { active: false, lastContactMs: 60_000 };
+    return statusOf(id, {
+      ...common,
+      raft: {
+        role: leads ? 'leader' : 'follower',
+        leader: fault === 'cut off' ? null : (controllers[0]?.id ?? null),
+        configuration: {
+          voters: [...voters],
+          votersOutgoing: [],
+          learners: [...learners],
+          learnersNext: [],
+          removed: [...removed],
+        },
+        progress: leads ? others.map((each) => progressOf(each.id, isReached(each) ? {} : away)) : [],
+      },
+      members: this.#members.map((each) => this.#memberOf(each)),
+      gates: featureGateNames.filter((gate) => featureGates[gate].since <= protocol),
+      peers: others.map((each) => ({
+        node: each.id,
+        server: each.id,
+        heard: fault !== 'cut off' && (isReached(each) || each.fault === 'wiped'),
+      })),
+      natsServers: controllers.flatMap((each) =>
+        leads && each.role === 'spare' && each.fault === 'cut off'
+          ? { name: each.id, address: `${each.id}:4222`, state: 'isolated' as const }
+          : [],
+      ),
+      operation: isRunning ? 'running' : null,
+      operationNodes: isRunning ? membersChangedBy(parametersOf(operation.step)) : undefined,
+    });
+  }
+
+  #memberOf(controller: Controller): NodeStatus['members'][number] {
+    return {
+      id: controller.id,
+      name: `controller ${controller.id}`,
+      ...releaseOf(controller),
+      addresses: [],
+      addedAt: 0,
+    };
+  }
+}
+
+function probeOf(status: NodeStatus | undefined): Probe {
+  if (status === undefined) return { type: 'unreachable', reason: 'no answer' };
+  const { node, name, state, cluster, clusterId, version, protocol, alarms } = status;
+  const answer = { ...healthyProbe(node), name, state: state as 'blank', cluster, clusterId, version, protocol };
+  return alarms.length > 0 ? { ...answer, diskFreeBytes: 0 } : answer;
+}

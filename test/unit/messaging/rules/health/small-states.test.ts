@@ -1,0 +1,12 @@
+import test from 'ava';
+import { problemsOf } from '../../../../faults/repairs/advice.js';
+import { allStates } from '../../../../faults/repairs/states.js';
+import { testSeed } from '../../../../support/seed.js';
+
+const step = 23;
+
+test('a sample of the small states gets advice that its own checks accept', (t) => {
+  const sample = allStates().filter((_state, at) => at % step === testSeed() % step);
+  t.true(sample.length > 100);
+  t.deepEqual(sample.flatMap(problemsOf), []);
+});
