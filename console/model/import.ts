@@ -34,10 +34,10 @@ import { type ImportOutcome, runImport } from '../model-files/import/run-import.
 import type { SavedModel } from '../model-files/import/saved-order.js';
 import { countsInWords, formatCount, formatDuration, plural } from '../presentation/format.js';
 import { clean } from '../presentation/text.js';
-import { creationOf } from '../rollout/edit-plan.js';
+import { unfinishedRollout } from '../rollout/drive/start.js';
 import type { WaitSettings } from '../rollout/flows/wait.js';
-import { contradiction, pendingEntities } from '../rollout/pending-entities.js';
-import { unfinishedRollout } from '../rollout/start.js';
+import { creationOf } from '../rollout/plan/edit-plan.js';
+import { contradiction, pendingEntities } from '../rollout/plan/pending-entities.js';
 import { type ClientSettings, withSession } from '../session/session.js';
 import {
   type ConfirmFlags,

@@ -20,9 +20,9 @@ import {
   undoWarnings,
 } from '../presentation/past-changes.js';
 import type { WaitSettings } from '../rollout/flows/wait.js';
-import { readRolloutState } from '../rollout/plan-delivery.js';
-import { planJson, stageLines } from '../rollout/plan-text.js';
-import type { StageFlags } from '../rollout/stage-flags.js';
+import { readRolloutState } from '../rollout/plan/plan-delivery.js';
+import { planJson, stageLines } from '../rollout/plan/plan-text.js';
+import type { StageFlags } from '../rollout/plan/stage-flags.js';
 import { undoDifferences } from '../session/recheck.js';
 import { type ClientSettings, withSession } from '../session/session.js';
 import { type ConfirmFlags, refuseOutdated, replanning } from '../terminal/confirm.js';

@@ -21,11 +21,11 @@ import {
 import { withoutKeyTags, withoutSetTag } from '../model-files/formats/key-tags.js';
 import { editFileName, keptEditText, submitCommand } from '../presentation/kept-edit.js';
 import { clean } from '../presentation/text.js';
-import type { Edit } from '../rollout/edit-plan.js';
-import { creationOf } from '../rollout/edit-plan.js';
 import { prepareWait, type WaitSettings } from '../rollout/flows/wait.js';
-import { readRolloutState } from '../rollout/plan-delivery.js';
-import type { StageFlags } from '../rollout/stage-flags.js';
+import type { Edit } from '../rollout/plan/edit-plan.js';
+import { creationOf } from '../rollout/plan/edit-plan.js';
+import { readRolloutState } from '../rollout/plan/plan-delivery.js';
+import type { StageFlags } from '../rollout/plan/stage-flags.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { type CommandContext, inTarget, usageError } from '../terminal/context.js';
 import { abortNotice } from '../write/override.js';

@@ -16,10 +16,10 @@ import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { atPlace, closedGate, entityRules } from '../model-files/cluster/entity-rules.js';
 import { allOfKind, enrolledRouters } from '../model-files/cluster/read-routers.js';
 import { uncheckedTexts } from '../model-files/formats/unquoted.js';
-import type { Change } from '../rollout/edit-plan.js';
-import { contradiction, pendingEntities } from '../rollout/pending-entities.js';
-import type { Delivery, RolloutState } from '../rollout/plan-delivery.js';
-import { replacementWarnings } from '../rollout/replace.js';
+import type { Change } from '../rollout/plan/edit-plan.js';
+import { contradiction, pendingEntities } from '../rollout/plan/pending-entities.js';
+import type { Delivery, RolloutState } from '../rollout/plan/plan-delivery.js';
+import { replacementWarnings } from '../rollout/plan/replace.js';
 import type { Author, Intent } from './intent.js';
 import { privateKeyWarnings } from './key-warnings.js';
 

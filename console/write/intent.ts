@@ -9,8 +9,8 @@ import type { Step } from '../model-files/apply/apply-plan.js';
 import type { DescribedConfigs } from '../model-files/apply/described-configs.js';
 import type { UnquotedText } from '../model-files/formats/unquoted.js';
 import type { FoundAccess } from '../presentation/access.js';
-import type { Change } from '../rollout/edit-plan.js';
-import type { DeliveryOptions } from '../rollout/plan-delivery.js';
+import type { Change } from '../rollout/plan/edit-plan.js';
+import type { DeliveryOptions } from '../rollout/plan/plan-delivery.js';
 import { accessOf, type Operator } from '../session/access.js';
 
 /** The `id` of an update may be a name. */

@@ -8,8 +8,8 @@ import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
 import { undoneText } from '../presentation/stages.js';
 import { clean } from '../presentation/text.js';
 import { warnOfOtherParts } from '../rollout/flows/follow.js';
-import type { RolloutState } from '../rollout/plan-delivery.js';
-import { withRetryFlag } from '../rollout/refusal-text.js';
+import type { RolloutState } from '../rollout/plan/plan-delivery.js';
+import { withRetryFlag } from '../rollout/plan/refusal-text.js';
 import type { CommandContext } from '../terminal/context.js';
 
 const nameOf = ({ title, startedBy }: StagedRollout): string => `the rollout of ${clean(title)} by ${startedBy}`;

@@ -7,11 +7,11 @@ import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
-import { type Change, changeOfWrites } from '../rollout/edit-plan.js';
-import { planDelivery, type RolloutState } from '../rollout/plan-delivery.js';
-import { planInParts, type SeriesPlan } from '../rollout/plan-parts.js';
-import { replacing } from '../rollout/replace.js';
-import type { UnfinishedRollout } from '../rollout/start.js';
+import type { UnfinishedRollout } from '../rollout/drive/start.js';
+import { type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
+import { planDelivery, type RolloutState } from '../rollout/plan/plan-delivery.js';
+import { planInParts, type SeriesPlan } from '../rollout/plan/plan-parts.js';
+import { replacing } from '../rollout/plan/replace.js';
 import { writeChecks } from './checks.js';
 import type { Author, Intent } from './intent.js';
 

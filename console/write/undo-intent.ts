@@ -6,9 +6,9 @@ import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import type { ApiParams, ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { UndoObstacle } from '../../messaging/wire/schemas/changes.js';
-import { stepsOfUndo } from '../rollout/edit-plan.js';
-import type { RolloutState } from '../rollout/plan-delivery.js';
-import { type StageFlags, stagingOf } from '../rollout/stage-flags.js';
+import { stepsOfUndo } from '../rollout/plan/edit-plan.js';
+import type { RolloutState } from '../rollout/plan/plan-delivery.js';
+import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
 import type { Intent } from './intent.js';
 
 export type UndoTarget = Pick<ApiParams<'model.undo'>, 'change' | 'only' | 'overwrite'>;

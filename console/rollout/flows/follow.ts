@@ -28,11 +28,11 @@ import {
 import { clean } from '../../presentation/text.js';
 import { type CommandContext, followUp, inTarget } from '../../terminal/context.js';
 import { StatusLine } from '../../terminal/progress.js';
-import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultMs } from '../drive.js';
-import { followWrite } from '../follow-write.js';
-import { withRetryFlag } from '../refusal-text.js';
-import { completedPartsOf } from '../series.js';
-import { requireStages } from '../start.js';
+import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultMs } from '../drive/drive.js';
+import { followWrite } from '../drive/follow-write.js';
+import { requireStages } from '../drive/start.js';
+import { withRetryFlag } from '../plan/refusal-text.js';
+import { completedPartsOf } from '../plan/series.js';
 import { ifInterrupted, takeBack, warnIfUnhandled } from './wait.js';
 
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;

@@ -16,11 +16,11 @@ import { capital } from '../../presentation/format.js';
 import { causeText, stageText } from '../../presentation/stages.js';
 import { clean } from '../../presentation/text.js';
 import type { CommandContext } from '../../terminal/context.js';
-import type { DriveSettings } from '../drive-options.js';
-import { type RolloutState, readRolloutState } from '../plan-delivery.js';
-import { partName, type Series, startPart, writesFrom } from '../plan-parts.js';
-import { completedPartsOf } from '../series.js';
-import type { UnfinishedRollout } from '../start.js';
+import type { DriveSettings } from '../drive/drive-options.js';
+import type { UnfinishedRollout } from '../drive/start.js';
+import { type RolloutState, readRolloutState } from '../plan/plan-delivery.js';
+import { partName, type Series, startPart, writesFrom } from '../plan/plan-parts.js';
+import { completedPartsOf } from '../plan/series.js';
 import { type CompletedRollout, followRollout } from './follow.js';
 import { takeBack } from './wait.js';
 

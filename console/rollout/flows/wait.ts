@@ -11,8 +11,8 @@ import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
 import { clean } from '../../presentation/text.js';
 import { type CommandContext, followUp } from '../../terminal/context.js';
 import { StatusLine } from '../../terminal/progress.js';
-import { type FollowOptions, followWrite, type WriteOutcome } from '../follow-write.js';
-import { Baseline, keepsWrittenValues } from '../older-leader.js';
+import { type FollowOptions, followWrite, type WriteOutcome } from '../drive/follow-write.js';
+import { Baseline, keepsWrittenValues } from '../drive/older-leader.js';
 
 export const waitDefaultMs = 60_000;
 /** Outlasts the time that the controllers need to notice the loss of a router on a slow link. */

@@ -16,7 +16,7 @@ import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { Beginning, ConfirmedPlan } from '../../../messaging/wire/schemas/operations.js';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { FoundAccess } from '../../presentation/access.js';
-import type { Series } from '../../rollout/plan-parts.js';
+import type { Series } from '../../rollout/plan/plan-parts.js';
 import type { EntityWrite, PreparedEdit, Reach, StagedEdit } from '../../write/dialogs.js';
 import type { IntendedWrite } from '../../write/intent.js';
 import type { ClusterLook, ContextView } from './clusters.js';

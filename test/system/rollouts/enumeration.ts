@@ -3,7 +3,7 @@
  * which the reports can arrive. The planner, the record, the classification and the decision are the real ones.
  */
 import test from 'ava';
-import { planWithinPolicy } from '../../../console/rollout/policy.js';
+import { planWithinPolicy } from '../../../console/rollout/plan/policy.js';
 import { healthOfRules } from '../../../messaging/clients/router/config/rule-health.js';
 import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
 import { exposedTo, failuresWith } from '../../../messaging/rules/rollout-policy/failed-changes.js';

@@ -4,7 +4,7 @@ import { plural } from '../../../presentation/format.js';
 import { changeText, undoWarnings } from '../../../presentation/past-changes.js';
 import { stageText } from '../../../presentation/stages.js';
 import { glyphs } from '../../../presentation/tones.js';
-import { planLines, stageLines } from '../../../rollout/plan-text.js';
+import { planLines, stageLines } from '../../../rollout/plan/plan-text.js';
 import { formOf } from '../../state/actions/stage-form.js';
 import { stagesConfirmation } from '../../state/actions/stages.js';
 import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay, UndoOverlay } from '../../state/overlays.js';

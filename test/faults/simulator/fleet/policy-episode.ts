@@ -2,9 +2,10 @@
  * Two clients make random writes under a rollout policy, while the leader changes. The check uses only what the routers'
  * programs run: within one bake time, no more routers than the first stage has get an untested version or are stopped.
  */
-import { inputOfEdits, stepsOfEdits } from '../../../../console/rollout/edit-plan.js';
-import { planStages } from '../../../../console/rollout/stage-plan.js';
-import { startRollout } from '../../../../console/rollout/start.js';
+
+import { startRollout } from '../../../../console/rollout/drive/start.js';
+import { inputOfEdits, stepsOfEdits } from '../../../../console/rollout/plan/edit-plan.js';
+import { planStages } from '../../../../console/rollout/plan/stage-plan.js';
 import { type ApiClient, createApiClient } from '../../../../messaging/clients/api/client.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';

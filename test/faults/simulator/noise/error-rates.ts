@@ -1,6 +1,6 @@
 /** Plays rollouts on a noisy fleet. The planner, the record's conditions, the judge and the choice of steps are real. */
 
-import { planWithinPolicy } from '../../../../console/rollout/policy.js';
+import { planWithinPolicy } from '../../../../console/rollout/plan/policy.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { toleratedAmong } from '../../../../messaging/rules/rollout-policy/settings.js';
 import type { RolloutPlan, StagedRollout } from '../../../../messaging/wire/schemas/stages.js';

@@ -1,6 +1,6 @@
 /** When a plan warns that its stages cannot protect most routers. Each letter is a router. */
 import test from 'ava';
-import { blindSpotWarnings } from '../../../../console/rollout/blind-spots.js';
+import { blindSpotWarnings } from '../../../../console/rollout/plan/blind-spots.js';
 
 type Given = { readonly offline?: string; readonly metered?: string; readonly bakeMs?: number };
 

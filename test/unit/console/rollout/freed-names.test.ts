@@ -1,7 +1,7 @@
 /** A rename that frees a name must not hold back the routers that need the new config of that name. */
 import test from 'ava';
 import * as fc from 'fast-check';
-import { assignStages, placeSteps } from '../../../../console/rollout/stage-plan.js';
+import { assignStages, placeSteps } from '../../../../console/rollout/plan/stage-plan.js';
 import { drawn } from '../../../support/texts.js';
 import { changeOf, config, router } from '../../../system/rollouts/plan-fixtures.js';
 

@@ -1,7 +1,7 @@
 /** Which changes take services from routers, and which routers try such a change first. */
 import test from 'ava';
-import { lostServices } from '../../../../console/rollout/lost-services.js';
-import { planWithinPolicy } from '../../../../console/rollout/policy.js';
+import { lostServices } from '../../../../console/rollout/plan/lost-services.js';
+import { planWithinPolicy } from '../../../../console/rollout/plan/policy.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { able, changeOf, config, entity } from '../../../system/rollouts/plan-fixtures.js';

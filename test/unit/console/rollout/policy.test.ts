@@ -1,8 +1,8 @@
 /** The stages that a command takes from the policy satisfy that policy, whichever routers have a rule. */
 import test from 'ava';
 import * as fc from 'fast-check';
-import { planWithinPolicy } from '../../../../console/rollout/policy.js';
-import { fleetOf } from '../../../../console/rollout/split-stages.js';
+import { planWithinPolicy } from '../../../../console/rollout/plan/policy.js';
+import { fleetOf } from '../../../../console/rollout/plan/split-stages.js';
 import { countOf, parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { admitRollout } from '../../../../messaging/rules/rollout-policy/admission.js';
 import { toQuorateError } from '../../../../messaging/wire/errors.js';

@@ -1,6 +1,6 @@
 /** The plan of a replacement says what stays of the rollout that it replaces. */
 import test from 'ava';
-import { replacementWarnings } from '../../../../console/rollout/replace.js';
+import { replacementWarnings } from '../../../../console/rollout/plan/replace.js';
 import { stagedRollout } from '../../../ui/console/fleet-fixtures.js';
 
 test('a replacement names the reached routers that it does not change again', (t) => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
 import * as fc from 'fast-check';
-import { splitChange } from '../../../../console/rollout/split-change.js';
+import { splitChange } from '../../../../console/rollout/plan/split-change.js';
 import { jsonBytes } from '../../../../messaging/util/json-size.js';
 import { planBytesMax } from '../../../../messaging/wire/schemas/stages.js';
 import { drawn } from '../../../support/texts.js';

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { needsStages, stagingOfEdits } from '../../../../console/model/edits.js';
 import type { Step } from '../../../../console/model-files/apply/apply-plan.js';
-import { planStages } from '../../../../console/rollout/stage-plan.js';
+import { planStages } from '../../../../console/rollout/plan/stage-plan.js';
 import { routerEffects } from '../../../../messaging/rules/rollout/router-effects.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';

@@ -1,6 +1,6 @@
 /** What the commands plan under a policy if routers are silent or unhealthy, or if a change has failed before. */
 import test from 'ava';
-import { impactOf, planWithinPolicy, usesStages } from '../../../../console/rollout/policy.js';
+import { impactOf, planWithinPolicy, usesStages } from '../../../../console/rollout/plan/policy.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import {
   failuresAfter,

@@ -1,8 +1,8 @@
 /** The verdict on the routers' reports, and the commands that wait for it, on injected time. */
 import test from 'ava';
-import { driveRollout } from '../../../../console/rollout/drive.js';
-import { followWrite } from '../../../../console/rollout/follow-write.js';
-import { promoteRollout } from '../../../../console/rollout/older-leader.js';
+import { driveRollout } from '../../../../console/rollout/drive/drive.js';
+import { followWrite } from '../../../../console/rollout/drive/follow-write.js';
+import { promoteRollout } from '../../../../console/rollout/drive/older-leader.js';
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { isMerelyUnverified, judgeReports, type Verdict } from '../../../../messaging/rules/rollout/report-verdict.js';
 import type { ReportSummary } from '../../../../messaging/wire/schemas/rollout.js';

@@ -1,7 +1,7 @@
 /** Which rollouts a policy admits. */
 import test from 'ava';
 import * as fc from 'fast-check';
-import { planStages } from '../../../../../console/rollout/stage-plan.js';
+import { planStages } from '../../../../../console/rollout/plan/stage-plan.js';
 import { countOf, parseStages } from '../../../../../messaging/rules/rollout/stage-sizes.js';
 import { admitRollout, type ProposedRollout } from '../../../../../messaging/rules/rollout-policy/admission.js';
 import { checkPolicy } from '../../../../../messaging/rules/rollout-policy/settings.js';

@@ -1,6 +1,6 @@
 /** Rule 7: when the routers of a stalled rollout return to the stable data, and which of them fail with it. */
 import test from 'ava';
-import { shouldReturn } from '../../../../../console/rollout/replace.js';
+import { shouldReturn } from '../../../../../console/rollout/plan/replace.js';
 import { returnStateOf } from '../../../../../node/server/rollouts/replacement.js';
 
 const reporting = (healthy: boolean) => ({ position: null, rejected: [], rejectedCount: 0, health: { healthy } });

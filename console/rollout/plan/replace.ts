@@ -1,18 +1,18 @@
 /** Prepares an `apply` that takes the place of a stalled rollout, as a new revision does in Kubernetes. Pure. */
-import { newDataByRouter } from '../../messaging/rules/rollout/router-effects.js';
-import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import { nextOfConfig, withoutStagedData } from '../../messaging/wire/kinds/config.js';
-import { entityKey } from '../../messaging/wire/model/entity-key.js';
-import type { Entity } from '../../messaging/wire/schemas/model.js';
-import type { RouterView } from '../../messaging/wire/schemas/router.js';
-import type { Step } from '../model-files/apply/apply-plan.js';
-import { fieldChanges } from '../presentation/field-changes.js';
-import { indirectHarmWarnings } from '../presentation/stages.js';
+import { newDataByRouter } from '../../../messaging/rules/rollout/router-effects.js';
+import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { nextOfConfig, withoutStagedData } from '../../../messaging/wire/kinds/config.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import type { Step } from '../../model-files/apply/apply-plan.js';
+import { fieldChanges } from '../../presentation/field-changes.js';
+import { indirectHarmWarnings } from '../../presentation/stages.js';
+import type { UnfinishedRollout } from '../drive/start.js';
 import type { Change } from './edit-plan.js';
 import { planWithinPolicy } from './policy.js';
 import type { Replacement, StagePlan } from './stage-plan.js';
-import type { UnfinishedRollout } from './start.js';
 
 /** From this protocol version on, a router goes back to what worked if it fails after an automatic undo (rule 6). */
 const survivesUndoSince = 12;

@@ -1,11 +1,11 @@
 /** Describes the stages of a change before it is made, for the command line and the console. Pure. */
 
-import { namesText } from '../../messaging/rules/rollout/reports.js';
-import { exposedTo, repetitionText } from '../../messaging/rules/rollout-policy/failed-changes.js';
-import { toleratedAmong } from '../../messaging/rules/rollout-policy/settings.js';
-import { formatCount, plural } from '../presentation/format.js';
-import { bakeText } from '../presentation/stages.js';
-import { clean } from '../presentation/text.js';
+import { namesText } from '../../../messaging/rules/rollout/reports.js';
+import { exposedTo, repetitionText } from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import { toleratedAmong } from '../../../messaging/rules/rollout-policy/settings.js';
+import { formatCount, plural } from '../../presentation/format.js';
+import { bakeText } from '../../presentation/stages.js';
+import { clean } from '../../presentation/text.js';
 import type { SeriesPlan } from './plan-parts.js';
 import type { StagePlan } from './stage-plan.js';
 

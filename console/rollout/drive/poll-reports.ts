@@ -1,6 +1,6 @@
 /** The loop in which a command waits for the routers. It asks often at first, because most changes take milliseconds. */
 import assert from 'node:assert';
-import { type PollClock, pollUntil } from '../../messaging/util/poll.js';
+import { type PollClock, pollUntil } from '../../../messaging/util/poll.js';
 
 interface Unsettled {
   /** The time until the caller's next deadline. The pause ends by then. */

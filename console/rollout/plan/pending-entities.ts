@@ -1,11 +1,11 @@
 /** Finds the entities that an unfinished rollout has yet to change. A file that matches one now will not later. Pure. */
 
-import { plural } from '../../messaging/util/words.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import { nextOfConfig } from '../../messaging/wire/kinds/config.js';
-import { entityKey } from '../../messaging/wire/model/entity-key.js';
-import type { Entity } from '../../messaging/wire/schemas/model.js';
-import type { UnfinishedRollout } from './start.js';
+import { plural } from '../../../messaging/util/words.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { nextOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { UnfinishedRollout } from '../drive/start.js';
 
 export function pendingEntities(
   unfinished: UnfinishedRollout | null,

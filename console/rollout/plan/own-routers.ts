@@ -1,8 +1,8 @@
 /** A run without changes fails if a router rejects what its files say, but not for the faults of other files. */
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
-import { entityKey } from '../../messaging/wire/model/entity-key.js';
-import type { Entity } from '../../messaging/wire/schemas/model.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 
 /**
  * The routers to wait for, which are all unless `awaited` is set. A router is left out if neither it nor the entity that it

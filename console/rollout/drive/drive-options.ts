@@ -1,5 +1,5 @@
-import { QuorateError } from '../../messaging/wire/errors.js';
-import type { StagedRollout, StageProgress } from '../../messaging/wire/schemas/stages.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { StagedRollout, StageProgress } from '../../../messaging/wire/schemas/stages.js';
 import type { ReportPolling } from './poll-reports.js';
 
 export type DriveEvent =

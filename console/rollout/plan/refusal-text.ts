@@ -1,12 +1,12 @@
 /** Words that the refusals of the planner and of the rollout policy share. Pure. */
 
-import { namesText } from '../../messaging/rules/rollout/reports.js';
-import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
-import { formatDuration, plural } from '../../messaging/util/words.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
-import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import type { Step } from '../model-files/apply/apply-plan.js';
+import { namesText } from '../../../messaging/rules/rollout/reports.js';
+import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
+import { formatDuration, plural } from '../../../messaging/util/words.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import type { Step } from '../../model-files/apply/apply-plan.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 
 export function nounOf(ids: readonly string[], routers: FleetChange['routers']): string {

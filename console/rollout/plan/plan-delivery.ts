@@ -3,28 +3,29 @@
  * it. It changes nothing, and prints nothing.
  */
 
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { namesText } from '../../messaging/rules/rollout/reports.js';
-import { routerEffects } from '../../messaging/rules/rollout/router-effects.js';
-import type { StageSize } from '../../messaging/rules/rollout/stage-sizes.js';
-import { idsOf, isWellIn } from '../../messaging/rules/rollout-policy/admission.js';
-import { limitedRouters, routersById } from '../../messaging/rules/rollout-policy/allowance.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { namesText } from '../../../messaging/rules/rollout/reports.js';
+import { routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
+import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { idsOf, isWellIn } from '../../../messaging/rules/rollout-policy/admission.js';
+import { limitedRouters, routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import {
   repeatedChange,
   repetitionRefusal,
   skippedRouters,
-} from '../../messaging/rules/rollout-policy/failed-changes.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import { configIdsOf } from '../../messaging/wire/kinds/config.js';
-import { entityKey } from '../../messaging/wire/model/entity-key.js';
-import type { CurrentPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
-import type { RouterView } from '../../messaging/wire/schemas/router.js';
-import type { FailedChange } from '../../messaging/wire/schemas/stages.js';
-import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import type { Step } from '../model-files/apply/apply-plan.js';
-import { settledRouters } from '../model-files/cluster/read-routers.js';
+} from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import type { FailedChange } from '../../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import type { Step } from '../../model-files/apply/apply-plan.js';
+import { settledRouters } from '../../model-files/cluster/read-routers.js';
+import type { DriveSettings } from '../drive/drive.js';
+import { requireStages, type UnfinishedRollout, unfinishedRollout } from '../drive/start.js';
 import { blindSpotWarnings } from './blind-spots.js';
-import type { DriveSettings } from './drive.js';
 import type { Change } from './edit-plan.js';
 import { type LostServices, lossText, lostServices } from './lost-services.js';
 import { atOnceRefusal, impactOf, mayServeByHand, planWithinPolicy, usesStages } from './policy.js';
@@ -32,7 +33,6 @@ import { conflictError, nounOf } from './refusal-text.js';
 import { planWithReturn } from './replace.js';
 import { fleetOf } from './split-stages.js';
 import type { StagePlan } from './stage-plan.js';
-import { requireStages, type UnfinishedRollout, unfinishedRollout } from './start.js';
 
 /** What a write has to respect. */
 export interface RolloutState {

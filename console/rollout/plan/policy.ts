@@ -1,18 +1,18 @@
-import { handlesType, ignoresSuccessor, namesText } from '../../messaging/rules/rollout/reports.js';
-import { routerEffects } from '../../messaging/rules/rollout/router-effects.js';
-import { admitRollout, isWellIn, type ProposedRollout } from '../../messaging/rules/rollout-policy/admission.js';
+import { handlesType, ignoresSuccessor, namesText } from '../../../messaging/rules/rollout/reports.js';
+import { routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
+import { admitRollout, isWellIn, type ProposedRollout } from '../../../messaging/rules/rollout-policy/admission.js';
 import {
   type AffectedRouters,
   affectedRouters,
   allowanceRefusal,
   isInService,
-} from '../../messaging/rules/rollout-policy/allowance.js';
-import { repeatedChange, repetitionRefusal } from '../../messaging/rules/rollout-policy/failed-changes.js';
-import { shellOption, shellWord } from '../../messaging/util/shell-word.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import type { CurrentPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
-import type { RouterView } from '../../messaging/wire/schemas/router.js';
-import type { FailedChange } from '../../messaging/wire/schemas/stages.js';
+} from '../../../messaging/rules/rollout-policy/allowance.js';
+import { repeatedChange, repetitionRefusal } from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import { shellOption, shellWord } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import type { FailedChange } from '../../../messaging/wire/schemas/stages.js';
 import { nounOf, stopRemedy } from './refusal-text.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 import { planStages, type StageInput, type StagePlan } from './stage-plan.js';

@@ -1,14 +1,14 @@
 /** Asks the leader to drive a rollout, and follows it. */
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { isRefusedWrite, refuseHalted } from '../../messaging/rules/rollout/report-verdict.js';
-import { toQuorateError } from '../../messaging/wire/errors.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { isRefusedWrite, refuseHalted } from '../../../messaging/rules/rollout/report-verdict.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
 import {
   earlyRouters,
   isPaused,
   isReturning,
   isUnfinished,
   type StagedRollout,
-} from '../../messaging/wire/schemas/stages.js';
+} from '../../../messaging/wire/schemas/stages.js';
 import { driveStage, failRollout } from './client-drive.js';
 import { type DriveEvent, type DriveOptions, endedElsewhereError, requestTimeoutMs } from './drive-options.js';
 import { pollReports } from './poll-reports.js';

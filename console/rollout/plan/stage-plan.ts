@@ -9,7 +9,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { ownValue, patchBetween } from '../../messaging/rules/model/patch.js';
+import { ownValue, patchBetween } from '../../../messaging/rules/model/patch.js';
 import {
   handlesType,
   ignoresSuccessor,
@@ -17,25 +17,25 @@ import {
   isTroubled,
   isTroubledIn,
   namesText,
-} from '../../messaging/rules/rollout/reports.js';
-import { type RouterEffect, routerEffects } from '../../messaging/rules/rollout/router-effects.js';
-import { inChange } from '../../messaging/rules/rollout/rule-health.js';
-import { countOf, withoutFinalAll } from '../../messaging/rules/rollout/stage-sizes.js';
-import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
-import { exposedTo, type RepeatedChange } from '../../messaging/rules/rollout-policy/failed-changes.js';
-import { byText } from '../../messaging/util/words.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import { configIdsOf, typeOfConfig } from '../../messaging/wire/kinds/config.js';
-import { findKind } from '../../messaging/wire/kinds/index.js';
-import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
-import { ModelGraph } from '../../messaging/wire/model/graph.js';
+} from '../../../messaging/rules/rollout/reports.js';
+import { type RouterEffect, routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
+import { inChange } from '../../../messaging/rules/rollout/rule-health.js';
+import { countOf, withoutFinalAll } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
+import { exposedTo, type RepeatedChange } from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import { byText } from '../../../messaging/util/words.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { configIdsOf, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { findKind } from '../../../messaging/wire/kinds/index.js';
+import { entityKey, nameKey } from '../../../messaging/wire/model/entity-key.js';
+import { ModelGraph } from '../../../messaging/wire/model/graph.js';
 import {
   type FailedChange,
   type PlannedWrite,
   type RolloutPlan,
   refuseLargePlan,
-} from '../../messaging/wire/schemas/stages.js';
-import type { Step } from '../model-files/apply/apply-plan.js';
+} from '../../../messaging/wire/schemas/stages.js';
+import type { Step } from '../../model-files/apply/apply-plan.js';
 import { noCanaryRemedy, nounOf, stopRemedy } from './refusal-text.js';
 import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
 

@@ -1,15 +1,15 @@
 /** Finds an unfinished rollout, and starts a new one. */
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { gateRemedy, QuorateError } from '../../messaging/wire/errors.js';
-import { newRequestId, rolloutIdFor } from '../../messaging/wire/identifiers.js';
-import { shortened } from '../../messaging/wire/kinds/document.js';
-import type { ApiParams } from '../../messaging/wire/schemas/api.js';
-import { isUnfinished, type RolloutView, type StagedRollout } from '../../messaging/wire/schemas/stages.js';
-import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import type { Step } from '../model-files/apply/apply-plan.js';
-import { plural } from '../presentation/format.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { gateRemedy, QuorateError } from '../../../messaging/wire/errors.js';
+import { newRequestId, rolloutIdFor } from '../../../messaging/wire/identifiers.js';
+import { shortened } from '../../../messaging/wire/kinds/document.js';
+import type { ApiParams } from '../../../messaging/wire/schemas/api.js';
+import { isUnfinished, type RolloutView, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import type { Step } from '../../model-files/apply/apply-plan.js';
+import { plural } from '../../presentation/format.js';
+import type { StagePlan } from '../plan/stage-plan.js';
 import type { DriveSettings } from './drive.js';
-import type { StagePlan } from './stage-plan.js';
 
 export interface UnfinishedRollout
   extends Required<Pick<RolloutView, 'details'>>,

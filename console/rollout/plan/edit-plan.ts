@@ -1,20 +1,20 @@
 /** Turns edits, an undo or single writes into the change that `planWrite` judges. */
 
 import { createHash } from 'node:crypto';
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { parseStages } from '../../messaging/rules/rollout/stage-sizes.js';
-import { afterWrites, type PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
-import { configIdsOf, withoutStagedData } from '../../messaging/wire/kinds/config.js';
-import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
-import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
-import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
-import type { CurrentPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
-import type { Step } from '../model-files/apply/apply-plan.js';
-import { type Draft, entityRules } from '../model-files/cluster/entity-rules.js';
-import { readModel } from '../model-files/cluster/read-model.js';
-import { allOfKind } from '../model-files/cluster/read-routers.js';
-import { TrialModel } from '../model-files/cluster/trial-model.js';
-import { fieldChanges } from '../presentation/field-changes.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { afterWrites, type PendingWrite } from '../../../messaging/rules/rollout-policy/pending-writes.js';
+import { configIdsOf, withoutStagedData } from '../../../messaging/wire/kinds/config.js';
+import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
+import { entityKey, nameKey } from '../../../messaging/wire/model/entity-key.js';
+import type { Entity, EntityPatch } from '../../../messaging/wire/schemas/model.js';
+import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
+import type { Step } from '../../model-files/apply/apply-plan.js';
+import { type Draft, entityRules } from '../../model-files/cluster/entity-rules.js';
+import { readModel } from '../../model-files/cluster/read-model.js';
+import { allOfKind } from '../../model-files/cluster/read-routers.js';
+import { TrialModel } from '../../model-files/cluster/trial-model.js';
+import { fieldChanges } from '../../presentation/field-changes.js';
 import { accessKinds } from './lost-services.js';
 import type { StageInput } from './stage-plan.js';
 

@@ -1,8 +1,8 @@
 /** Chooses the stages of a command from its flags, the policy and the config file. Pure. */
 
-import { defaultBakeMs, parseStages } from '../../messaging/rules/rollout/stage-sizes.js';
-import type { CurrentPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
-import { usageError } from '../terminal/context.js';
+import { defaultBakeMs, parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
+import { usageError } from '../../terminal/context.js';
 import type { Staging } from './plan-delivery.js';
 
 export interface StageFlags extends Partial<Pick<Staging, 'bakeMs' | 'tolerate' | 'spread' | 'untilStage' | 'detach'>> {

@@ -1,7 +1,7 @@
 /** Warns if the stages of a plan cannot protect most of the fleet. Pure. */
-import { isMostOfFleet } from '../../messaging/rules/rollout/fleet-share.js';
-import { heartbeatsMissedMax, type RouterView } from '../../messaging/wire/schemas/router.js';
-import { formatDuration, plural } from '../presentation/format.js';
+import { isMostOfFleet } from '../../../messaging/rules/rollout/fleet-share.js';
+import { heartbeatsMissedMax, type RouterView } from '../../../messaging/wire/schemas/router.js';
+import { formatDuration, plural } from '../../presentation/format.js';
 
 /** @param asked the number of stages that the operator or the policy gave, and their bake time */
 export function blindSpotWarnings(

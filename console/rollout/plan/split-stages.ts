@@ -1,21 +1,21 @@
 /** Splits the stages that lack a canary, or would break `--spread` or the policy: some of their routers go first. Pure. */
 
-import { namesText } from '../../messaging/rules/rollout/reports.js';
-import { parseStages, type StageSize } from '../../messaging/rules/rollout/stage-sizes.js';
+import { namesText } from '../../../messaging/rules/rollout/reports.js';
+import { parseStages, type StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
 import {
   type Fleet,
   type Groups,
   idsOf,
   reachedBy,
   unspreadGroups,
-} from '../../messaging/rules/rollout-policy/admission.js';
-import { isInService } from '../../messaging/rules/rollout-policy/allowance.js';
-import { type Untried, untriedIn } from '../../messaging/rules/rollout-policy/untried.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import type { Entity } from '../../messaging/wire/schemas/model.js';
-import type { CurrentPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
-import type { RouterView } from '../../messaging/wire/schemas/router.js';
-import { stagesMax } from '../../messaging/wire/schemas/stages.js';
+} from '../../../messaging/rules/rollout-policy/admission.js';
+import { isInService } from '../../../messaging/rules/rollout-policy/allowance.js';
+import { type Untried, untriedIn } from '../../../messaging/rules/rollout-policy/untried.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import { stagesMax } from '../../../messaging/wire/schemas/stages.js';
 
 export interface FleetChange {
   /** The whole model before and after the change. */

@@ -5,17 +5,17 @@
  * not know who was online before it. The command therefore compares the routers with a list that it read earlier.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { promotionRefusal } from '../../messaging/rules/rollout/report-verdict.js';
-import { hasReached, keepsChange } from '../../messaging/rules/rollout/reports.js';
-import { entityKey } from '../../messaging/wire/model/entity-key.js';
-import { formatPosition, isSamePosition, type Position } from '../../messaging/wire/position.js';
-import type { ApiParams } from '../../messaging/wire/schemas/api.js';
-import type { UndoObstacle } from '../../messaging/wire/schemas/changes.js';
-import { type LostRouter, type ReportSummary, rolloutListedMax } from '../../messaging/wire/schemas/rollout.js';
-import type { RouterView } from '../../messaging/wire/schemas/router.js';
-import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
-import { allRouters } from '../model-files/cluster/read-routers.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { promotionRefusal } from '../../../messaging/rules/rollout/report-verdict.js';
+import { hasReached, keepsChange } from '../../../messaging/rules/rollout/reports.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import { formatPosition, isSamePosition, type Position } from '../../../messaging/wire/position.js';
+import type { ApiParams } from '../../../messaging/wire/schemas/api.js';
+import type { UndoObstacle } from '../../../messaging/wire/schemas/changes.js';
+import { type LostRouter, type ReportSummary, rolloutListedMax } from '../../../messaging/wire/schemas/rollout.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import { allRouters } from '../../model-files/cluster/read-routers.js';
 
 /** How long a router has to contact a leader that has not heard from it yet: three heartbeats. */
 const unheardMaxMs = 15_000;

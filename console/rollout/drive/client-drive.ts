@@ -1,7 +1,7 @@
 /** Drives a rollout from the client, because the leader is older or the feature `rollout-policy` is not enabled yet. */
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { stageFailureText, timeoutText } from '../../messaging/rules/rollout/report-verdict.js';
-import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { stageFailureText, timeoutText } from '../../../messaging/rules/rollout/report-verdict.js';
+import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { type DriveOptions, endedElsewhereError, requestTimeoutMs } from './drive-options.js';
 import { pauseMaxMs, pollReports } from './poll-reports.js';
 

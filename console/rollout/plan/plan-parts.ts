@@ -1,12 +1,13 @@
 /** Plans a change that is too large for one rollout as a series of rollouts, each with its own canary. */
 
-import { isTroubled } from '../../messaging/rules/rollout/reports.js';
-import type { StageSize } from '../../messaging/rules/rollout/stage-sizes.js';
-import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
-import { byText } from '../../messaging/util/words.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import { newPartId, newSeries } from '../../messaging/wire/identifiers.js';
-import { settledRouters } from '../model-files/cluster/read-routers.js';
+import { isTroubled } from '../../../messaging/rules/rollout/reports.js';
+import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
+import { byText } from '../../../messaging/util/words.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { newPartId, newSeries } from '../../../messaging/wire/identifiers.js';
+import { settledRouters } from '../../model-files/cluster/read-routers.js';
+import { startRollout } from '../drive/start.js';
 import type { Change } from './edit-plan.js';
 import { lostServices } from './lost-services.js';
 import {
@@ -21,7 +22,6 @@ import { abandonedSeries, type BegunSeries, seriesContinuedBy, stoppedSeries } f
 import { splitChange } from './split-change.js';
 import { fleetOf } from './split-stages.js';
 import { assignStages, placeSteps, stagedRouters } from './stage-plan.js';
-import { startRollout } from './start.js';
 
 export interface Part {
   readonly change: Change;

@@ -7,11 +7,11 @@
  * - Each part gets its share of the routers that can be a canary. If they are too few, the routers that need none go last.
  */
 
-import type { StageSize } from '../../messaging/rules/rollout/stage-sizes.js';
-import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
-import { jsonBytes } from '../../messaging/util/json-size.js';
-import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
-import { planBytesMax } from '../../messaging/wire/schemas/stages.js';
+import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
+import { jsonBytes } from '../../../messaging/util/json-size.js';
+import { entityKey, nameKey } from '../../../messaging/wire/model/entity-key.js';
+import { planBytesMax } from '../../../messaging/wire/schemas/stages.js';
 import type { Change } from './edit-plan.js';
 import { assignStages, type Placed, placeSteps } from './stage-plan.js';
 

@@ -1,13 +1,13 @@
 /** Finds out from the history whether a change continues a series of rollouts that has stopped. */
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { isOpenPart, stayingSentences, writesLeftBy } from '../../messaging/rules/rollout/parts.js';
-import { plural } from '../../messaging/util/words.js';
-import { parseApplyRequestId, parsePartId, revertIdOf, seriesPrefix } from '../../messaging/wire/identifiers.js';
-import { formatPosition } from '../../messaging/wire/position.js';
-import type { PastChange } from '../../messaging/wire/schemas/changes.js';
-import type { CompletedParts } from '../../messaging/wire/schemas/stages.js';
-import type { Step } from '../model-files/apply/apply-plan.js';
-import { historyOf, mayResume } from '../model-files/apply/continuation.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { isOpenPart, stayingSentences, writesLeftBy } from '../../../messaging/rules/rollout/parts.js';
+import { plural } from '../../../messaging/util/words.js';
+import { parseApplyRequestId, parsePartId, revertIdOf, seriesPrefix } from '../../../messaging/wire/identifiers.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { PastChange } from '../../../messaging/wire/schemas/changes.js';
+import type { CompletedParts } from '../../../messaging/wire/schemas/stages.js';
+import type { Step } from '../../model-files/apply/apply-plan.js';
+import { historyOf, mayResume } from '../../model-files/apply/continuation.js';
 import type { RolloutState } from './plan-delivery.js';
 
 export interface BegunSeries {

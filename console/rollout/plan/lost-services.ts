@@ -1,11 +1,11 @@
 /** Finds the routers that a change takes services from. Access policies give a router its services. Pure. */
 
-import { namesText } from '../../messaging/rules/rollout/reports.js';
-import { isDisabledRouter } from '../../messaging/rules/rollout/router-effects.js';
-import { entityKey } from '../../messaging/wire/model/entity-key.js';
-import { haveSameLinks, isEntity, ModelGraph } from '../../messaging/wire/model/graph.js';
-import type { Entity } from '../../messaging/wire/schemas/model.js';
-import { byText, plural } from '../presentation/format.js';
+import { namesText } from '../../../messaging/rules/rollout/reports.js';
+import { isDisabledRouter } from '../../../messaging/rules/rollout/router-effects.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import { haveSameLinks, isEntity, ModelGraph } from '../../../messaging/wire/model/graph.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import { byText, plural } from '../../presentation/format.js';
 
 export interface LostServices {
   /** The routers that lose a service. One that is disabled or deleted is stopped, and is not listed. */

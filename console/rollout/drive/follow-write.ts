@@ -1,7 +1,12 @@
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { hasFailed, type Judgement, judgeReports, type Verdict } from '../../messaging/rules/rollout/report-verdict.js';
-import type { Position } from '../../messaging/wire/position.js';
-import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import {
+  hasFailed,
+  type Judgement,
+  judgeReports,
+  type Verdict,
+} from '../../../messaging/rules/rollout/report-verdict.js';
+import type { Position } from '../../../messaging/wire/position.js';
+import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
 import { type Baseline, ReportReader } from './older-leader.js';
 import { pollReports, type ReportPolling } from './poll-reports.js';
 
