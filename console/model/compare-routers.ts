@@ -5,10 +5,10 @@ import { withoutStagedData } from '../../messaging/wire/kinds/config.js';
 import { comparable, type Position } from '../../messaging/wire/position.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { isCurrent, type RunningConfig } from '../../messaging/wire/schemas/running-configs.js';
-import type { DescribedConfigs } from '../model-files/apply/described-configs.js';
 import { formatAge } from '../presentation/format.js';
 import { shortfallText } from '../presentation/running-configs.js';
 import { clean } from '../presentation/text.js';
+import type { DescribedConfigs } from '../reconcile/described-configs.js';
 
 interface Shortfall extends Pick<RunningConfig, 'type' | 'state' | 'lacks' | 'unhealthy'> {
   readonly config: string | null;

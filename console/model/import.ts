@@ -9,9 +9,9 @@ import { shellWord } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { closedGate, entityRules } from '../model-files/cluster/entity-rules.js';
-import { onlyInModelNote } from '../model-files/cluster/only-in-model.js';
-import { later, pagesOf, readModel } from '../model-files/cluster/read-model.js';
+import { closedGate, entityRules } from '../entity-rules.js';
+import { onlyInModelNote } from '../model-access/only-in-model.js';
+import { later, pagesOf, readModel } from '../model-access/read-model.js';
 import { linesOfFile, linesOfText } from '../model-files/formats/export-stream.js';
 import { readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
 import {
@@ -20,6 +20,11 @@ import {
   withoutConfigs,
   withoutUnrelatedConfigs,
 } from '../model-files/formats/source.js';
+import { mergeSaved, readSaved } from '../model-files/import/merge-saved.js';
+import { readSource, sourceOfSnapshot, streamSource } from '../model-files/import/read-source.js';
+import type { SavedModel } from '../model-files/import/saved-order.js';
+import { countsInWords, formatCount, formatDuration, plural } from '../presentation/format.js';
+import { clean } from '../presentation/text.js';
 import {
   entitiesByKind,
   type ImportPlan,
@@ -27,13 +32,8 @@ import {
   phasesOf,
   planImport,
   type ReadKind,
-} from '../model-files/import/import-plan.js';
-import { mergeSaved, readSaved } from '../model-files/import/merge-saved.js';
-import { readSource, sourceOfSnapshot, streamSource } from '../model-files/import/read-source.js';
-import { type ImportOutcome, runImport } from '../model-files/import/run-import.js';
-import type { SavedModel } from '../model-files/import/saved-order.js';
-import { countsInWords, formatCount, formatDuration, plural } from '../presentation/format.js';
-import { clean } from '../presentation/text.js';
+} from '../reconcile/import-plan.js';
+import { type ImportOutcome, runImport } from '../reconcile/run-import.js';
 import { unfinishedRollout } from '../rollout/drive/start.js';
 import type { WaitSettings } from '../rollout/flows/wait.js';
 import { creationOf } from '../rollout/plan/edit-plan.js';

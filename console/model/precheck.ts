@@ -11,8 +11,8 @@ import { ignoring, QuorateError, toQuorateError } from '../../messaging/wire/err
 import { usesConfigs } from '../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { EntityPatch } from '../../messaging/wire/schemas/model.js';
-import { atPlace, closedGate, type Draft, type EntityRules, entityRules } from '../model-files/cluster/entity-rules.js';
-import { TrialModel } from '../model-files/cluster/trial-model.js';
+import { atPlace, closedGate, type Draft, type EntityRules, entityRules } from '../entity-rules.js';
+import { TrialModel } from '../model-access/trial-model.js';
 import type { UnquotedText } from '../model-files/formats/unquoted.js';
 
 export interface Update {

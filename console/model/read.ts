@@ -8,7 +8,7 @@ import { formatPosition, type Position, parsePosition } from '../../messaging/wi
 import type { ApiParsedParams, ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { PastChange } from '../../messaging/wire/schemas/changes.js';
 import { type Entity, entityIdSchema } from '../../messaging/wire/schemas/model.js';
-import { readModel, type WholeModel } from '../model-files/cluster/read-model.js';
+import { readModel, type WholeModel } from '../model-access/read-model.js';
 import { didYouMean } from '../presentation/suggest.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
 import { ProgressLine } from '../terminal/progress.js';

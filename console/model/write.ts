@@ -8,8 +8,8 @@ import { nthRequestId } from '../../messaging/wire/identifiers.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
 import { EditFile } from '../local/editor.js';
+import { readModel } from '../model-access/read-model.js';
 import type { PlacedDocument } from '../model-files/apply/entity-files.js';
-import { readModel } from '../model-files/cluster/read-model.js';
 import {
   type EntityDocument,
   entityYaml,

@@ -6,7 +6,7 @@ import { configIdsOf } from '../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
-import type { Step } from '../model-files/apply/apply-plan.js';
+import type { Step } from '../model-access/step.js';
 import type { UnfinishedRollout } from '../rollout/drive/start.js';
 import { type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
 import { planDelivery, type RolloutState } from '../rollout/plan/plan-delivery.js';

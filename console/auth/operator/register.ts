@@ -14,7 +14,7 @@ import {
 import { entriesInTags } from '../../../messaging/rules/registers/revocation.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { type KeyEntry, type KeyHolder, keyPageMax } from '../../../messaging/wire/schemas/keys.js';
-import { allOfKind } from '../../model-files/cluster/read-routers.js';
+import { allOfKind } from '../../model-access/read-routers.js';
 import { type Access, flagsOf, withControllers } from '../access.js';
 import { isQuorumHeard } from '../controller-checks.js';
 import { systemUser } from '../deployment.js';

@@ -2,7 +2,7 @@
 
 import { merge } from '../../../messaging/rules/model/patch.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import type { Draft } from '../cluster/entity-rules.js';
+import type { Draft } from '../../entity-rules.js';
 import { tagsOfNew } from '../formats/entity-document.js';
 import type { PlacedDocument } from './entity-files.js';
 

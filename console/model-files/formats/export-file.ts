@@ -10,9 +10,8 @@ import { firstProblem, plainWords } from '../../../messaging/util/schema-problem
 import { historyMarkSchema } from '../../../messaging/wire/history-mark.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { byKindAndId, entitiesSha256 } from '../../../messaging/wire/model/entity-hash.js';
-import { positionSchema } from '../../../messaging/wire/position.js';
+import { type Position, positionSchema } from '../../../messaging/wire/position.js';
 import { type Entity, entitySchema } from '../../../messaging/wire/schemas/model.js';
-import type { WholeModel } from '../cluster/read-model.js';
 import { exactNumber, invisibleCause, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
 import { invalidImport } from './invalid-import.js';
 import { toJson, toYaml } from './serialize.js';
@@ -248,7 +247,13 @@ export function refuseChanged(
   );
 }
 
-export function exportOf({ entities, position, status }: WholeModel, cluster: string, softwareVersion: string) {
+interface ReadModel {
+  readonly entities: readonly Entity[];
+  readonly position: Position;
+  readonly status: { readonly clusterId: ExportHead['clusterId'] };
+}
+
+export function exportOf({ entities, position, status }: ReadModel, cluster: string, softwareVersion: string) {
   const exportedAt = new Date().toISOString();
   return makeExport({ cluster, clusterId: status.clusterId, position, exportedAt, softwareVersion }, entities);
 }

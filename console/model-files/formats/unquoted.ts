@@ -4,7 +4,7 @@
  */
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import type { EntityRules } from '../cluster/entity-rules.js';
+import type { EntityRules } from '../../entity-rules.js';
 import { asNumber, asTruth } from './spec-values.js';
 
 export interface UnquotedText {

@@ -4,7 +4,7 @@ import { QuorateError } from '../../../messaging/wire/errors.js';
 import { byKindAndId, EntityHash } from '../../../messaging/wire/model/entity-hash.js';
 import { formatPosition } from '../../../messaging/wire/position.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import { loadSchemaChecker } from '../cluster/entity-rules.js';
+import { loadSchemaChecker } from '../../entity-rules.js';
 import {
   type ExportFile,
   type ExportHead,

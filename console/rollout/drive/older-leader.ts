@@ -15,7 +15,7 @@ import type { UndoObstacle } from '../../../messaging/wire/schemas/changes.js';
 import { type LostRouter, type ReportSummary, rolloutListedMax } from '../../../messaging/wire/schemas/rollout.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
-import { allRouters } from '../../model-files/cluster/read-routers.js';
+import { allRouters } from '../../model-access/read-routers.js';
 
 /** How long a router has to contact a leader that has not heard from it yet: three heartbeats. */
 const unheardMaxMs = 15_000;

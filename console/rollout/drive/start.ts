@@ -6,7 +6,7 @@ import { shortened } from '../../../messaging/wire/kinds/document.js';
 import type { ApiParams } from '../../../messaging/wire/schemas/api.js';
 import { isUnfinished, type RolloutView, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import type { Step } from '../../model-files/apply/apply-plan.js';
+import type { Step } from '../../model-access/step.js';
 import { plural } from '../../presentation/format.js';
 import type { StagePlan } from '../plan/stage-plan.js';
 import type { DriveSettings } from './drive.js';

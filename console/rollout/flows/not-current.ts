@@ -6,10 +6,10 @@ import { parsePartId } from '../../../messaging/wire/identifiers.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
 import { isCurrent, type RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
-import type { DescribedConfigs } from '../../model-files/apply/described-configs.js';
-import { allRunningConfigs } from '../../model-files/cluster/read-running.js';
+import { allRunningConfigs } from '../../model-access/read-running.js';
 import { shortfallText } from '../../presentation/running-configs.js';
 import { clean } from '../../presentation/text.js';
+import type { DescribedConfigs } from '../../reconcile/described-configs.js';
 import type { CommandContext } from '../../terminal/context.js';
 import type { CompletedRollout } from './follow.js';
 

@@ -5,12 +5,13 @@ import { type Likeness, likenessOf, mostUnusual } from '../../../messaging/rules
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { ModelGraph } from '../../../messaging/wire/model/graph.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import type { ApplyPlan, Step } from '../../model-files/apply/apply-plan.js';
+import type { Step } from '../../model-access/step.js';
 import { cutWithCount, lineLengthMax } from '../../presentation/changed-places.js';
 import { type FieldChange, inDetail, shownChanges } from '../../presentation/field-changes.js';
 import { formatCount, plural } from '../../presentation/format.js';
 import { shownSides, shownValue } from '../../presentation/past-changes.js';
 import { clean } from '../../presentation/text.js';
+import type { ApplyPlan } from '../../reconcile/apply-plan.js';
 import { diffLines } from '../../terminal/diff-lines.js';
 import type { Output } from '../../terminal/output.js';
 

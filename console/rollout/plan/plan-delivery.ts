@@ -21,8 +21,8 @@ import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-poli
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import type { FailedChange } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import type { Step } from '../../model-files/apply/apply-plan.js';
-import { settledRouters } from '../../model-files/cluster/read-routers.js';
+import { settledRouters } from '../../model-access/read-routers.js';
+import type { Step } from '../../model-access/step.js';
 import type { DriveSettings } from '../drive/drive.js';
 import { requireStages, type UnfinishedRollout, unfinishedRollout } from '../drive/start.js';
 import { blindSpotWarnings } from './blind-spots.js';

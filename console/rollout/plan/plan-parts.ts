@@ -6,7 +6,7 @@ import { routersById } from '../../../messaging/rules/rollout-policy/allowance.j
 import { byText } from '../../../messaging/util/words.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { newPartId, newSeries } from '../../../messaging/wire/identifiers.js';
-import { settledRouters } from '../../model-files/cluster/read-routers.js';
+import { settledRouters } from '../../model-access/read-routers.js';
 import { startRollout } from '../drive/start.js';
 import type { Change } from './edit-plan.js';
 import { lostServices } from './lost-services.js';

@@ -6,7 +6,7 @@ import { formatDuration, plural } from '../../../messaging/util/words.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import type { Step } from '../../model-files/apply/apply-plan.js';
+import type { Step } from '../../model-access/step.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 
 export function nounOf(ids: readonly string[], routers: FleetChange['routers']): string {

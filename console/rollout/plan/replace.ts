@@ -6,7 +6,7 @@ import { nextOfConfig, withoutStagedData } from '../../../messaging/wire/kinds/c
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
-import type { Step } from '../../model-files/apply/apply-plan.js';
+import type { Step } from '../../model-access/step.js';
 import { fieldChanges } from '../../presentation/field-changes.js';
 import { indirectHarmWarnings } from '../../presentation/stages.js';
 import type { UnfinishedRollout } from '../drive/start.js';

@@ -6,8 +6,8 @@ import { parseApplyRequestId, parsePartId, revertIdOf, seriesPrefix } from '../.
 import { formatPosition } from '../../../messaging/wire/position.js';
 import type { PastChange } from '../../../messaging/wire/schemas/changes.js';
 import type { CompletedParts } from '../../../messaging/wire/schemas/stages.js';
-import type { Step } from '../../model-files/apply/apply-plan.js';
-import { historyOf, mayResume } from '../../model-files/apply/continuation.js';
+import type { Step } from '../../model-access/step.js';
+import { historyOf, mayResume } from '../../reconcile/continuation.js';
 import type { RolloutState } from './plan-delivery.js';
 
 export interface BegunSeries {

@@ -35,7 +35,7 @@ import {
   type RolloutPlan,
   refuseLargePlan,
 } from '../../../messaging/wire/schemas/stages.js';
-import type { Step } from '../../model-files/apply/apply-plan.js';
+import type { Step } from '../../model-access/step.js';
 import { noCanaryRemedy, nounOf, stopRemedy } from './refusal-text.js';
 import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
 

@@ -1,5 +1,5 @@
 /** Small fleets and their changes, for the planner of stages. */
-import type { Step } from '../../../console/model-files/apply/apply-plan.js';
+import type { Step } from '../../../console/model-access/step.js';
 import { fieldChanges } from '../../../console/presentation/field-changes.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';

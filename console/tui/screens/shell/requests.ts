@@ -4,7 +4,7 @@ import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { planChanged } from '../../../../messaging/rules/operations/confirmed-plan.js';
 import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { Beginning } from '../../../../messaging/wire/schemas/operations.js';
-import { allRunningConfigs } from '../../../model-files/cluster/read-running.js';
+import { allRunningConfigs } from '../../../model-access/read-running.js';
 import { begin, planBeginning } from '../../../operations/leaderless.js';
 import { recheckForOlderLeader, undoDifferences } from '../../../session/recheck.js';
 import { checkUndo, type Planning } from '../../../write/dialogs.js';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { areAllCurrent, compareRouters } from '../../../../console/model/compare-routers.js';
-import { describedConfigs } from '../../../../console/model-files/apply/described-configs.js';
+import { describedConfigs } from '../../../../console/reconcile/described-configs.js';
 import { notCurrentWarnings } from '../../../../console/rollout/flows/not-current.js';
 import type { Position } from '../../../../messaging/wire/position.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';

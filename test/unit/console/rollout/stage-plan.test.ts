@@ -1,7 +1,7 @@
 /** How a change is divided into stages. */
 import test from 'ava';
 import { needsStages, stagingOfEdits } from '../../../../console/model/edits.js';
-import type { Step } from '../../../../console/model-files/apply/apply-plan.js';
+import type { Step } from '../../../../console/model-access/step.js';
 import { planStages } from '../../../../console/rollout/plan/stage-plan.js';
 import { routerEffects } from '../../../../messaging/rules/rollout/router-effects.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';

@@ -1,6 +1,6 @@
 /** The command line refuses before its first write what a controller would refuse. */
 import test from 'ava';
-import { entityRules } from '../../../../../console/model-files/cluster/entity-rules.js';
+import { entityRules } from '../../../../../console/entity-rules.js';
 import { softwareVersion } from '../../../../../messaging/version.js';
 import { prepareImport } from '../../../../../node/model/index.js';
 import { stamp } from '../../../../core/model/support.js';

@@ -1,6 +1,6 @@
 /** The position that a command with many writes waits for. */
 import test from 'ava';
-import { Writes } from '../../../../../console/model-files/cluster/run-writes.js';
+import { Writes } from '../../../../../console/model-access/run-writes.js';
 import type { Position } from '../../../../../messaging/wire/position.js';
 
 test('the last change of a command is on the newest timeline, although its index is lower', async (t) => {

@@ -7,7 +7,7 @@ import * as fc from 'fast-check';
 import { makeExport, writeExport } from '../../../../../console/model-files/formats/export-file.js';
 import { readTable } from '../../../../../console/model-files/formats/table.js';
 import { isTable } from '../../../../../console/model-files/formats/table-header.js';
-import { isSame } from '../../../../../console/model-files/import/import-plan.js';
+import { isSame } from '../../../../../console/reconcile/import-plan.js';
 import type { Entity } from '../../../../../messaging/index.js';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
 import { drawn } from '../../../../support/texts.js';

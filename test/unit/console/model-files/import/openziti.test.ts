@@ -4,11 +4,11 @@
  */
 import test from 'ava';
 import { parse, stringify } from 'yaml';
-import { entityRules } from '../../../../../console/model-files/cluster/entity-rules.js';
+import { entityRules } from '../../../../../console/entity-rules.js';
 import { parseFile } from '../../../../../console/model-files/formats/export-file.js';
 import { type Source, withoutConfigs } from '../../../../../console/model-files/formats/source.js';
-import { phasesOf, planImport } from '../../../../../console/model-files/import/import-plan.js';
 import { isOpenZiti, readOpenZiti } from '../../../../../console/model-files/import/openziti.js';
+import { phasesOf, planImport } from '../../../../../console/reconcile/import-plan.js';
 import { SchemaChecker } from '../../../../../messaging/rules/model/json-schema.js';
 import { softwareVersion } from '../../../../../messaging/version.js';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';

@@ -3,7 +3,7 @@
  * stop.
  */
 import test from 'ava';
-import { runImport } from '../../../../../console/model-files/import/run-import.js';
+import { runImport } from '../../../../../console/reconcile/run-import.js';
 import type { ApiClient, Entity } from '../../../../../messaging/index.js';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
 import { commandIdOf } from '../../../../../node/model/index.js';

@@ -3,7 +3,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import test from 'ava';
 import * as fc from 'fast-check';
 import { runShell } from '../../../../../console/agent/shell.js';
-import type { Step } from '../../../../../console/model-files/apply/apply-plan.js';
+import type { Step } from '../../../../../console/model-access/step.js';
 import { fieldChanges } from '../../../../../console/presentation/field-changes.js';
 import { fieldsOfStep } from '../../../../../console/presentation/past-changes.js';
 import { PlanView } from '../../../../../console/rollout/flows/plan-view.js';

@@ -8,9 +8,9 @@
  * a planned entity are meaningless.
  */
 
-import { defaultId } from '../../../messaging/rules/model/labels.js';
-import { ModelOverlay } from '../../../messaging/rules/model/overlay.js';
-import { patched } from '../../../messaging/rules/model/patch.js';
+import { defaultId } from '../../messaging/rules/model/labels.js';
+import { ModelOverlay } from '../../messaging/rules/model/overlay.js';
+import { patched } from '../../messaging/rules/model/patch.js';
 import {
   checkDeletion,
   checkReferences,
@@ -19,11 +19,11 @@ import {
   checkVersion,
   type Refusal,
   referencesOf,
-} from '../../../messaging/rules/model/rules.js';
-import { QuorateError } from '../../../messaging/wire/errors.js';
-import { typeOfConfig } from '../../../messaging/wire/kinds/config.js';
-import type { Entity, EntityPatch } from '../../../messaging/wire/schemas/model.js';
-import type { Draft, EntityRules } from './entity-rules.js';
+} from '../../messaging/rules/model/rules.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
+import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
+import type { Draft, EntityRules } from '../entity-rules.js';
 
 /** Entities that others refer to come first. */
 const kindOrder = ['configType', 'config', 'router', 'service', 'identity', 'policy'];

@@ -1,16 +1,16 @@
 /** The rules that controllers apply to each entity, so that a whole file can be checked before its first entity is written. */
 
-import { invalidData, invalidSchema } from '../../../messaging/rules/model/config-refusal.js';
-import type { SchemaChecker } from '../../../messaging/rules/model/json-schema.js';
-import { checkLabels, checkPatchedLabels } from '../../../messaging/rules/model/labels.js';
-import { compiled } from '../../../messaging/util/compiled-schema.js';
-import { softwareVersion } from '../../../messaging/version.js';
-import { QuorateError, validate } from '../../../messaging/wire/errors.js';
-import { type FeatureGate, featureGates } from '../../../messaging/wire/feature-gates.js';
-import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
-import { findKind, kindNamed, type Spec } from '../../../messaging/wire/kinds/index.js';
-import { type Entity, type EntityPatch, entityDraftSchema } from '../../../messaging/wire/schemas/model.js';
-import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import { invalidData, invalidSchema } from '../messaging/rules/model/config-refusal.js';
+import type { SchemaChecker } from '../messaging/rules/model/json-schema.js';
+import { checkLabels, checkPatchedLabels } from '../messaging/rules/model/labels.js';
+import { compiled } from '../messaging/util/compiled-schema.js';
+import { softwareVersion } from '../messaging/version.js';
+import { QuorateError, validate } from '../messaging/wire/errors.js';
+import { type FeatureGate, featureGates } from '../messaging/wire/feature-gates.js';
+import { isJsonMap } from '../messaging/wire/kinds/document.js';
+import { findKind, kindNamed, type Spec } from '../messaging/wire/kinds/index.js';
+import { type Entity, type EntityPatch, entityDraftSchema } from '../messaging/wire/schemas/model.js';
+import type { NodeStatus } from '../messaging/wire/schemas/status.js';
 
 /** An entity to create. If it has no id, the leader assigns one. */
 export interface Draft {
@@ -35,7 +35,7 @@ export interface EntityRules {
 
 /** The JSON Schema validator is slow to load, so it is loaded only by commands that handle a config. */
 export async function loadSchemaChecker(): Promise<SchemaChecker> {
-  return new (await import('../../../messaging/rules/model/json-schema.js')).SchemaChecker();
+  return new (await import('../messaging/rules/model/json-schema.js')).SchemaChecker();
 }
 
 /**

@@ -2,8 +2,8 @@
  * The entities that the model has, but a copy of the whole model lacks. Either they were created after the copy, or the
  * cluster has lost their deletion. Only the operator can tell, so they are named and never deleted.
  */
-import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import { formatCount, plural } from '../../presentation/format.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
+import { formatCount, plural } from '../presentation/format.js';
 
 export type OnlyInModel = Pick<Entity, 'kind' | 'id' | 'name' | 'createdAt'>;
 

@@ -1,11 +1,11 @@
 /** Reads all pages of the lists of routers and entities. */
-import type { ApiClient, RequestOptions } from '../../../messaging/clients/api/client.js';
-import { grantsAccess, listKeys } from '../../../messaging/rules/registers/key-register.js';
-import { pollUntil } from '../../../messaging/util/poll.js';
-import { ignoring, QuorateError } from '../../../messaging/wire/errors.js';
-import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import type { RouterView } from '../../../messaging/wire/schemas/router.js';
-import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import type { ApiClient, RequestOptions } from '../../messaging/clients/api/client.js';
+import { grantsAccess, listKeys } from '../../messaging/rules/registers/key-register.js';
+import { pollUntil } from '../../messaging/util/poll.js';
+import { ignoring, QuorateError } from '../../messaging/wire/errors.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
+import type { RouterView } from '../../messaging/wire/schemas/router.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 
 export const pageLimit = 500;
 

@@ -2,16 +2,16 @@
  * Adds each config that has `routers` to the matching routers of the same files. The cluster never evaluates such a selector,
  * because a change of tags would then bypass the stages. Pure.
  */
-import { parseSelector, type Selector, termsOf } from '../../../messaging/rules/model/selector.js';
-import { namesText } from '../../../messaging/rules/rollout/reports.js';
-import { byText } from '../../../messaging/util/words.js';
-import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { configIdsOf, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
-import { entityKey, nameKey } from '../../../messaging/wire/model/entity-key.js';
-import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import { atPlace } from '../cluster/entity-rules.js';
-import { idFromName } from '../formats/made-id.js';
-import type { Manifest } from './manifests.js';
+import { parseSelector, type Selector, termsOf } from '../../messaging/rules/model/selector.js';
+import { namesText } from '../../messaging/rules/rollout/reports.js';
+import { byText } from '../../messaging/util/words.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { configIdsOf, typeOfConfig } from '../../messaging/wire/kinds/config.js';
+import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
+import { atPlace } from '../entity-rules.js';
+import type { Manifest } from '../model-files/apply/manifests.js';
+import { idFromName } from '../model-files/formats/made-id.js';
 
 interface Selection {
   readonly config: Manifest;

@@ -6,13 +6,13 @@
  * already contained. The controllers need no extra state for this.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiClient } from '../../../messaging/clients/api/client.js';
-import { QuorateError } from '../../../messaging/wire/errors.js';
-import { entityKey } from '../../../messaging/wire/model/entity-key.js';
-import { comparable, type Position } from '../../../messaging/wire/position.js';
-import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
-import type { Entity, ModelChange } from '../../../messaging/wire/schemas/model.js';
-import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { entityKey } from '../../messaging/wire/model/entity-key.js';
+import { comparable, type Position } from '../../messaging/wire/position.js';
+import type { ApiResult } from '../../messaging/wire/schemas/api.js';
+import type { Entity, ModelChange } from '../../messaging/wire/schemas/model.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 
 export interface WholeModel {
   readonly entities: readonly Entity[];

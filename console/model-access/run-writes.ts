@@ -2,10 +2,10 @@
  * Sends the writes of one command concurrently. Their request ids are numbered under one command id, so that they can
  * be undone together. Each write is retried until its outcome is known.
  */
-import type { RequestOptions } from '../../../messaging/clients/api/client.js';
-import { isRetryable, type QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { newRequestId, nthRequestId } from '../../../messaging/wire/identifiers.js';
-import type { Position } from '../../../messaging/wire/position.js';
+import type { RequestOptions } from '../../messaging/clients/api/client.js';
+import { isRetryable, type QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { newRequestId, nthRequestId } from '../../messaging/wire/identifiers.js';
+import type { Position } from '../../messaging/wire/position.js';
 
 /**
  * Maximum number of requests in flight. It lets the leader batch many writes, even on a busy machine, and is far below

@@ -2,11 +2,11 @@
  * Decides whether an apply resumes a stopped change, or is a new change with the same files, such as a `git revert`. Both
  * may have the same number of writes, but only the rest of the stopped change may share its undo.
  */
-import type { ApiClient } from '../../../messaging/clients/api/client.js';
-import { toQuorateError } from '../../../messaging/wire/errors.js';
-import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
-import type { PastChange } from '../../../messaging/wire/schemas/changes.js';
-import type { Step } from './apply-plan.js';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { toQuorateError } from '../../messaging/wire/errors.js';
+import type { ApiResult } from '../../messaging/wire/schemas/api.js';
+import type { PastChange } from '../../messaging/wire/schemas/changes.js';
+import type { Step } from '../model-access/step.js';
 
 /** The entries of the history, newest first. */
 export async function* historyOf(client: ApiClient, requestIdPrefix?: string): AsyncGenerator<PastChange> {

@@ -1,38 +1,27 @@
 /** Plans the writes that make the model match the files. Pure. */
+
 import { createHash } from 'node:crypto';
-import { merge, patchBetween } from '../../../messaging/rules/model/patch.js';
-import { checkVersion, referencesOf } from '../../../messaging/rules/model/rules.js';
-import { revokedTag } from '../../../messaging/rules/registers/revocation.js';
-import { shellOperands } from '../../../messaging/util/shell-word.js';
-import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { configIdsOf, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
-import { findKind, type Spec } from '../../../messaging/wire/kinds/index.js';
-import { policySides } from '../../../messaging/wire/kinds/selection.js';
-import { entityKey, nameKey } from '../../../messaging/wire/model/entity-key.js';
-import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import { type FieldChange, fieldChanges } from '../../presentation/field-changes.js';
-import { atPlace, type EntityRules } from '../cluster/entity-rules.js';
-import { byReferences, TrialModel } from '../cluster/trial-model.js';
-import { applySetTag, hasKeyTags } from '../formats/key-tags.js';
-import { idFromName } from '../formats/made-id.js';
-import { uncheckedTexts } from '../formats/unquoted.js';
-import type { Manifest } from './manifests.js';
+import { merge, patchBetween } from '../../messaging/rules/model/patch.js';
+import { checkVersion, referencesOf } from '../../messaging/rules/model/rules.js';
+import { revokedTag } from '../../messaging/rules/registers/revocation.js';
+import { shellOperands } from '../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { configIdsOf, typeOfConfig } from '../../messaging/wire/kinds/config.js';
+import { findKind, type Spec } from '../../messaging/wire/kinds/index.js';
+import { policySides } from '../../messaging/wire/kinds/selection.js';
+import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
+import { atPlace, type EntityRules } from '../entity-rules.js';
+import type { Step } from '../model-access/step.js';
+import { byReferences, TrialModel } from '../model-access/trial-model.js';
+import type { Manifest } from '../model-files/apply/manifests.js';
+import { applySetTag, hasKeyTags } from '../model-files/formats/key-tags.js';
+import { idFromName } from '../model-files/formats/made-id.js';
+import { uncheckedTexts } from '../model-files/formats/unquoted.js';
+import { fieldChanges } from '../presentation/field-changes.js';
 
 /** Quorate itself manages the tags with this prefix, so a file cannot change or remove them on an existing entity. */
 const reservedPrefix = 'quorate.';
-
-export interface Step {
-  readonly type: 'created' | 'updated' | 'deleted';
-  readonly kind: string;
-  /** The entity after the step; for a deletion, before it. */
-  readonly entity: Entity;
-  /** The entity before the step; null for a new entity. */
-  readonly before: Entity | null;
-  /** The fields that change. For a new entity, these are the fields that the file sets. */
-  readonly fields: readonly FieldChange[];
-  /** The version that the entity must have for the write to succeed; undefined for a new entity. */
-  readonly version: number | undefined;
-}
 
 export interface ApplyPlan {
   /** One step for each entity that changes, in the order in which they are written. */

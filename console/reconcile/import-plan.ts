@@ -4,19 +4,19 @@
  * the entities that are referred to or that conflict with the file.
  */
 
-import { referencesOf } from '../../../messaging/rules/model/rules.js';
-import { cached } from '../../../messaging/util/caches.js';
-import { toQuorateError } from '../../../messaging/wire/errors.js';
-import { usesConfigs } from '../../../messaging/wire/kinds/config.js';
-import { kinds as allKinds } from '../../../messaging/wire/kinds/index.js';
-import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
-import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import type { EntityRules } from '../cluster/entity-rules.js';
-import { type OnlyInModel, onlyInModelOf } from '../cluster/only-in-model.js';
-import { byReferences, TrialModel } from '../cluster/trial-model.js';
-import { invalidImport } from '../formats/invalid-import.js';
-import { withoutKeyTags, withoutSetTag } from '../formats/key-tags.js';
-import type { AnySource, Remark, Wanted } from '../formats/source.js';
+import { referencesOf } from '../../messaging/rules/model/rules.js';
+import { cached } from '../../messaging/util/caches.js';
+import { toQuorateError } from '../../messaging/wire/errors.js';
+import { usesConfigs } from '../../messaging/wire/kinds/config.js';
+import { kinds as allKinds } from '../../messaging/wire/kinds/index.js';
+import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
+import type { EntityRules } from '../entity-rules.js';
+import { type OnlyInModel, onlyInModelOf } from '../model-access/only-in-model.js';
+import { byReferences, TrialModel } from '../model-access/trial-model.js';
+import { invalidImport } from '../model-files/formats/invalid-import.js';
+import { withoutKeyTags, withoutSetTag } from '../model-files/formats/key-tags.js';
+import type { AnySource, Remark, Wanted } from '../model-files/formats/source.js';
 
 /** The model's entities of one kind, in pages, in the order of their ids. */
 export type ReadKind = (kind: string) => AsyncIterable<readonly Entity[]> | Iterable<readonly Entity[]>;

@@ -1,6 +1,6 @@
 /** Finds the routers that a set of files is about. Pure. */
-import { configIdsOf, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
-import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import { configIdsOf, typeOfConfig } from '../../messaging/wire/kinds/config.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
 
 /** By router: the names of its described configs by type, and whether the router itself is described. */
 export type DescribedConfigs = ReadonlyMap<

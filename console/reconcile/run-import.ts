@@ -1,11 +1,11 @@
 /** Carries out the plan of an import. Existing entities count as done, so an interrupted import can simply be run again. */
 
-import type { ApiClient, RequestOptions } from '../../../messaging/clients/api/client.js';
-import { isUncertain } from '../../../messaging/clients/api/may-be-done.js';
-import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import type { Position } from '../../../messaging/wire/position.js';
-import { type WriteOptions, Writes } from '../cluster/run-writes.js';
-import type { Remark, Wanted } from '../formats/source.js';
+import type { ApiClient, RequestOptions } from '../../messaging/clients/api/client.js';
+import { isUncertain } from '../../messaging/clients/api/may-be-done.js';
+import { isRetryable, QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import type { Position } from '../../messaging/wire/position.js';
+import { type WriteOptions, Writes } from '../model-access/run-writes.js';
+import type { Remark, Wanted } from '../model-files/formats/source.js';
 import { isSame } from './import-plan.js';
 
 export interface ImportOutcome {

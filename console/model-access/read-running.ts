@@ -1,8 +1,8 @@
 /** Reads all pages of the list of the changes that routers run. */
-import type { ApiClient, RequestOptions } from '../../../messaging/clients/api/client.js';
-import { QuorateError } from '../../../messaging/wire/errors.js';
-import type { ApiParams } from '../../../messaging/wire/schemas/api.js';
-import { mergedRows, type RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
+import type { ApiClient, RequestOptions } from '../../messaging/clients/api/client.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import type { ApiParams } from '../../messaging/wire/schemas/api.js';
+import { mergedRows, type RunningConfig } from '../../messaging/wire/schemas/running-configs.js';
 
 /** @throws QuorateError `unknown-verb` if the leader is too old */
 export async function allRunningConfigs(

@@ -7,14 +7,15 @@
  * input finished.
  */
 import { createHash, randomInt } from 'node:crypto';
-import type { ApiClient } from '../../../messaging/clients/api/client.js';
-import { applyIdPrefix, newApplyId, parseApplyRequestId } from '../../../messaging/wire/identifiers.js';
-import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
-import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import type { WriteCommand } from '../cluster/run-writes.js';
-import type { ApplyOptions, Step } from './apply-plan.js';
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { applyIdPrefix, newApplyId, parseApplyRequestId } from '../../messaging/wire/identifiers.js';
+import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import type { WriteCommand } from '../model-access/run-writes.js';
+import type { Step } from '../model-access/step.js';
+import type { Manifest } from '../model-files/apply/manifests.js';
+import type { ApplyOptions } from './apply-plan.js';
 import { mayResume } from './continuation.js';
-import type { Manifest } from './manifests.js';
 
 export interface ApplyInput extends Pick<ApplyOptions, 'set' | 'prune'> {
   readonly manifests: readonly Manifest[];
