@@ -16,12 +16,12 @@ import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { atPlace, closedGate, entityRules } from '../entity-rules.js';
 import { allOfKind, enrolledRouters } from '../model-access/read-routers.js';
 import { uncheckedTexts } from '../model-files/formats/unquoted.js';
-import type { Change } from '../rollout/plan/edit-plan.js';
+import { type Change, mayHarm } from '../rollout/plan/edit-plan.js';
 import { contradiction, pendingEntities } from '../rollout/plan/pending-entities.js';
 import type { Delivery, RolloutState } from '../rollout/plan/plan-delivery.js';
 import { replacementWarnings } from '../rollout/plan/replace.js';
-import type { Author, Intent } from './intent.js';
-import { privateKeyWarnings } from './key-warnings.js';
+import type { Author, IntendedWrite, Intent } from './intent.js';
+import { keysIn, privateKeyWarnings } from './key-warnings.js';
 
 interface Facts {
   readonly state: RolloutState;
@@ -33,19 +33,37 @@ interface Facts {
 
 type Findings = readonly (string | QuorateError)[];
 
+interface Check {
+  /** Whether creating this entity can give a finding. If no check says so, `create` and `import` read nothing for the checks. */
+  concernsNew(write: IntendedWrite): boolean;
+  run(facts: Facts): Findings | Promise<Findings>;
+}
+
+const never = (): boolean => false;
+const isTaggedRouter = ({ kind, patch }: IntendedWrite): boolean =>
+  kind === 'router' && Object.keys(patch.tags ?? {}).length > 0;
+const isLarge = ({ kind, patch }: IntendedWrite): boolean => hasLargeData(kind, patch.spec);
+const hasUnquotedData = ({ kind, unquoted = [] }: IntendedWrite): boolean => kind === 'config' && unquoted.length > 0;
+
 export const writeChecks = {
-  'pending-rollout': pendingRollout,
-  'large-data': largeData,
-  delivery: ({ delivery: { warnings, refusal } }) => [...warnings, refusal ?? []].flat(),
-  replacement: ({ state: { unfinished }, change, delivery: { staged } }) =>
-    unfinished && change.replacement && staged ? replacementWarnings(unfinished, staged.planned) : [],
-  'admin-access': adminAccess,
-  'valid-keys': validKeys,
-  'unquoted-text': unquotedText,
-  'private-key': privateKeys,
-  'first-stage': firstStage,
-  'rejected-files': rejectedFiles,
-} satisfies Readonly<Record<string, (facts: Facts) => Findings | Promise<Findings>>>;
+  'pending-rollout': { concernsNew: never, run: pendingRollout },
+  'large-data': { concernsNew: isLarge, run: largeData },
+  delivery: { concernsNew: mayHarm, run: ({ delivery: { warnings, refusal } }) => [...warnings, refusal ?? []].flat() },
+  replacement: { concernsNew: never, run: replacement },
+  'admin-access': { concernsNew: isTaggedRouter, run: adminAccess },
+  'valid-keys': { concernsNew: never, run: validKeys },
+  'unquoted-text': { concernsNew: hasUnquotedData, run: unquotedText },
+  'private-key': { concernsNew: ({ patch }) => keysIn(patch).hasKey, run: privateKeys },
+  'first-stage': { concernsNew: isTaggedRouter, run: firstStage },
+  'rejected-files': { concernsNew: never, run: rejectedFiles },
+} satisfies Readonly<Record<string, Check>>;
+
+export const isCheckedWhenNew = (write: IntendedWrite): boolean =>
+  Object.values<Check>(writeChecks).some((check) => check.concernsNew(write));
+
+function replacement({ state: { unfinished }, change, delivery: { staged } }: Facts): Findings {
+  return unfinished && change.replacement && staged ? replacementWarnings(unfinished, staged.planned) : [];
+}
 
 /** Files that match the model now would not once the unfinished rollout has ended. */
 function pendingRollout({ state: { unfinished }, intent: { files }, change }: Facts): Findings {
@@ -55,8 +73,7 @@ function pendingRollout({ state: { unfinished }, intent: { files }, change }: Fa
 
 /** The leader would refuse large data only at its write, and one of an earlier release would undo a rollout for it. */
 function largeData({ state: { leader }, intent, change, delivery: { staged }, author }: Facts): Findings {
-  const isLarge = !intent.isUndo && intent.writes.some(({ kind, patch }) => hasLargeData(kind, patch.spec));
-  const closed = isLarge ? closedGate('large-configs', leader) : null;
+  const closed = !intent.isUndo && intent.writes.some(isLarge) ? closedGate('large-configs', leader) : null;
   if (closed !== null) return [atPlace(`data above ${smallDocumentBytesMax / 1024} KiB`, closed)];
   const configOf = (id: string) => change.before.find((each) => each.kind === 'config' && each.id === id);
   return [
@@ -103,7 +120,7 @@ async function validKeys({ state: { client, leader }, intent, author }: Facts): 
 
 /** Texts in a config's data that YAML may have been meant to read otherwise, and that the schema does not ask for. */
 async function unquotedText({ state: { client }, intent: { writes } }: Facts): Promise<Findings> {
-  const suspects = writes.filter(({ kind, unquoted }) => kind === 'config' && unquoted?.length);
+  const suspects = writes.filter(hasUnquotedData);
   if (suspects.length === 0) return [];
   const rules = await entityRules({ version: softwareVersion }, ['config']);
   const newTypes = afterWrites(

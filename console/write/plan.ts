@@ -37,7 +37,7 @@ export async function planWrite(state: RolloutState, intent: Intent, author: Aut
     (!aborts && unfinished && intent.files && replacing(unfinished, wanted, intent.files.held, subjects)) || wanted;
   const delivery = aborts ? { warnings: [] } : await deliveryOf(state, change, intent, author);
   const facts = { state: aborts ? { ...state, unfinished: null } : state, intent, change, delivery, author };
-  const findings = (await Promise.all(Object.values(writeChecks).map((check) => check(facts)))).flat();
+  const findings = (await Promise.all(Object.values(writeChecks).map((check) => check.run(facts)))).flat();
   const refusal = findings.find((each) => each instanceof QuorateError);
   const warnings = findings.filter((each) => typeof each === 'string');
   return refusal === undefined ? { ...delivery, aborts, warnings } : { refusal, warnings };

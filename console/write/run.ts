@@ -1,6 +1,6 @@
 /** Carries out the plan of a write on the command line: dry run, access, confirmation, writing and waiting. */
+
 import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { hasLargeData } from '../../messaging/rules/model/large-data.js';
 import { isOpenPart } from '../../messaging/rules/rollout/parts.js';
 import type { Position } from '../../messaging/wire/position.js';
 import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
@@ -10,14 +10,13 @@ import { type CompletedRollout, followRollout, printCompleted, warnOfOtherParts 
 import { afterRollout, warnIfNotCurrent } from '../rollout/flows/not-current.js';
 import { type CompletedSeries, continueRollout, pauseNotice, runParts } from '../rollout/flows/parts.js';
 import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
-import { mayHarm } from '../rollout/plan/edit-plan.js';
 import { type RolloutState, readRolloutState } from '../rollout/plan/plan-delivery.js';
 import { type Operator, requireAccess } from '../session/access.js';
 import type { Session } from '../session/session.js';
 import { type ConfirmFlags, confirm, type Question } from '../terminal/confirm.js';
 import type { CommandContext, ExitCode } from '../terminal/context.js';
+import { isCheckedWhenNew } from './checks.js';
 import { type Author, authorOf, type IntendedWrite, type Intent } from './intent.js';
-import { keysIn } from './key-warnings.js';
 import { abortForOverride, abortNotice } from './override.js';
 import { planWrite, type WritePlan } from './plan.js';
 
@@ -151,19 +150,14 @@ export function rolloutNotices({ aborts, continues }: WritePlan): readonly strin
   return aborts === undefined ? [] : [abortNotice(aborts)];
 }
 
-/** Most new entities concern no check. Commands that only create have no flag for a retry. */
+/** The state is read only if a check needs it. Commands that only create have no `--retry`, so a retry is always allowed. */
 export async function creating(
   client: ApiClient,
   given: { readonly overridePolicy?: string | undefined },
   writes: readonly IntendedWrite[],
 ): Promise<Pick<Write, 'state' | 'intent'>> {
-  const isChecked = (write: IntendedWrite): boolean =>
-    mayHarm(write) ||
-    hasLargeData(write.kind, write.patch.spec) ||
-    keysIn(write.patch).hasKey ||
-    (write.kind === 'router' ? Object.keys(write.patch.tags ?? {}).length > 0 : Boolean(write.unquoted?.length));
   return {
-    state: writes.some(isChecked) ? await readRolloutState(client, given) : null,
+    state: writes.some(isCheckedWhenNew) ? await readRolloutState(client, given) : null,
     intent: { writes, retry: true },
   };
 }
