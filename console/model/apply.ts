@@ -109,13 +109,11 @@ async function prepareApply(
         ['', ...rolloutNotices(writePlan), 'Nothing was changed (--dry-run).'].join(' '),
         writePlan,
       ),
-    show(writePlan) {
+    announce(writePlan) {
       const lines = [...view.lines(out, asks ? undefined : shownMax), ...stageLines(writePlan)];
       if (writePlan.aborts && asks) showOnly(context, view, ` ${abortNotice(writePlan.aborts)}`);
       if (!writePlan.aborts && !out.json && lines.length > 0) out.print(lines.join('\n'));
-    },
-    question({ aborts }) {
-      const purpose = aborts
+      const purpose = writePlan.aborts
         ? 'abort the rollout'
         : `apply this, and delete ${plural(deletions, 'entity')}${inTarget(context)}`;
       return asks ? { action: 'apply', word: given.cluster, purpose } : undefined;

@@ -91,10 +91,12 @@ export function runUpdates(
         retry: given.retry,
         staging: isStaged ? { ...staging, ...limits } : null,
       },
-      show(plan) {
-        if (change === undefined || plan.staged === undefined || out.json) return;
-        const view = new PlanView({ ...change, writes: change.steps, unchanged: 0, notes: [] }, change.before);
-        out.print([...view.lines(out), ...stageLines(plan)].join('\n'));
+      announce(plan) {
+        if (change !== undefined && plan.staged !== undefined && !out.json) {
+          const view = new PlanView({ ...change, writes: change.steps, unchanged: 0, notes: [] }, change.before);
+          out.print([...view.lines(out), ...stageLines(plan)].join('\n'));
+        }
+        return undefined;
       },
       reportRollout,
       writeAtOnce: oneByOne(context, 'updated', updates, async (update, place) => {

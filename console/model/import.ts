@@ -98,11 +98,11 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
         if (widensAccess) refuseWrongName(given.understood, withoutPostureChecks);
         if (plan.refused.length > 0) throw wouldBeRefused(plan.refused);
       },
-      show() {
+      announce() {
         if (missing !== null) throw missing;
         out.noteData(lines.join('\n'));
+        return count > 0 ? questionOf(context, given, { count, widensAccess }) : undefined;
       },
-      question: () => (count > 0 ? questionOf(context, given, { count, widensAccess }) : undefined),
       async writeAtOnce(_plan, awaitRouters) {
         const outcome = await carryOut(context, client, plan);
         if (!signal.aborted) await report(context, client, awaitRouters, { source, plan, outcome });

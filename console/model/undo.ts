@@ -96,11 +96,11 @@ async function prepareUndo(
     state,
     intent,
     preview,
-    show(writePlan) {
+    announce(writePlan) {
       out.noteData(linesOf(writePlan).join('\n'));
       if (out.quiet) for (const warning of undoWarnings(plan, writePlan.staged !== undefined)) out.warn(warning);
+      return plan.steps.length > 0 && !hasAborted ? question : undefined;
     },
-    question: () => (plan.steps.length > 0 && !hasAborted ? question : undefined),
     reportRollout: (print) => print({ counts, failedBefore }),
     async writeAtOnce({ lostServices }, awaitRouters) {
       if (plan.steps.length === 0 && !given.yes && !hasAborted) await refuseOutdated(out, recheck());

@@ -199,8 +199,10 @@ export async function deleteEntity(context: CommandContext, given: Named, sessio
     return {
       state,
       intent: { writes: [{ type: 'deleted', kind, id, patch: {} }], claims },
-      show: ({ aborts }) => aborts && out.note(abortNotice(aborts)),
-      question: () => (hasAborted ? undefined : question),
+      announce({ aborts }) {
+        if (aborts) out.note(abortNotice(aborts));
+        return hasAborted ? undefined : question;
+      },
       writeAtOnce: oneByOne(context, 'deleted', [{ kind, id, version }], (params) =>
         out.during('Deleting', client.request('model.delete', params)),
       ),

@@ -35,18 +35,26 @@ export interface Write {
   readonly intent: Intent;
   /** Prints the result of a dry run. */
   preview?(plan: WritePlan): void;
-  /** Prints the plan before anything is asked or written. */
-  show?(plan: WritePlan): void;
-  question?(plan: WritePlan): Omit<Question, 'yes'> | undefined;
+  /** Prints the plan before anything is written. @returns the confirmation that the plan needs, if any */
+  announce?(plan: WritePlan): Omit<Question, 'yes'> | undefined;
   /** Makes the change without stages, and prints its result. */
   writeAtOnce(plan: WritePlan, awaitRouters: AwaitRouters): Promise<void>;
   /** Prints the result of a rollout, usually by calling `print` with further keys for the JSON. */
   reportRollout?(print: (json: object) => void, plan: WritePlan, ended: CompletedRollout): void | Promise<void>;
 }
 
+/** One run of a command that writes. */
+interface Run {
+  readonly context: CommandContext;
+  readonly session: Session;
+  readonly given: RunSettings;
+  /** The warnings that were printed. A write that is planned again does not repeat them. */
+  readonly warned: Set<string>;
+}
+
 /**
- * @param prepare reads the model, and is called again after an abort or a continued part has changed it. It returns an exit code
- * if there is nothing to plan.
+ * @param prepare reads the model. It is called again after an abort or a continued part, because both change the model.
+ * It returns an exit code if there is nothing to plan.
  */
 export async function runWrite(
   context: CommandContext,
@@ -54,77 +62,102 @@ export async function runWrite(
   given: RunSettings,
   prepare: (hasAborted: boolean) => Promise<Write | ExitCode>,
 ): Promise<ExitCode> {
-  const { out, args } = context;
-  const { client, connection } = session;
-  const warned = new Set<string>();
-  for (let hasAborted = false; ; ) {
+  const run: Run = { context, session, given, warned: new Set() };
+  let hasAborted = false;
+  for (;;) {
     const write = await prepare(hasAborted);
     if (typeof write === 'number') return write;
-    const { state, intent } = write;
-    const author: Author = { ...authorOf(connection, given), args, mayAbort: state?.isOverride && !hasAborted };
-    const plan = state === null ? { warnings: [] } : await planWrite(state, intent, author);
-    if (plan.note !== undefined) out.note(plan.note);
-    for (const warning of plan.warnings.filter((each) => !warned.has(each))) {
-      out.warn(clean(warning));
-      warned.add(warning);
-    }
-    if (plan.refusal !== undefined) {
-      // With --json, the error is the only result.
-      if (given.dryRun && !out.json) write.preview?.(plan);
-      throw plan.refusal;
-    }
-    // A rerun with stages has nothing to write, and must not succeed while routers reject what the files say.
-    const waiting = intent.files && intent.staging && intent.writes.length === 0 ? { ...given, wait: true } : given;
-    if (!(plan.staged ?? plan.continues)) await prepareWait(client, waiting);
+    const plan = await checkedPlan(run, write, hasAborted);
     if (given.dryRun) {
       write.preview?.(plan);
       return 0;
     }
-    if (plan.continues === undefined) await showAndConfirm(context, session, given, write, plan);
-    if (state !== null && plan.aborts !== undefined) {
-      await abortForOverride(context, state, plan.aborts);
-      hasAborted = true;
-      continue;
-    }
-    const ended = state && (await rollOut(context, state, given, intent, plan));
-    if (ended === null) {
-      await write.writeAtOnce(plan, async (position, awaited) => {
-        const routers = await waitForRouters(
-          context,
-          client,
-          { ...waiting, stopping: plan.stopping, awaited },
-          position,
-        );
-        if (routers !== undefined)
-          await warnIfNotCurrent(context, client, { position, routers, described: intent.described });
-        return routers;
-      });
-      return 0;
-    }
-    const { rollout, routers, series } = ended;
-    if (plan.continues && rollout.state === 'completed' && isOpenPart(rollout)) continue;
-    await warnIfNotCurrent(context, client, afterRollout(ended, intent.described));
-    const print = (json: object): void =>
-      printCompleted(context, ended, { ...json, lostServices: plan.lostServices, parts: series?.parts }, series?.title);
-    await write.reportRollout?.(print, plan, { rollout, routers });
-    await warnOfOtherParts(context, client, rollout);
-    return 0;
+    if (plan.continues === undefined) await announceAndConfirm(run, write, plan);
+    const outcome = await carryOut(run, write, plan);
+    if (outcome === 'done') return 0;
+    hasAborted ||= outcome === 'aborted-rollout';
   }
 }
 
-/** Nobody is asked for a confirmation whose write NATS would refuse. */
-async function showAndConfirm(
-  context: CommandContext,
-  { connection }: Session,
-  given: RunSettings,
+/** Plans the write, and prints the warnings. @throws QuorateError the refusal of the plan */
+async function checkedPlan(run: Run, write: Write, hasAborted: boolean): Promise<WritePlan> {
+  const { context, session, given, warned } = run;
+  const { out, args } = context;
+  const { state, intent } = write;
+  const author: Author = { ...authorOf(session.connection, given), args, mayAbort: state?.isOverride && !hasAborted };
+  const plan = state === null ? { warnings: [] } : await planWrite(state, intent, author);
+  if (plan.note !== undefined) out.note(plan.note);
+  for (const warning of plan.warnings.filter((each) => !warned.has(each))) {
+    out.warn(clean(warning));
+    warned.add(warning);
+  }
+  if (plan.refusal !== undefined) {
+    // With --json, the error is the only result.
+    if (given.dryRun && !out.json) write.preview?.(plan);
+    throw plan.refusal;
+  }
+  if (!(plan.staged ?? plan.continues)) await prepareWait(session.client, waitSettingsOf(given, intent));
+  return plan;
+}
+
+/** A repeated `apply` with stages has nothing to write. It still waits, so that it fails while routers reject the files. */
+function waitSettingsOf(given: RunSettings, { files, staging, writes }: Intent): RunSettings {
+  return files && staging && writes.length === 0 ? { ...given, wait: true } : given;
+}
+
+/** Tests the access first, so that the operator does not confirm a write that NATS would refuse. */
+async function announceAndConfirm({ context, session, given }: Run, write: Write, plan: WritePlan): Promise<void> {
+  const question = write.announce?.(plan);
+  if (question === undefined || given.yes) return;
+  await requireAccess('deploy', session.connection, given);
+  await confirm(context, { ...question, yes: false });
+}
+
+/** Unless the outcome is `done`, the write is planned again. */
+async function carryOut(
+  run: Run,
   write: Write,
   plan: WritePlan,
+): Promise<'done' | 'aborted-rollout' | 'finished-part'> {
+  const { context, given } = run;
+  const { state, intent } = write;
+  if (state !== null && plan.aborts !== undefined) {
+    await abortForOverride(context, state, plan.aborts);
+    return 'aborted-rollout';
+  }
+  const ended = state && (await rollOut(context, state, given, intent, plan));
+  if (ended === null) await write.writeAtOnce(plan, routerWait(run, intent, plan));
+  else if (plan.continues && ended.rollout.state === 'completed' && isOpenPart(ended.rollout)) return 'finished-part';
+  else await reportRollout(run, write, plan, ended);
+  return 'done';
+}
+
+function routerWait(
+  { context, session: { client }, given }: Run,
+  intent: Intent,
+  { stopping }: WritePlan,
+): AwaitRouters {
+  return async (position, awaited) => {
+    const settings = { ...waitSettingsOf(given, intent), stopping, awaited };
+    const routers = await waitForRouters(context, client, settings, position);
+    if (routers !== undefined)
+      await warnIfNotCurrent(context, client, { position, routers, described: intent.described });
+    return routers;
+  };
+}
+
+async function reportRollout(
+  { context, session: { client } }: Run,
+  write: Write,
+  plan: WritePlan,
+  ended: CompletedSeries,
 ): Promise<void> {
-  write.show?.(plan);
-  const question = write.question?.(plan);
-  if (question === undefined || given.yes) return;
-  await requireAccess('deploy', connection, given);
-  await confirm(context, { ...question, yes: false });
+  const { rollout, routers, series } = ended;
+  await warnIfNotCurrent(context, client, afterRollout(ended, write.intent.described));
+  const print = (json: object): void =>
+    printCompleted(context, ended, { ...json, lostServices: plan.lostServices, parts: series?.parts }, series?.title);
+  await write.reportRollout?.(print, plan, { rollout, routers });
+  await warnOfOtherParts(context, client, rollout);
 }
 
 /** Null if the plan has no rollout. */
