@@ -78,12 +78,11 @@ async function prepareApply(
   const held = await readWhole(context, client);
   const state = await readRolloutState(client, given, held.status);
   const staging = stagingOf(given, state.policy);
-  const hash = prefixOf({ ...given, manifests: manifests.entities });
-  const input = staging === null ? undefined : hash;
+  const identity = { input: prefixOf({ ...given, manifests: manifests.entities }), mayContinue: staging !== null };
   const before = state.unfinished?.stalled ? held.entities.map(withoutStagedData) : held.entities;
   const view = await plan(context, { ...held, entities: before }, manifests, {
     ...given,
-    overwrite: given.overwrite || ownRollout(state, { input }) !== undefined,
+    overwrite: given.overwrite || ownRollout(state, identity) !== undefined,
     enrolled: given.prune ? await enrolledRouters(client, state.leader) : undefined,
   });
   const { steps, writes, after } = view.plan;
@@ -93,11 +92,11 @@ async function prepareApply(
     state,
     intent: {
       writes: steps.map(writeOfStep),
-      change: { steps: writes, before, after, input: hash },
+      change: { steps: writes, before, after },
       files: { held: held.entities, unchanged: unchangedOf(view, manifests) },
       described: configsOfFiles(view, manifests),
-      input,
-      inPartsAs: hash,
+      ...identity,
+      series: {},
       staging,
       retry: given.retry,
       guardsServices: true,

@@ -65,9 +65,10 @@ export function runUpdates(
     const needsSteps = staging !== null || (state.isOverride && state.unfinished !== null);
     // Of several updates, one may name an entity that an earlier one renames, so each is resolved in its turn if possible.
     const edits = needsSteps || updates.length === 1 ? await Promise.all(updates.map(wanted.resolve)) : [];
-    const input = staging === null ? undefined : inputOfEdits(edits);
+    const identity = { input: inputOfEdits(edits), mayContinue: staging !== null };
     const earlier = staging && (await completedUnder(client, state.leader, given.requestId));
-    const isRepeated = ownRollout(state, { input }) !== undefined || (earlier !== null && earlier.input === input);
+    const isRepeated =
+      ownRollout(state, identity) !== undefined || (earlier !== null && earlier.input === identity.input);
     const change = needsSteps && !isRepeated ? await changeOf(context, client, edits, staging) : undefined;
     const hasNewData = change ? changesField(change.steps, 'spec.data') : edits.some(({ kind }) => kind === 'config');
     const reportRollout = rolloutReport(context, client, edits, staging?.isDefault === true && !hasNewData);
@@ -86,7 +87,7 @@ export function runUpdates(
       intent: {
         writes,
         change,
-        input,
+        ...identity,
         claims: edits.map(entityKey),
         retry: given.retry,
         staging: isStaged ? { ...staging, ...limits } : null,

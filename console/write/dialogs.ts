@@ -16,7 +16,7 @@ import { fieldChanges } from '../presentation/field-changes.js';
 import { byText } from '../presentation/format.js';
 import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../rollout/drive/drive.js';
 import { startRollout } from '../rollout/drive/start.js';
-import { type Edit, stepsOfEdits } from '../rollout/plan/edit-plan.js';
+import { type Edit, inputOfEdits, stepsOfEdits } from '../rollout/plan/edit-plan.js';
 import { readRolloutState, type StagedWrite, type Staging } from '../rollout/plan/plan-delivery.js';
 import { type Series, startPart } from '../rollout/plan/plan-parts.js';
 import { stagingOf } from '../rollout/plan/stage-flags.js';
@@ -67,7 +67,7 @@ export async function checkWrite(
   const concerned = new Set([...routersOf(entities, before), ...routersOf(trial.all(), after)]);
   const routers = [...entities, after ?? []].flat().filter((entity) => entity.kind === 'router');
   const names = new Map(routers.map(({ id, name }) => [id, name]));
-  const change = { steps: [step], before: entities, after: trial.all(), input: '' };
+  const change = { steps: [step], before: entities, after: trial.all() };
   const intent = { writes: [{ ...writeOfStep(step), unquoted }], change, retry: true };
   const state = await readRolloutState(client, {}, status);
   const { refusal, warnings } = await planWrite(state, intent, author);
@@ -161,6 +161,7 @@ export async function prepareEdit(
       : {
           writes: [{ ...edit, type: 'updated' }],
           change: await stepsOfEdits(client, [edit], signal),
+          input: inputOfEdits([edit]),
           staging: stagingOf(flags, state.policy),
           retry,
         };

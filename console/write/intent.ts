@@ -22,13 +22,15 @@ export interface IntendedWrite extends PendingWrite {
 export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsServices' | 'retry'> {
   readonly writes: readonly IntendedWrite[];
   /** The writes as steps on the whole model, which stages need. Without it, only the necessary kinds are read. */
-  readonly change?: Change | undefined;
-  /** The hash by which a later run recognises the rollout of this change. Absent if no rollout is continued. */
+  readonly change?: Omit<Change, 'input'> | undefined;
+  /** A hash of the command's input. A rollout stores it, so that a later run recognises the same change. */
   readonly input?: string | undefined;
+  /** Whether an unfinished rollout with this input is continued. */
+  readonly mayContinue?: boolean | undefined;
+  /** Allows a series of rollouts. A later run continues a series of the same name, which is `input` by default. */
+  readonly series?: { readonly name?: string };
   /** Set if the writes only bring back what was stored. */
   readonly isUndo?: boolean;
-  /** Allows a series of rollouts. A later run with the same text continues it. */
-  readonly inPartsAs?: string;
   /** The keys of the entities that an override takes from an unfinished rollout, besides those of the steps. */
   readonly claims?: readonly string[];
   /** For files that describe the wanted state: the model with its staged data, and the entities that already match. */

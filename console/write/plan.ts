@@ -28,7 +28,9 @@ export interface WritePlan extends SeriesPlan {
 export async function planWrite(state: RolloutState, intent: Intent, author: Author): Promise<WritePlan> {
   const continues = ownRollout(state, intent);
   if (continues !== undefined) return { continues, warnings: [] };
-  const wanted = intent.change ?? (await changeOfWrites(state, intent.writes));
+  const wanted = intent.change
+    ? { ...intent.change, input: intent.input ?? '' }
+    : await changeOfWrites(state, intent.writes);
   const subjects = [...subjectsOfSteps(wanted.steps), ...(intent.files?.unchanged ?? [])];
   const { unfinished } = state;
   const aborts =
@@ -46,13 +48,17 @@ export async function planWrite(state: RolloutState, intent: Intent, author: Aut
 /** The unfinished rollout, if an earlier run of the same command has begun it. */
 export function ownRollout(
   { unfinished }: RolloutState,
-  { input, inPartsAs }: Pick<Intent, 'input' | 'inPartsAs'>,
+  intent: Pick<Intent, 'input' | 'mayContinue' | 'series'>,
 ): UnfinishedRollout | undefined {
-  if (unfinished === null || input === undefined) return undefined;
+  if (unfinished === null || !intent.mayContinue) return undefined;
   const { rollout } = unfinished;
-  const isOwnPart = inPartsAs !== undefined && rollout.id.startsWith(seriesPrefix(inPartsAs));
-  return rollout.input === input || isOwnPart ? unfinished : undefined;
+  const series = seriesNameOf(intent);
+  const isOwnPart = series !== undefined && rollout.id.startsWith(seriesPrefix(series));
+  return rollout.input === intent.input || isOwnPart ? unfinished : undefined;
 }
+
+const seriesNameOf = ({ series, input }: Pick<Intent, 'input' | 'series'>): string | undefined =>
+  series && (series.name ?? input);
 
 /** A rollout is in the way of a change of its entities, and of any other rollout. */
 function isInTheWay(
@@ -65,13 +71,12 @@ function isInTheWay(
 }
 
 function deliveryOf(state: RolloutState, change: Change, intent: Intent, { args }: Author): Promise<SeriesPlan> {
-  const { guardsServices, retry, inPartsAs } = intent;
+  const { guardsServices, retry } = intent;
+  const series = seriesNameOf(intent);
   // Only a rollout can replace another.
   const staging = intent.staging ?? (change.replacement ? { sizes: [], bakeMs: 0 } : null);
   const options = { staging, guardsServices, retry, args };
-  return inPartsAs === undefined
-    ? planDelivery(state, change, options)
-    : planInParts(state, change, options, inPartsAs);
+  return series === undefined ? planDelivery(state, change, options) : planInParts(state, change, options, series);
 }
 
 /** The entities that the steps write, and the configs that they assign. A router's first config never conflicts. */

@@ -30,14 +30,15 @@ export async function undoIntent(
   { flags, signal, mayContinue }: Options,
 ): Promise<Intent> {
   const { client, policy, unfinished } = state;
-  const inPartsAs = `undo ${target.change}`;
-  const input = seriesPrefix(`${inPartsAs} ${target.only === true}`);
+  const name = `undo ${target.change}`;
+  const input = seriesPrefix(`${name} ${target.only === true}`);
   // The leader also knows of conflicts that are not among the listed steps.
   const locked = plan.obstacles.some(isRolloutLock) ? (unfinished?.details.entities ?? []) : [];
   const common = {
     isUndo: true,
-    inPartsAs,
-    input: mayContinue ? input : undefined,
+    input,
+    mayContinue,
+    series: { name },
     retry: flags.retry,
     claims: [...plan.steps.map(entityKey), ...locked],
   };
@@ -58,7 +59,7 @@ export async function undoIntent(
     ...common,
     writes,
     staging: { ...staging, undoes },
-    change: { ...(await stepsOfUndo(client, writes, signal)), input },
+    change: await stepsOfUndo(client, writes, signal),
   };
 }
 
