@@ -76,6 +76,8 @@ export const gate = {
     'system/membership/membership.long.test.ts',
     'system/recovery/recover.long.test.ts',
     'system/security/permissions.long.test.ts',
+    // Each check of `console/write`, with each command and dialog.
+    'system/security/write-checks.long.test.ts',
     'system/rollouts/stages.long.test.ts',
   ],
   options: ['--match=!the data of the intermediate release*'],
