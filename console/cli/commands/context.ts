@@ -8,6 +8,7 @@ import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { type ContextMark, markColors } from '../../presentation/context-mark.js';
 import { clean } from '../../presentation/text.js';
+import { text as textOf } from '../../presentation/value-schemas.js';
 import {
   type Context,
   changeContexts,
@@ -23,7 +24,7 @@ import { printList } from '../../terminal/watch.js';
 import { clientSettings, setting, switchSetting, watchSetting, yesSetting } from '../config/common.js';
 import { configFilePath } from '../config/file.js';
 import { withNatsTools } from '../config/nats-tools.js';
-import { choiceValue, type Setting, type SettingTable, type SettingValues, text as textOf } from '../config/setting.js';
+import { choiceValue, type Setting, type SettingTable, type SettingValues } from '../config/setting.js';
 import { argument, defineCommand, defineGroup, requiredArgument } from '../framework/command.js';
 
 const nameArgument = requiredArgument('NAME', 'Name of the context', contextNameSchema);

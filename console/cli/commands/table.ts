@@ -1,6 +1,7 @@
 /** Loads the commands, file by file, in the order of the manual page. A command line loads only the file of its command. */
 
-import { anyText, repeated } from '../config/setting.js';
+import { anyText } from '../../presentation/value-schemas.js';
+import { repeated } from '../config/setting.js';
 import type { Tree } from '../description/described.js';
 import { argument, type Command, defineGroup } from '../framework/command.js';
 

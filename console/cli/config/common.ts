@@ -5,21 +5,17 @@ import { parseAddress, sortOutAddresses } from '../../../messaging/nats/address.
 import { logLevels } from '../../../messaging/util/log-line.js';
 import { identifierSchema, nodeIdSchema, requestIdSchema } from '../../../messaging/wire/identifiers.js';
 import { loginName } from '../../local/user.js';
+import { anyText, choice, list, path, text } from '../../presentation/value-schemas.js';
 import { contextNameSchema } from '../../session/contexts.js';
 import { commonFlags, outputFormats } from '../description/common-flags.js';
 import {
-  anyText,
   type Completes,
-  choice,
   choiceValue,
-  list,
   onOff,
-  path,
   type Setting,
   type SettingGroup,
   type SettingTable,
   settingNames,
-  text,
   timeValue,
 } from './setting.js';
 

@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { managedRoles, nameSchemaOf } from '../../auth/deployment.js';
 import { defaultFolder } from '../../auth/folder-flags.js';
 import { hostSchema } from '../../auth/host.js';
+import { choice, list, path, text } from '../../presentation/value-schemas.js';
 import {
   connectionSettings,
   dryRunSetting,
@@ -13,7 +14,7 @@ import {
   verboseSetting,
   yesSetting,
 } from '../config/common.js';
-import { choice, list, path, type SettingTable, settingNames, text, timeValue } from '../config/setting.js';
+import { type SettingTable, settingNames, timeValue } from '../config/setting.js';
 import { argument, requiredArgument } from '../framework/command.js';
 
 export const folderSetting = setting({

@@ -8,6 +8,7 @@ import { identifierSchema, nodeIdSchema } from '../../../messaging/wire/identifi
 import { isOfService, startService } from '../../deploy/own-place.js';
 import { listed } from '../../presentation/format.js';
 import { type FlagValue, startCommand } from '../../presentation/start-command.js';
+import { path, text } from '../../presentation/value-schemas.js';
 import type { ClientSettings } from '../../session/session.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
 import {
@@ -19,7 +20,7 @@ import {
   setting,
   switchSetting,
 } from '../config/common.js';
-import { path, type SettingValues, text } from '../config/setting.js';
+import type { SettingValues } from '../config/setting.js';
 
 const withFrom = 'With --from: ';
 const conflicting = { hidden: true, describe: 'Read only to detect a conflict with --from' };

@@ -6,9 +6,10 @@ import { exactDuration } from '../../../messaging/util/words.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { bakeMsMax, rolloutPolicySchema, toleranceSchema } from '../../../messaging/wire/schemas/rollout-policy.js';
 import { stagesMax } from '../../../messaging/wire/schemas/stages.js';
+import { durationMs, integer, text } from '../../presentation/value-schemas.js';
 import { waitDefaultMs } from '../../rollout/flows/wait.js';
 import { setting, switchSetting, understoodSetting } from '../config/common.js';
-import { durationMs, integer, type SettingTable, text } from '../config/setting.js';
+import type { SettingTable } from '../config/setting.js';
 
 export const driveSettings = {
   untilStage: setting({

@@ -15,10 +15,10 @@ import { keysFor } from '../../../auth/keys.js';
 import { modeOf } from '../../../auth/mode.js';
 import { fileNames } from '../../../auth/nats-config.js';
 import { AuthStore } from '../../../auth/store.js';
+import { choice, integer, list, path, text } from '../../../presentation/value-schemas.js';
 import { usageError } from '../../../terminal/context.js';
 import { done } from '../../../terminal/output.js';
 import { connectionSettings, setting, switchSetting, textFlag, yesSetting } from '../../config/common.js';
-import { choice, integer, list, path, text } from '../../config/setting.js';
 import { folderSetting, folderSettings, hostsValue } from '../../flags/deployment.js';
 import { defineFolderCommand, defineGroup } from '../../framework/command.js';
 

@@ -16,9 +16,10 @@ import { hostSchema } from '../../../auth/host.js';
 import { modeOf } from '../../../auth/mode.js';
 import { runRegistrar } from '../../../auth/registrar.js';
 import { AuthStore } from '../../../auth/store.js';
+import { anyText, choice, integer, list, path, text } from '../../../presentation/value-schemas.js';
 import { usageError } from '../../../terminal/context.js';
 import { parentSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
-import { anyText, choice, choiceValue, integer, list, path, text, timeValue } from '../../config/setting.js';
+import { choiceValue, timeValue } from '../../config/setting.js';
 import {
   acceptUntestedSetting,
   folderSettings,

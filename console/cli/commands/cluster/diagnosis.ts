@@ -5,6 +5,7 @@ import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { hostConfigPaths, units } from '../../../deploy/layout.js';
 import { checkedRoles, type Role } from '../../../inspect/nats-check/facts.js';
 import { plural } from '../../../presentation/format.js';
+import { durationMs, path, text } from '../../../presentation/value-schemas.js';
 import { connectionOptions } from '../../../session/session.js';
 import { checkLines } from '../../../terminal/operation-lines.js';
 import {
@@ -16,7 +17,7 @@ import {
   verboseSetting,
   yesSetting,
 } from '../../config/common.js';
-import { choiceValue, durationMs, path, repeated, text, timeValue } from '../../config/setting.js';
+import { choiceValue, repeated, timeValue } from '../../config/setting.js';
 import { defineCommand, defineGroup } from '../../framework/command.js';
 
 export const checkGroup = defineGroup({

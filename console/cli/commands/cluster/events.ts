@@ -6,10 +6,11 @@ import { historyKinds } from '../../../../messaging/wire/history-kinds.js';
 import { showEvents } from '../../../inspect/events.js';
 import { incidentColumns } from '../../../presentation/columns/incidents.js';
 import { formatTime } from '../../../presentation/format.js';
+import { anyText, choice, integer, list } from '../../../presentation/value-schemas.js';
 import { printedColumns, tableLines } from '../../../terminal/table.js';
 import { printList, type Shown } from '../../../terminal/watch.js';
 import { clientSettings, setting, switchSetting, watchSetting } from '../../config/common.js';
-import { anyText, choice, integer, list, listValue, pastTime } from '../../config/setting.js';
+import { listValue, pastTime } from '../../config/setting.js';
 import { defineCommand, defineSessionCommand } from '../../framework/command.js';
 
 /** An index of the model, or a time. */

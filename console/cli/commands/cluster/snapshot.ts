@@ -10,6 +10,7 @@ import { snapshotColumns } from '../../../presentation/columns/snapshots.js';
 import { countsInWords, formatBytes } from '../../../presentation/format.js';
 import { unprunedNote } from '../../../presentation/snapshots.js';
 import { clean } from '../../../presentation/text.js';
+import { anyText, path } from '../../../presentation/value-schemas.js';
 import { readCluster } from '../../../session/cluster-view.js';
 import { withSession } from '../../../session/session.js';
 import { inTarget } from '../../../terminal/context.js';
@@ -25,7 +26,6 @@ import {
   watchSetting,
   yesSetting,
 } from '../../config/common.js';
-import { anyText, path } from '../../config/setting.js';
 import { always, defineCommand, defineGroup, defineSessionCommand, requiredArgument } from '../../framework/command.js';
 
 const snapshotGroup = defineGroup({

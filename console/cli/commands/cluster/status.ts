@@ -2,6 +2,7 @@
 
 import { askLeader, shownStatus } from '../../../inspect/status.js';
 import { verifyModels } from '../../../inspect/verify.js';
+import { durationMs } from '../../../presentation/value-schemas.js';
 import { followCluster, readWholeCluster } from '../../../session/cluster-view.js';
 import { watch } from '../../../terminal/watch.js';
 import {
@@ -12,7 +13,6 @@ import {
   watchSetting,
   yesSetting,
 } from '../../config/common.js';
-import { durationMs } from '../../config/setting.js';
 import { defineSessionCommand } from '../../framework/command.js';
 
 export const statusCommand = defineSessionCommand({

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import * as at from '../../../deploy/layout.js';
+import { text } from '../../../presentation/value-schemas.js';
 import type { ExitCode } from '../../../terminal/context.js';
 import {
   connectionSettings,
@@ -18,7 +19,6 @@ import {
 import { loadConfigFile } from '../../config/file.js';
 import { asHostController, isControllerConfig } from '../../config/host.js';
 import { resolveSettings, sourceOf } from '../../config/resolve.js';
-import { text } from '../../config/setting.js';
 import { type Command, defineCommand } from '../../framework/command.js';
 
 const loadDoctor = () => import('../../../data-directory/doctor.js');

@@ -10,6 +10,7 @@ import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { spokenVersions } from '../../../../messaging/wire/protocol.js';
 import { upgradePendingFile } from '../../../deploy/layout.js';
 import { deployedPlace } from '../../../deploy/own-place.js';
+import { anyText, durationMs, integer, list, path, text } from '../../../presentation/value-schemas.js';
 import { connectionOptions } from '../../../session/session.js';
 import { aborted } from '../../../terminal/context.js';
 import {
@@ -24,19 +25,7 @@ import {
   setting,
   switchSetting,
 } from '../../config/common.js';
-import {
-  anyText,
-  countValue,
-  durationMs,
-  httpAddress,
-  integer,
-  list,
-  path,
-  type SettingValues,
-  settingNames,
-  text,
-  timeValue,
-} from '../../config/setting.js';
+import { countValue, httpAddress, type SettingValues, settingNames, timeValue } from '../../config/setting.js';
 import { defineCommand } from '../../framework/command.js';
 import { runDaemon } from '../../framework/signals.js';
 

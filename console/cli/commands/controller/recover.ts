@@ -5,6 +5,7 @@ import { withRegularFile } from '../../../../messaging/files/given-file.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { beginEmpty, recoverFrom } from '../../../operations/bootstrap.js';
 import { recoverOnline } from '../../../operations/recover.js';
+import { anyText, text } from '../../../presentation/value-schemas.js';
 import { requireAccess } from '../../../session/access.js';
 import { withSession } from '../../../session/session.js';
 import { replanning } from '../../../terminal/confirm.js';
@@ -21,7 +22,7 @@ import {
   understoodSetting,
   yesSetting,
 } from '../../config/common.js';
-import { anyText, listValue, text } from '../../config/setting.js';
+import { listValue } from '../../config/setting.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';
 import { always, argument, defineCommand } from '../../framework/command.js';
 

@@ -3,8 +3,8 @@
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { hostSchema } from '../../../auth/host.js';
 import { readArchive } from '../../../deploy/archive.js';
+import { text } from '../../../presentation/value-schemas.js';
 import { clientSettings, dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
-import { text } from '../../config/setting.js';
 import {
   acceptUntestedSetting,
   archiveSetting,

@@ -3,6 +3,7 @@
 import { configuredRouter } from '../../../auth/router-config.js';
 import * as at from '../../../deploy/layout.js';
 import { hostConfigPaths } from '../../../deploy/layout.js';
+import { durationMs, path } from '../../../presentation/value-schemas.js';
 import {
   dryRunSetting,
   fileSetting,
@@ -15,7 +16,6 @@ import {
 import { parseConfigFile } from '../../config/file.js';
 import { asHostController } from '../../config/host.js';
 import { resolveSettings } from '../../config/resolve.js';
-import { durationMs, path } from '../../config/setting.js';
 import { configKeysOf, type Described } from '../../description/described.js';
 import { acceptDowntimeSetting, reachSetting } from '../../flags/deployment.js';
 import { agentToInstall, givenToken, tokenSettings } from '../../flags/router.js';

@@ -11,9 +11,10 @@ import { refuseUnreachable } from '../../../deploy/flows/folder.js';
 import { checkedHosts, planDeployment, replacesHosts } from '../../../deploy/flows/plan.js';
 import { defaultNatsImage } from '../../../deploy/flows/plan-pods.js';
 import { firstPlan } from '../../../deploy/plan.js';
+import { integer, text } from '../../../presentation/value-schemas.js';
 import { usageError } from '../../../terminal/context.js';
 import { dryRunSetting, setting, switchSetting, understoodSetting, yesSetting } from '../../config/common.js';
-import { integer, type SettingValues, text } from '../../config/setting.js';
+import type { SettingValues } from '../../config/setting.js';
 import {
   archiveSetting,
   folderSettings,

@@ -1,5 +1,6 @@
 /** `quorate deploy upgrade`, `finalize`, `rollback` and `renew`: change all hosts through ssh, one at a time. */
 
+import { path } from '../../../presentation/value-schemas.js';
 import {
   clientSettings,
   dryRunSetting,
@@ -9,7 +10,7 @@ import {
   verboseSetting,
   yesSetting,
 } from '../../config/common.js';
-import { path, timeValue } from '../../config/setting.js';
+import { timeValue } from '../../config/setting.js';
 import { acceptDowntimeSetting, folderSetting, hostTimeoutSetting, sshUserSchema } from '../../flags/deployment.js';
 import { always, defineFolderCommand, requiredArgument } from '../../framework/command.js';
 

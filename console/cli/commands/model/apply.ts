@@ -4,6 +4,7 @@ import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { applyFiles, diffFiles } from '../../../model/apply.js';
 import { importFiles } from '../../../model/import.js';
 import { applySetTag } from '../../../model-files/formats/key-tags.js';
+import { anyText, path, text } from '../../../presentation/value-schemas.js';
 import {
   clientSettings,
   dryRunSetting,
@@ -12,7 +13,7 @@ import {
   understoodSetting,
   yesSetting,
 } from '../../config/common.js';
-import { anyText, path, repeated, type SettingTable, text } from '../../config/setting.js';
+import { repeated, type SettingTable } from '../../config/setting.js';
 import { kindSetting } from '../../flags/model.js';
 import { messageSetting, stageSettings, waitSettings } from '../../flags/rollout.js';
 import { always, argument, defineCommand } from '../../framework/command.js';

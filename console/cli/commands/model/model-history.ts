@@ -14,6 +14,7 @@ import { formatTime } from '../../../presentation/format.js';
 import { cutNotes } from '../../../presentation/journal-cut.js';
 import { fieldsOf, fieldText, shownFieldsOf, shownValue, whyNoBefore } from '../../../presentation/past-changes.js';
 import { clean } from '../../../presentation/text.js';
+import { integer, path, text } from '../../../presentation/value-schemas.js';
 import { withSession } from '../../../session/session.js';
 import { type CommandContext, usageError } from '../../../terminal/context.js';
 import { diffLines } from '../../../terminal/diff-lines.js';
@@ -29,7 +30,7 @@ import {
   watchSetting,
   yesSetting,
 } from '../../config/common.js';
-import { integer, pastTime, path, text } from '../../config/setting.js';
+import { pastTime } from '../../config/setting.js';
 import { kindArgument, optionalKindArgument, optionalRefArgument, refArgument } from '../../flags/model.js';
 import { stageSettings, waitSettings } from '../../flags/rollout.js';
 import { always, argument, defineCommand, defineSessionCommand, requiredArgument } from '../../framework/command.js';

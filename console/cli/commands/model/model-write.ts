@@ -2,9 +2,10 @@
 
 import { entityIdSchema, entityNameSchema } from '../../../../messaging/wire/schemas/model.js';
 import { createEntities, deleteEntity, editEntity, updateEntities } from '../../../model/write.js';
+import { anyText, integer, text } from '../../../presentation/value-schemas.js';
 import { replanning } from '../../../terminal/confirm.js';
 import { clientSettings, fileSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
-import { anyText, integer, repeated, type SettingTable, text } from '../../config/setting.js';
+import { repeated, type SettingTable } from '../../config/setting.js';
 import { kindArgument, optionalKindArgument, optionalRefArgument, refArgument } from '../../flags/model.js';
 import { messageSetting, overrideSetting, stageSettings, waitSettings } from '../../flags/rollout.js';
 import { always, defineCommand, defineSessionCommand } from '../../framework/command.js';

@@ -10,6 +10,7 @@ import { entityYaml } from '../../../model-files/formats/entity-document.js';
 import { entityFieldColumns, labelColumn } from '../../../presentation/columns/entities.js';
 import { byText, formatCount } from '../../../presentation/format.js';
 import { didYouMean } from '../../../presentation/suggest.js';
+import { integer } from '../../../presentation/value-schemas.js';
 import { readCluster } from '../../../session/cluster-view.js';
 import { withSession } from '../../../session/session.js';
 import { usageError } from '../../../terminal/context.js';
@@ -17,7 +18,6 @@ import type { Output } from '../../../terminal/output.js';
 import { type Column, printedColumns, tableLines } from '../../../terminal/table.js';
 import { printList, type Shown } from '../../../terminal/watch.js';
 import { clientSettings, setting, switchSetting, textFlag, watchSetting } from '../../config/common.js';
-import { integer } from '../../config/setting.js';
 import {
   kindArgument,
   optionalKindArgument,

@@ -7,12 +7,13 @@ import { memberLines } from '../../../inspect/status.js';
 import { runOperation } from '../../../operations/run.js';
 import { memberStanding } from '../../../presentation/columns/members.js';
 import { listed } from '../../../presentation/format.js';
+import { choice } from '../../../presentation/value-schemas.js';
 import { type ClusterView, followCluster, readWholeCluster } from '../../../session/cluster-view.js';
 import type { Session } from '../../../session/session.js';
 import type { Output } from '../../../terminal/output.js';
 import { type Shown, watch } from '../../../terminal/watch.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
-import { type Asked, choice } from '../../config/setting.js';
+import type { Asked } from '../../config/setting.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';
 import { always, argument, defineCommand, defineSessionCommand, requiredArgument } from '../../framework/command.js';
 

@@ -3,8 +3,9 @@
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { runOperation } from '../../../operations/run.js';
 import { upgradeMembers } from '../../../operations/upgrade.js';
+import { text } from '../../../presentation/value-schemas.js';
 import { clientSettings, nodeSetting, setting, switchSetting } from '../../config/common.js';
-import { listValue, text } from '../../config/setting.js';
+import { listValue } from '../../config/setting.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';
 import { always, argument, defineCommand } from '../../framework/command.js';
 

@@ -11,6 +11,7 @@ import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { enrol } from '../../../auth/enrol.js';
 import { obtainCreds, overRouterLink } from '../../../auth/key-request.js';
 import { currentServers } from '../../../auth/router-config.js';
+import { path } from '../../../presentation/value-schemas.js';
 import { connectionOptions } from '../../../session/session.js';
 import {
   connectionSettings,
@@ -19,7 +20,6 @@ import {
   setting,
   yesSetting,
 } from '../../config/common.js';
-import { path } from '../../config/setting.js';
 import { givenToken, tokenSettings } from '../../flags/router.js';
 import { defineCommand } from '../../framework/command.js';
 

@@ -7,6 +7,7 @@ import { softwareVersion } from '../../../../messaging/version.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { spokenVersions } from '../../../../messaging/wire/protocol.js';
 import { keepaliveMaxMs } from '../../../../messaging/wire/schemas/router.js';
+import { choice, durationMs, text } from '../../../presentation/value-schemas.js';
 import { connectionOptions } from '../../../session/session.js';
 import {
   connectionSettings,
@@ -18,7 +19,7 @@ import {
   routerNatsSetting,
   setting,
 } from '../../config/common.js';
-import { choice, durationMs, settingNames, text } from '../../config/setting.js';
+import { settingNames } from '../../config/setting.js';
 import { applySetting } from '../../flags/router.js';
 import { defineCommand } from '../../framework/command.js';
 import { routerLog, runDaemon } from '../../framework/signals.js';

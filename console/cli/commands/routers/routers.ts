@@ -28,6 +28,7 @@ import {
   withoutEntity,
 } from '../../../presentation/labelled-routers.js';
 import { wrap } from '../../../presentation/text.js';
+import { anyText, text } from '../../../presentation/value-schemas.js';
 import { withSession } from '../../../session/session.js';
 import type { Output } from '../../../terminal/output.js';
 import { type Column, printedColumns, tableLines } from '../../../terminal/table.js';
@@ -41,7 +42,6 @@ import {
   watchSetting,
   yesSetting,
 } from '../../config/common.js';
-import { anyText, text } from '../../config/setting.js';
 import { acceptUntestedSetting, folderSetting } from '../../flags/deployment.js';
 import { selectorSetting, tagColumnsOf, tagColumnsSetting } from '../../flags/model.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';

@@ -5,7 +5,8 @@ import test from 'ava';
 import { connectionSettings, setting } from '../../../../../console/cli/config/common.js';
 import { configFilePath, loadConfigFile } from '../../../../../console/cli/config/file.js';
 import { resolveSettings } from '../../../../../console/cli/config/resolve.js';
-import { anyText, durationMs, integer, list, onOff } from '../../../../../console/cli/config/setting.js';
+import { onOff } from '../../../../../console/cli/config/setting.js';
+import { anyText, durationMs, integer, list } from '../../../../../console/presentation/value-schemas.js';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
 import { temporaryDirectory } from '../../../../support/temporary-directory.js';
 
