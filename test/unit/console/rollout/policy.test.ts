@@ -40,6 +40,6 @@ test('the leader admits the derived stages, or the refusal names the routers wit
       seen.add('refused');
     }
   });
-  fc.assert(holds, { seed: testSeed(), numRuns: 300 });
+  t.notThrows(() => fc.assert(holds, { seed: testSeed(), numRuns: 300 }));
   t.is(seen.size, 2);
 });

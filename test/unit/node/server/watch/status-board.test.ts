@@ -11,7 +11,12 @@ function board(now = () => 0, generations: { id: string; generation: number }[] 
   const configuration = { ...initialConfiguration(['a', 'x']), generations };
   const meta = { ...metaAt(5), clusterId: 'cluster-one', configuration };
   const storage = { model: { meta: () => meta } };
-  const context = fakeContext({ nodeId: 'a', clock: clockAt(now), state: { hasModel: true }, storage });
+  const context = fakeContext({
+    nodeId: 'a',
+    clock: clockAt(now),
+    state: { hasModel: true, clusterId: () => null },
+    storage,
+  });
   return new StatusBoard(context, { senders: { mismatch: () => undefined } });
 }
 
