@@ -114,7 +114,7 @@ test('a member without config support rejects commands that use configs, and dec
 test('config data is limited in size and depth, and values that are not portable JSON are refused', (t) => {
   const nested = (levels: number): object => (levels === 0 ? {} : { in: nested(levels - 1) });
   const refused = (data: unknown) => refusal(() => draft('config', 'a', { type: 't', data })).message;
-  t.regex(refused({ text: 'é'.repeat(33_000) }), /66,011 bytes as JSON; the limit is 65,536/);
+  t.regex(refused({ text: 'é'.repeat(123_000) }), /246,011 bytes as JSON; the limit is 245,760/);
   t.regex(refused(nested(32)), /data\.in: is nested more than 32 levels/);
   t.regex(refused({ ids: [1, 2 ** 60] }), /data\.ids\.1: is too large a number/);
   t.regex(refused({ a: '\ud800' }), /damaged character/);
