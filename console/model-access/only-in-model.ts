@@ -2,8 +2,9 @@
  * The entities that the model has, but a copy of the whole model lacks. Either they were created after the copy, or the
  * cluster has lost their deletion. Only the operator can tell, so they are named and never deleted.
  */
+import { someNames } from '../../messaging/util/words.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
-import { formatCount, plural } from '../presentation/format.js';
+import { plural } from '../presentation/format.js';
 
 export type OnlyInModel = Pick<Entity, 'kind' | 'id' | 'name' | 'createdAt'>;
 
@@ -14,8 +15,11 @@ export const onlyInModelOf = ({ kind, id, name, createdAt }: Entity): OnlyInMode
 /** Names the oldest entities first, because a lost deletion concerns one that is older than the copy. */
 export function onlyInModelNote(entities: readonly OnlyInModel[], deleteCommand: string): string {
   const oldest = entities.toSorted((one, other) => one.createdAt - other.createdAt).slice(0, namedMax);
-  const names = oldest.map(({ kind, name }) => `${kind} ${name}`).join(', ');
-  const unnamed = entities.length - oldest.length;
-  const more = unnamed > 0 ? `, and ${formatCount(unnamed)} more (--json lists all)` : '';
+  const names = someNames(
+    oldest.map(({ kind, name }) => `${kind} ${name}`),
+    namedMax,
+    { total: entities.length, and: ', and ' },
+  );
+  const more = entities.length > namedMax ? ' (--json lists all)' : '';
   return `the file lacks ${plural(entities.length, 'entity')} of the model: ${names}${more}. Each is newer than the file, or its deletion was lost. To delete one: \`${deleteCommand}\``;
 }

@@ -6,6 +6,7 @@ import { whyUnreadable } from '../../messaging/files/source.js';
 import { isSqliteFile } from '../../messaging/files/sqlite-header.js';
 import { hasLargeData } from '../../messaging/rules/model/large-data.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
+import { someNames } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
@@ -332,8 +333,8 @@ function remarkLines(out: Output, title: string, remarks: readonly Remark[]): re
     title,
     ...[...groups].flatMap(([reason, same]) => {
       const names = same.slice(0, namesShownMax).map(({ name }) => clean(name));
-      const more = same.length > names.length ? `, and ${formatCount(same.length - names.length)} more` : '';
-      return [`  ${out.aimed(clean(reason))}`, `    ${out.style('dim', `${names.join(', ')}${more}`)}`];
+      const named = someNames(names, namesShownMax, { total: same.length, and: ', and ' });
+      return [`  ${out.aimed(clean(reason))}`, `    ${out.style('dim', named)}`];
     }),
   ];
 }

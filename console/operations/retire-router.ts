@@ -7,7 +7,7 @@ import { fail, ok, warn, withVariant } from '../../messaging/rules/operations/fi
 import { isValidKey, listKeys } from '../../messaging/rules/registers/key-register.js';
 import { keysOfRouter, retiredTag } from '../../messaging/rules/registers/revocation.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
-import { listed } from '../../messaging/util/words.js';
+import { firstNames, listed } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { type Access, accessTo, flagsOf, isDetour } from '../auth/access.js';
@@ -106,14 +106,13 @@ async function findingsOf(client: ApiClient, access: Access | null, id: string):
   const referring = (entity === null ? [] : await allOfKind(client, 'policy'))
     .filter(({ kind, spec }) => referencesOf(kind, spec).some((each) => each.kind === 'router' && each.id === id))
     .map(({ name }) => name);
-  const more = referring.length > 3 ? [`${referring.length - 3} more`] : [];
   const losesKeys = access === null && hasKey;
   return [
     referring.length === 0
       ? ok('not-referenced', 'No policy refers to it.')
       : fail(
           'not-referenced',
-          `Policies refer to it: ${listed([...referring.slice(0, 3), ...more])}.`,
+          `Policies refer to it: ${listed(firstNames(referring, 3))}.`,
           `Remove @${id} from them first. To cut the router off now: \`quorate auth revoke router ${shellOperands(id, access === null ? '' : flagsOf(access).dirAndNats)}\`.`,
         ),
     presence?.online === true ? await onlineFinding(client, access) : ok('not-online', 'It is not online.'),

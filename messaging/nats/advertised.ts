@@ -1,6 +1,6 @@
 /** Decides which addresses a controller gives to routers. Routers of every release must be able to use each of them. */
 
-import { listed } from '../util/words.js';
+import { firstNames, listed } from '../util/words.js';
 import { addressesMax } from '../wire/schemas/router.js';
 import { isWebSocket, sortOutAddresses } from './address.js';
 
@@ -24,7 +24,7 @@ const shownLengthMax = 80;
 
 export function skippedInWords(skipped: readonly string[]): string {
   const shown = skipped.slice(0, shownMax).map((address) => JSON.stringify(address.slice(0, shownLengthMax)));
-  return listed(skipped.length > shownMax ? [...shown, `${skipped.length - shownMax} more`] : shown);
+  return listed(firstNames(shown, shownMax, skipped.length));
 }
 
 export const advertiseRemedy = `Correct --advertise, which takes up to ${addressesMax} addresses such as nats://host:4222, and restart the controller.`;

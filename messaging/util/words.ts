@@ -56,6 +56,23 @@ export function listed(names: readonly string[]): string {
   return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
+/** The first `max` names, followed by `4 more` if there are others. `total` also counts names that are not in the list. */
+export function firstNames(names: readonly (string | number)[], max: number, total = names.length): readonly string[] {
+  const shown = names.slice(0, max).map(String);
+  return total > shown.length ? [...shown, `${formatCount(total - shown.length)} more`] : shown;
+}
+
+/** `a, b`, or `a, b and 4 more`. @param and joins the count of the other names */
+export function someNames(
+  names: readonly (string | number)[],
+  max: number,
+  { total = names.length, and = ' and ' } = {},
+): string {
+  const parts = firstNames(names, max, total);
+  const count = Math.min(names.length, max);
+  return [parts.slice(0, count).join(', '), ...parts.slice(count)].join(and);
+}
+
 /** Formats a duration without rounding, as a flag takes it. */
 export function exactDuration(ms: number): string {
   if (ms % 86_400_000 === 0 && ms > 86_400_000) return `${ms / 86_400_000}d`;

@@ -16,6 +16,7 @@ import { certificateWarnDays } from '../../../messaging/rules/health/limits.js';
 import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
 import { serverVersionFindings } from '../../../messaging/rules/operations/server-versions.js';
 import { dayMs } from '../../../messaging/util/time-units.js';
+import { someNames } from '../../../messaging/util/words.js';
 import { deployPrefix } from '../../../messaging/wire/deploy-verbs.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { formatBytes, listed, plural } from '../../presentation/format.js';
@@ -222,14 +223,13 @@ function permissionFinding({ url, connection }: ServerFacts, { role, name }: Nat
     notTried.length === 0
       ? ''
       : `, except ${listed(notTried)}, where a real controller or router would receive the message`;
-  const shown = denied.slice(0, deniedShownMax).join(', ');
-  const more = denied.length > deniedShownMax ? `, and ${denied.length - deniedShownMax} more` : '';
+  const shown = someNames(denied, deniedShownMax, { and: ', and ' });
   return [
     denied.length === 0
       ? ok('nats-permissions', `${url} allows what ${role} ${name} needs (tested${but})`)
       : fail(
           'nats-permissions',
-          `${url} denied permissions that ${role} ${name} needs: ${shown}${more}`,
+          `${url} denied permissions that ${role} ${name} needs: ${shown}`,
           `If the credentials are not those of ${role} ${name}, name their owner with --role and --id. Otherwise grant the NATS user these subjects; docs/reference/protocol.md lists all that each role needs.`,
         ),
   ];

@@ -3,6 +3,7 @@
  * `quorate export`. Columns are recognised by their titles in the header, which need not be the first row. The operator
  * is shown how each column was interpreted before anything is imported.
  */
+import { someNames } from '../../../messaging/util/words.js';
 import { documentFields, specFields } from '../../../messaging/wire/schemas/model.js';
 import { formulaError, type Row, readRows, textIn } from './csv.js';
 import { invalidImport } from './invalid-import.js';
@@ -403,8 +404,7 @@ const linesNamedMax = 10;
 
 function linesNote(what: string, lines: readonly number[]): readonly string[] {
   if (lines.length === 0) return [];
-  const more = lines.length > linesNamedMax ? `, and ${lines.length - linesNamedMax} more` : '';
-  return [`${lines.length === 1 ? 'line' : 'lines'} ${lines.slice(0, linesNamedMax).join(', ')}${more}: ${what}`];
+  return [`${lines.length === 1 ? 'line' : 'lines'} ${someNames(lines, linesNamedMax, { and: ', and ' })}: ${what}`];
 }
 
 /** Matches the notation in which spreadsheets save numbers of more than eleven digits, such as serial numbers. */

@@ -4,6 +4,7 @@
  */
 
 import { contains, type Part, partOf } from '../../../messaging/clients/router/sync/part.js';
+import { someNames } from '../../../messaging/util/words.js';
 import { entitiesSha256 } from '../../../messaging/wire/model/entity-hash.js';
 import { entityKey, nameKey } from '../../../messaging/wire/model/entity-key.js';
 import { formatPosition } from '../../../messaging/wire/position.js';
@@ -116,8 +117,7 @@ function notesOn(files: readonly IndexedModel[], newest: IndexedModel, copies: r
   );
   const notes = [...unconfirmed].map(([{ where, head }, only]) => {
     const names = only.slice(0, namedMax).map(({ entity }) => `${entity.kind} ${entity.name}`);
-    const more = only.length > namedMax ? `, and ${only.length - namedMax} more` : '';
-    return `only the older file ${where} (${formatPosition(head.position)}) has ${names.join(', ')}${more}, which may have been changed or deleted since`;
+    return `only the older file ${where} (${formatPosition(head.position)}) has ${someNames(names, namedMax, { total: only.length, and: ', and ' })}, which may have been changed or deleted since`;
   });
   if (files.some((file) => isOlder(file) && !shareHistory(file, newest)))
     notes.push(

@@ -1,6 +1,6 @@
 /** Words the lost routes between NATS servers, and keeps the advice for dead controllers away from the members behind them. */
 
-import { inOrder } from '../../util/words.js';
+import { firstNames, inOrder } from '../../util/words.js';
 import type { ConfigurationView, NodeStatus } from '../../wire/schemas/status.js';
 import { type ClusterFacts, withoutSilent } from './members.js';
 import { natsServersOf } from './nats-servers.js';
@@ -27,8 +27,7 @@ export const lostRoutesOf = (facts: ClusterFacts): readonly LostRoute[] =>
 /** For example `no route between the NATS servers of n1 and n3`. */
 export function lostRoutesInWords(lost: readonly LostRoute[], nameOf = ({ node }: RouteEnd): string => node): string {
   const pairs = lost.slice(0, routesNamedMax).map((route) => route.map(nameOf).join(' and '));
-  const more = lost.length > pairs.length ? [`${lost.length - pairs.length} more`] : [];
-  return `no route between the NATS servers of ${[...pairs, ...more].join(', nor of ')}`;
+  return `no route between the NATS servers of ${firstNames(pairs, routesNamedMax, lost.length).join(', nor of ')}`;
 }
 
 export function routeRemedy(statuses: readonly NodeStatus[], ids: readonly string[]): string {

@@ -4,7 +4,7 @@
  */
 
 import { volatile } from '../../util/phrase.js';
-import { formatDuration } from '../../util/words.js';
+import { formatDuration, someNames } from '../../util/words.js';
 import { clockOffsetMsMax } from './limits.js';
 import { type ClusterFacts, configurationOf, isFresh, leaderOf } from './members.js';
 import { countNatsServers, natsServersOf } from './nats-servers.js';
@@ -18,8 +18,7 @@ export function surroundingReasons(facts: ClusterFacts): readonly Reason[] {
 function leafReasons(facts: ClusterFacts): readonly Reason[] {
   const leaves = leaderOf(facts)?.record.status.untestedLeaves ?? [];
   if (leaves.length === 0) return [];
-  const named = `${leaves.slice(0, 3).join(', ')}${leaves.length > 3 ? ` and ${leaves.length - 3} more` : ''}`;
-  const sentence = `The leader could not test leaf node ${named}, so it is not known whether revoked keys work there.`;
+  const sentence = `The leader could not test leaf node ${someNames(leaves, 3)}, so it is not known whether revoked keys work there.`;
   const remedy = 'If the leaf node runs, `quorate auth push` asks it through its link.';
   return [{ code: 'leaf-untested', level: 'info', sentence, remedy, node: null, shellOnly: true }];
 }

@@ -1,6 +1,6 @@
 /** Says what stays and what is left of a change in parts, for whatever reports one of its rollouts. Pure. */
 
-import { formatCount, plural } from '../../util/words.js';
+import { plural, someNames } from '../../util/words.js';
 import { parsePartId } from '../../wire/identifiers.js';
 import type { CompletedParts, StagedRollout } from '../../wire/schemas/stages.js';
 
@@ -21,9 +21,7 @@ export function stayingSentences(completed: CompletedParts | undefined, namedMax
   if (completed === undefined) return ['Any completed parts stay.'];
   const { parts, routers, routerCount, position } = completed;
   if (position === null) return [];
-  const named = routers.slice(0, namedMax);
-  const more = routerCount > named.length ? ` and ${formatCount(routerCount - named.length)} more` : '';
-  const where = routerCount === 0 ? '' : `, on ${named.join(', ')}${more}`;
+  const where = routerCount === 0 ? '' : `, on ${someNames(routers, namedMax, { total: routerCount })}`;
   return [`${parts === 1 ? 'Part 1 stays' : `Parts 1 to ${parts} stay`}${where}.`];
 }
 

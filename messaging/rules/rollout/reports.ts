@@ -3,7 +3,7 @@
  * console. Pure.
  */
 
-import { formatCount, listed } from '../../util/words.js';
+import { formatCount, listed, someNames } from '../../util/words.js';
 import { canonicalJson } from '../../wire/model/entity-hash.js';
 import { comparable, type Position } from '../../wire/position.js';
 import type { Content } from '../../wire/schemas/changes.js';
@@ -181,8 +181,7 @@ function part(count: number, state: string, details: string): readonly string[] 
 
 /** `edge-1, edge-2, edge-3 and 4 more` */
 export function namesText(ids: readonly string[], count: number): string {
-  const named = ids.slice(0, namedMax);
-  return [named.join(', '), ...more(count - named.length)].join(' ');
+  return someNames(ids, namedMax, { total: count });
 }
 
 function more(count: number): readonly string[] {

@@ -4,7 +4,7 @@
  */
 
 import { tryOr } from '../../../messaging/util/try-or.js';
-import { countsInWords } from '../../../messaging/util/words.js';
+import { countsInWords, someNames } from '../../../messaging/util/words.js';
 import { entitySchema } from '../../../messaging/wire/schemas/model.js';
 import { openReadOnly, tableNames, withDatabase } from '../database.js';
 
@@ -33,10 +33,9 @@ export function readModel(path: string): { readonly sentence: string; readonly w
     }
     const sentence = countsInWords(Object.fromEntries(counts)) || 'no entities';
     if (bad.length === 0) return { sentence, wrong: [] };
-    const more = bad.length > namedMax ? ` and ${bad.length - namedMax} more` : '';
     return {
       sentence,
-      wrong: [`Entities whose stored data is not valid: ${bad.slice(0, namedMax).join(', ')}${more}.`],
+      wrong: [`Entities whose stored data is not valid: ${someNames(bad, namedMax)}.`],
     };
   });
 }

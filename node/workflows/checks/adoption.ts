@@ -1,6 +1,6 @@
 /** Checks that run before routers discard their model and follow this cluster. */
 
-import { formatCount, listed, plural } from '../../../messaging/util/words.js';
+import { firstNames, formatCount, listed, plural } from '../../../messaging/util/words.js';
 import { gateRemedy } from '../../../messaging/wire/errors.js';
 import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
 import { type Check, fail, ok, warn } from './check.js';
@@ -37,8 +37,10 @@ export const whatRoutersLose: Check = {
         'no connected router has another model',
         'Start the routers, and try again when `quorate status` lists them.',
       );
-    const ids = routers.slice(0, namedMax).map(({ id }) => id);
-    if (routers.length > namedMax) ids.push(`${formatCount(routers.length - namedMax)} more`);
+    const ids = firstNames(
+      routers.map(({ id }) => id),
+      namedMax,
+    );
     const others = [...new Set(routers.flatMap(({ otherClusterId }) => otherClusterId ?? []))];
     const replaced =
       others.length === 0

@@ -5,7 +5,7 @@ import { routeRemedy, splitQuorumWarning } from '../../../messaging/rules/health
 import { endsAt, extraVotersHeard, lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
 import { inabilitiesInWords, spareVotersWithout } from '../../../messaging/rules/health/voters.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
-import { inOrder, plural } from '../../../messaging/util/words.js';
+import { inOrder, plural, someNames } from '../../../messaging/util/words.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { isVoter } from '../../raft/index.js';
 import {
@@ -271,10 +271,13 @@ export const routersKeepController: Check = {
           ? 'no routers are online'
           : `${plural(routers.length, 'online router')} ${routers.length === 1 ? 'knows' : 'know'} all controllers`,
       );
-    const named = behind.slice(0, routersNamedMax).map(({ id }) => id);
-    const others = behind.length > named.length ? `, and ${behind.length - named.length} more` : '';
+    const named = someNames(
+      behind.map(({ id }) => id),
+      routersNamedMax,
+      { and: ', and ' },
+    );
     return warn(
-      `${plural(behind.length, 'router')} ${behind.length === 1 ? 'has' : 'have'} not received the current list of controllers yet: ${named.join(', ')}${others}`,
+      `${plural(behind.length, 'router')} ${behind.length === 1 ? 'has' : 'have'} not received the current list of controllers yet: ${named}`,
     );
   },
 };

@@ -1,7 +1,7 @@
 /** Checks that run before a migration from a standalone controller to a cluster, and before a rollback. */
 import type { IndexType, OperationParameters, WorkflowParameters } from '../../../messaging/index.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
-import { listed, plural } from '../../../messaging/util/words.js';
+import { listed, plural, someNames } from '../../../messaging/util/words.js';
 import { type Facts, type ModeFacts, rivalRemedy, statusFreshMs } from '../facts.js';
 import { bytes, type Check, fail, gateCheck, joinCommand, milliseconds, ok, warn } from './check.js';
 
@@ -121,10 +121,9 @@ function routersUnderstand(indexType: IndexType): Check {
     const leaveBehind = new Set(leftBehindBy(parameters));
     const unable = routers.filter(({ indexTypes }) => !(indexTypes ?? []).includes(indexType)).map(({ id }) => id);
     const unnamed = unable.filter((id) => !leaveBehind.has(id));
-    const more = unnamed.length > namedMax ? ` and ${unnamed.length - namedMax} more` : '';
     if (unnamed.length > 0)
       return fail(
-        `${plural(unnamed.length, 'connected router')} ${unnamed.length === 1 ? 'does' : 'do'} not report support for ${indexType} indexes: ${unnamed.slice(0, namedMax).join(', ')}${more}`,
+        `${plural(unnamed.length, 'connected router')} ${unnamed.length === 1 ? 'does' : 'do'} not report support for ${indexType} indexes: ${someNames(unnamed, namedMax)}`,
         `Upgrade them, or leave them behind: ${shellOption('leave-behind', unnamed.slice(0, namedMax).join(','))}. They are then refused until they are upgraded.`,
       );
     if (unable.length > 0) return warn(`left behind and refused from now on: ${unable.join(', ')}`);

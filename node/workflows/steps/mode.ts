@@ -5,7 +5,7 @@
  * afterwards. If the controller stops at any step, it restarts in its old or its new mode, and the operation continues.
  */
 
-import { formatCount, plural } from '../../../messaging/util/words.js';
+import { formatCount, plural, someNames } from '../../../messaging/util/words.js';
 import { formatPosition, type IndexType } from '../../../messaging/wire/position.js';
 import type { RoutersArrived } from '../actions.js';
 import { leftBehindBy } from '../checks/mode.js';
@@ -127,7 +127,6 @@ function inWords({ connected, arrived, verified, waitingFor, different }: Router
   if (connected === 0) return 'no router is connected';
   const said = `${formatCount(verified)} of ${plural(connected, 'connected router')} ${connected === 1 ? 'has' : 'have'} the same model`;
   if (verified === connected) return said;
-  const more = waitingFor.length > namedMax ? ` and ${waitingFor.length - namedMax} more` : '';
-  const open = `${said} (${formatCount(arrived)} on the new timeline), not yet: ${waitingFor.slice(0, namedMax).join(', ')}${more}`;
+  const open = `${said} (${formatCount(arrived)} on the new timeline), not yet: ${someNames(waitingFor, namedMax)}`;
   return different.length === 0 ? open : `${open}; a different model is on ${different.slice(0, namedMax).join(', ')}`;
 }

@@ -1,7 +1,7 @@
 /** A command that changes something takes exactly the name that was typed. Similar names are only offered. */
 
 import { membersOf } from '../../../../messaging/rules/health/members.js';
-import { listed } from '../../../../messaging/util/words.js';
+import { listed, someNames } from '../../../../messaging/util/words.js';
 import { editDistance } from '../../../presentation/suggest.js';
 import { shortId } from '../../../presentation/workflow-names.js';
 import { flashed } from '../input/navigation.js';
@@ -105,8 +105,7 @@ function noMatch(state: State, verb: string, operand: string): Command {
 }
 
 function withSimilar(refusal: Command, names: readonly string[]): Command {
-  const more = names.length > similarMax ? `, and ${names.length - similarMax} more` : '';
-  const similar = names.length === 0 ? '' : `Similar names: ${names.slice(0, similarMax).join(', ')}${more}.`;
+  const similar = names.length === 0 ? '' : `Similar names: ${someNames(names, similarMax, { and: ', and ' })}.`;
   const run: Command['run'] = (state) => {
     const [refused, effects] = refusal.run(state);
     const { flash } = refused.view;
