@@ -24,8 +24,3 @@ export function currentMoment(): Moment {
 export function wallTime({ now, wallOffsetMs = 0 }: Moment, at = now): number {
   return at + wallOffsetMs;
 }
-
-/** Converts a timestamp to steady time. */
-export function steadyTime({ wallOffsetMs = 0 }: Moment, timestamp: number): number {
-  return timestamp - wallOffsetMs;
-}
