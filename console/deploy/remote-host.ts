@@ -173,7 +173,7 @@ export class RemoteHost {
   async install(bundle: string, staged: PackageFile | null, healthyIncarnation: number | undefined): Promise<void> {
     const result = await this.#run('switch', [String(healthyIncarnation ?? ''), staged?.sha256 ?? ''], bundle);
     this.mayBeChanged ||= result.code !== refusedExitCode;
-    // The installation does not know that the step has switched the package before it.
+    // The step tells the installation that the host was changed, but releases up to 0.11.0 ignore that.
     const stderr = this.mayBeChanged
       ? result.stderr.replaceAll(/; nothing was changed|Nothing was changed\. ?/g, '')
       : result.stderr;

@@ -19,6 +19,12 @@ export class NothingChanged extends QuorateError {
 export const bareReason = (error: unknown): string =>
   error instanceof NothingChanged ? error.reason : toQuorateError(error).message;
 
+/** The same error without the claim that nothing was changed, for a command that is a later step of a change. */
+export function afterEarlierChange(error: unknown): unknown {
+  if (!(error instanceof NothingChanged)) return error;
+  return new QuorateError(error.code, error.reason, { remedy: error.remedy, details: error.details });
+}
+
 export function refusal(plan: { readonly findings: readonly Finding[] }): QuorateError {
   const failed = plan.findings.filter((finding) => finding.outcome === 'fail');
   const [first] = failed;

@@ -462,7 +462,7 @@ switch() {
   flush
   # An installation restarts a service whose files are newer than its process.
   touch $drop_in
-  output=$(install_with "$package") || {
+  output=$(export QUORATE_HOST_CHANGED=1 && install_with "$package") || {
     [ $? -lt 124 ] || journalctl --quiet --output cat --lines 8 --unit quorate-nats --unit quorate-controller >&2
     printf '%s\n' "$output" >&2
     exit 1

@@ -9,6 +9,7 @@ import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js'
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { type CheckFlags, confirm, namedInScript, refuseUnnamed, replanning } from '../../terminal/confirm.js';
 import { usageError } from '../../terminal/context.js';
+import { afterEarlierChange } from '../../terminal/refusal.js';
 import { type Bundle, bundleBytesMax, decodeBundle } from '../bundle.js';
 import { certificateFindings, natsConfigFindings } from '../bundle-checks.js';
 import { changesFor } from '../changes.js';
@@ -45,6 +46,15 @@ export interface InstallOptions extends CheckFlags {
 }
 
 export async function installBundle(context: HostContext, given: InstallOptions): Promise<void> {
+  try {
+    await checkAndInstall(context, given);
+  } catch (error) {
+    // The step `switch` of deploy/ssh/host.sh sets this once it has changed the host.
+    throw context.env['QUORATE_HOST_CHANGED'] === undefined ? error : afterEarlierChange(error);
+  }
+}
+
+async function checkAndInstall(context: HostContext, given: InstallOptions): Promise<void> {
   const { out, env, signal } = context;
   const text = await readGiven(given.bundle, {
     bytesMax: bundleBytesMax,
