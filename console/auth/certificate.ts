@@ -15,7 +15,7 @@ import {
 } from 'node:crypto';
 import { isIP } from 'node:net';
 import { certificatesOf, expiryOf } from '../../messaging/nats/credentials/certificates.js';
-import { dateOf } from '../../messaging/rules/health/certificates.js';
+import { dateOf } from '../../messaging/rules/health/judge/certificates.js';
 import { dayMs } from '../../messaging/util/time-units.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { FolderError } from './folder-flags.js';

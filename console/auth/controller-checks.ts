@@ -1,9 +1,9 @@
 /** The checks that run before a controller's current key is revoked. Pure. */
 
-import { judgeHealth } from '../../messaging/rules/health/judge.js';
-import { type ClusterFacts, configurationOf, heard, membershipIn } from '../../messaging/rules/health/members.js';
-import { splitQuorumWarning } from '../../messaging/rules/health/route-reasons.js';
-import { spareVoters, spareVotersWithout } from '../../messaging/rules/health/voters.js';
+import { judgeHealth } from '../../messaging/rules/health/judge/judge.js';
+import { type ClusterFacts, configurationOf, heard, membershipIn } from '../../messaging/rules/health/judge/members.js';
+import { spareVoters, spareVotersWithout } from '../../messaging/rules/health/judge/voters.js';
+import { splitQuorumWarning } from '../../messaging/rules/health/word/route-reasons.js';
 import { fail, ok, warn, withVariant } from '../../messaging/rules/operations/finding.js';
 import { hasServerFault } from '../../messaging/rules/operations/server-versions.js';
 import { listed, plural } from '../../messaging/util/words.js';

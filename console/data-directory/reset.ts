@@ -1,7 +1,7 @@
 /** Empties the data directory of a stopped controller. */
 
 import { basename, resolve } from 'node:path';
-import { beforeReset } from '../../messaging/rules/health/removed.js';
+import { beforeReset } from '../../messaging/rules/health/advise/removed.js';
 import { shellOperands, shellWord } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition } from '../../messaging/wire/position.js';

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { readTextFile } from '../../messaging/files/text-file.js';
-import { maintenancePod } from '../../messaging/rules/health/pods.js';
+import { maintenancePod } from '../../messaging/rules/health/word/pods.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { serversOf } from '../auth/deployment.js';

@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs';
 import { parse } from 'yaml';
 import { readTextFile } from '../../messaging/files/text-file.js';
-import { saveFromDisk } from '../../messaging/rules/health/copies.js';
-import { emptyVolume, forPod, isPod, type Pod, planAgain } from '../../messaging/rules/health/pods.js';
+import { saveFromDisk } from '../../messaging/rules/health/advise/copies.js';
+import { emptyVolume, forPod, isPod, type Pod, planAgain } from '../../messaging/rules/health/word/pods.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import * as at from './layout.js';

@@ -1,16 +1,16 @@
 /** Judges whether the cluster keeps its quorum while a host is stopped. All functions are pure. */
 
 import { exceededLimitOf } from '../../messaging/nats/failure.js';
-import { configurationOf } from '../../messaging/rules/health/members.js';
-import { statusesOf } from '../../messaging/rules/health/places.js';
-import { splitQuorumWarning } from '../../messaging/rules/health/route-reasons.js';
+import { configurationOf } from '../../messaging/rules/health/judge/members.js';
+import { statusesOf } from '../../messaging/rules/health/judge/places.js';
 import {
   isFullBy,
   lacksSpace,
   majoritiesOf,
   spareVoters,
   spareVotersWithout,
-} from '../../messaging/rules/health/voters.js';
+} from '../../messaging/rules/health/judge/voters.js';
+import { splitQuorumWarning } from '../../messaging/rules/health/word/route-reasons.js';
 import { fail, ok, warn, withVariant } from '../../messaging/rules/operations/finding.js';
 import { inOrder } from '../../messaging/util/words.js';
 import { toQuorateError } from '../../messaging/wire/errors.js';

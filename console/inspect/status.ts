@@ -1,11 +1,11 @@
 /** The cluster's health in one sentence, with its reasons and the table of controllers. */
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { insecurityOf } from '../../messaging/rules/health/insecurity.js';
-import { shownCluster } from '../../messaging/rules/health/judge.js';
-import type { MemberRow } from '../../messaging/rules/health/members.js';
-import type { Reason } from '../../messaging/rules/health/reasons.js';
-import { gateText } from '../../messaging/rules/health/version-reasons.js';
+import { shownCluster } from '../../messaging/rules/health/judge/judge.js';
+import type { MemberRow } from '../../messaging/rules/health/judge/members.js';
+import { insecurityOf } from '../../messaging/rules/health/word/insecurity.js';
+import type { Reason } from '../../messaging/rules/health/word/reasons.js';
+import { gateText } from '../../messaging/rules/health/word/version-reasons.js';
 import { wallTime } from '../../messaging/util/steady-time.js';
 import type { OperationView } from '../../messaging/wire/schemas/operations.js';
 import type { Rejections } from '../../messaging/wire/schemas/rollout.js';

@@ -1,7 +1,7 @@
 /** Compares the models of all members. */
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
-import type { MemberRow } from '../../messaging/rules/health/members.js';
+import type { MemberRow } from '../../messaging/rules/health/judge/members.js';
 import { compareModels, type ModelComparison, minorityOf } from '../../messaging/rules/model/comparison.js';
 import { shellOperands, shellOption } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';

@@ -1,6 +1,6 @@
 /** Decides whether a command that hears no leader may move to another NATS server. Pure. */
 
-import { leads } from '../../messaging/rules/health/partial-view.js';
+import { leads } from '../../messaging/rules/health/judge/partial-view.js';
 import { relateTimelines } from '../../messaging/wire/position.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 

@@ -1,8 +1,8 @@
 /** Reads the cluster, so that a command gives the same advice as the status. */
 
-import { shellCommands } from '../../messaging/rules/health/commands.js';
-import { leaderOf } from '../../messaging/rules/health/members.js';
-import { concernsRepair, withRepairAdvice } from '../../messaging/rules/health/workflow-advice.js';
+import { concernsRepair, withRepairAdvice } from '../../messaging/rules/health/advise/workflow-advice.js';
+import { leaderOf } from '../../messaging/rules/health/judge/members.js';
+import { shellCommands } from '../../messaging/rules/health/word/commands.js';
 import type { ShownPlan } from '../../messaging/rules/operations/confirmed-plan.js';
 import { readWholeCluster } from '../session/cluster-view.js';
 import type { Session } from '../session/session.js';

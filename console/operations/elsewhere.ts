@@ -1,8 +1,8 @@
 /** Keeps a recovery or a new cluster from starting a second leader beside members that are only cut off. */
 
-import { isViewPartial, leadsWithQuorum, partOfServers } from '../../messaging/rules/health/partial-view.js';
-import { behindLostRoute, membersAt } from '../../messaging/rules/health/route-reasons.js';
-import { lostRoutesAmong, otherMembersOf } from '../../messaging/rules/health/routes.js';
+import { isViewPartial, leadsWithQuorum, partOfServers } from '../../messaging/rules/health/judge/partial-view.js';
+import { lostRoutesAmong, otherMembersOf } from '../../messaging/rules/health/judge/routes.js';
+import { behindLostRoute, membersAt } from '../../messaging/rules/health/word/route-reasons.js';
 import { fail, warn } from '../../messaging/rules/operations/finding.js';
 import { listed } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';

@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { existingClusterRemedy } from '../../messaging/rules/health/two-clusters.js';
+import { existingClusterRemedy } from '../../messaging/rules/health/advise/two-clusters.js';
 import { planChanged } from '../../messaging/rules/operations/confirmed-plan.js';
 import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
 import { impactOf } from '../../messaging/rules/operations/impact.js';

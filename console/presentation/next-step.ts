@@ -1,5 +1,5 @@
 /** What follows an operation that is done: the next step, or the way back. */
-import { type WorkflowStep, wordsOfStep } from '../../messaging/rules/health/workflow-step.js';
+import { type WorkflowStep, wordsOfStep } from '../../messaging/rules/health/advise/workflow-step.js';
 import { attemptOf, safetyBackupName } from '../../messaging/rules/operations/attempts.js';
 import { isKnown, type OperationView } from '../../messaging/wire/schemas/operations.js';
 

@@ -3,15 +3,15 @@
  * with a running operation. Used by the console and by `quorate status`.
  */
 
-import { worstFirst } from '../../messaging/rules/health/judge.js';
 import {
   awaitedRestart,
   joinerOf,
   restarterOf,
   silentJoinerRemedy,
-} from '../../messaging/rules/health/operator-wait.js';
-import type { Reason } from '../../messaging/rules/health/reasons.js';
-import { routeLostCode } from '../../messaging/rules/health/route-reasons.js';
+} from '../../messaging/rules/health/advise/operator-wait.js';
+import { worstFirst } from '../../messaging/rules/health/judge/judge.js';
+import type { Reason } from '../../messaging/rules/health/word/reasons.js';
+import { routeLostCode } from '../../messaging/rules/health/word/route-reasons.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { isRetryable, QuorateError, type WireError } from '../../messaging/wire/errors.js';
 import { isResumable, type OperationView } from '../../messaging/wire/schemas/operations.js';

@@ -3,7 +3,7 @@
  * lay them out. A state or an outcome that only a newer version knows is shown as neutral. Pure.
  */
 
-import type { ClusterFacts } from '../../messaging/rules/health/members.js';
+import type { ClusterFacts } from '../../messaging/rules/health/judge/members.js';
 import { ownValue } from '../../messaging/rules/model/patch.js';
 import { undoResultOf } from '../../messaging/rules/operations/undone-step.js';
 import { type Moment, wallTime } from '../../messaging/util/steady-time.js';

@@ -1,8 +1,8 @@
 /** Turns the problems of routers into health reasons, for the console and `quorate status`. Pure. */
 
-import { worstFirst } from '../../messaging/rules/health/judge.js';
-import { type ClusterFacts, isFresh, leaderOf } from '../../messaging/rules/health/members.js';
-import type { Reason } from '../../messaging/rules/health/reasons.js';
+import { worstFirst } from '../../messaging/rules/health/judge/judge.js';
+import { type ClusterFacts, isFresh, leaderOf } from '../../messaging/rules/health/judge/members.js';
+import type { Reason } from '../../messaging/rules/health/word/reasons.js';
 import { namesText, type RouterReason, reasonsText } from '../../messaging/rules/rollout/reports.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { formatPosition } from '../../messaging/wire/position.js';

@@ -1,5 +1,5 @@
 /** Tones, and the glyphs and words that convey the same meaning without colour. A tone names a meaning, not a colour. */
-import type { Level } from '../../messaging/rules/health/level.js';
+import type { Level } from '../../messaging/rules/health/judge/level.js';
 
 export type { Level };
 

@@ -3,7 +3,7 @@
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import type { NatsConnection } from '../../messaging/nats/connection.js';
 import { exceededLimitOf, natsFailureOf } from '../../messaging/nats/failure.js';
-import { type Health, judgeHealth } from '../../messaging/rules/health/judge.js';
+import { type Health, judgeHealth } from '../../messaging/rules/health/judge/judge.js';
 import {
   type ClusterFacts,
   type HeardStatus,
@@ -12,7 +12,7 @@ import {
   type LoginRefusal,
   type MemberRow,
   membersOf,
-} from '../../messaging/rules/health/members.js';
+} from '../../messaging/rules/health/judge/members.js';
 import { currentMoment, steadyNow } from '../../messaging/util/steady-time.js';
 import type { OperationView } from '../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';

@@ -3,7 +3,7 @@
  * elections that nobody asked for. It holds only this member's own observations, so that members which exchange them
  * cannot keep each other's timeouts up.
  */
-import { instabilityWindowMs } from '../../messaging/rules/health/limits.js';
+import { instabilityWindowMs } from '../../messaging/rules/health/judge/limits.js';
 import type { Instability } from '../../messaging/wire/schemas/status.js';
 import type { Leadership, Message, NodeId } from '../raft/index.js';
 import type { Clock } from './clock.js';

@@ -6,7 +6,7 @@
  * definite order only when they are applied. A concurrent join cannot bypass the check: no gate is raised while an
  * operation is running, and a join reads the gates again after its own record is committed.
  */
-import { gatesBeyond } from '../../messaging/rules/health/joining.js';
+import { gatesBeyond } from '../../messaging/rules/health/advise/joining.js';
 import { type FeatureGate, isFeatureGate, understandsGate } from '../../messaging/wire/feature-gates.js';
 import type { VersionRange } from '../../messaging/wire/protocol.js';
 import { type Configuration, membersOf } from '../raft/index.js';

@@ -15,9 +15,9 @@ import type {
   VersionRange,
   WorkflowParameters,
 } from '../../messaging/index.js';
-import { placeAmong } from '../../messaging/rules/health/places.js';
-import { remedyAmong } from '../../messaging/rules/health/two-clusters.js';
-import { type Inability, inabilitiesInWords, inabilityForChange } from '../../messaging/rules/health/voters.js';
+import { remedyAmong } from '../../messaging/rules/health/advise/two-clusters.js';
+import { placeAmong } from '../../messaging/rules/health/judge/places.js';
+import { type Inability, inabilitiesInWords, inabilityForChange } from '../../messaging/rules/health/judge/voters.js';
 import type { AffectedRouters } from '../../messaging/rules/rollout-policy/allowance.js';
 import type { Place } from '../../messaging/wire/schemas/hosts.js';
 import type { OperationPlan } from '../../messaging/wire/schemas/operations.js';

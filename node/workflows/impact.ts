@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import type { Impact } from '../../messaging/index.js';
-import { lostRoutesAmong, spareVotersOver } from '../../messaging/rules/health/routes.js';
+import { lostRoutesAmong, spareVotersOver } from '../../messaging/rules/health/judge/routes.js';
 import { impactOf } from '../../messaging/rules/operations/impact.js';
 import { membersOf, votersOf } from '../raft/index.js';
 import { type Facts, isHealthy, isMemberNow, statusesNow } from './facts.js';

@@ -4,7 +4,7 @@
  */
 
 import type { OperationParameters } from '../../messaging/index.js';
-import { gatesBeyond } from '../../messaging/rules/health/joining.js';
+import { gatesBeyond } from '../../messaging/rules/health/advise/joining.js';
 import { formatCount } from '../../messaging/util/words.js';
 import { membersOf } from '../raft/index.js';
 import { candidate, cluster, member } from './checks/index.js';

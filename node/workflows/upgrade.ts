@@ -5,8 +5,8 @@
  */
 
 import type { WorkflowParameters } from '../../messaging/index.js';
-import { placeAmong } from '../../messaging/rules/health/places.js';
-import { howTo } from '../../messaging/rules/health/remedies.js';
+import { placeAmong } from '../../messaging/rules/health/judge/places.js';
+import { howTo } from '../../messaging/rules/health/word/remedies.js';
 import { formatCount } from '../../messaging/util/words.js';
 import { isReservation } from '../../messaging/wire/identifiers.js';
 import type { OperationParameters } from '../../messaging/wire/schemas/operations.js';

@@ -1,6 +1,6 @@
 /** The health of a test cluster, as a fresh `quorate status` would judge it. */
 import { readCluster } from '../../console/session/cluster-view.js';
-import type { Health } from '../../messaging/rules/health/judge.js';
+import type { Health } from '../../messaging/rules/health/judge/judge.js';
 import type { TestCluster } from './cluster.js';
 import { eventually } from './wait.js';
 

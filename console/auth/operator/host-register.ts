@@ -1,7 +1,7 @@
 /** Merges the folder's hosts and leaf nodes with those that the cluster knows, in both directions. */
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
-import { hostsOfMembers } from '../../../messaging/rules/health/places.js';
+import { hostsOfMembers } from '../../../messaging/rules/health/judge/places.js';
 import { changedHosts, pushedEntry } from '../../../messaging/rules/registers/host-register.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { HostEntry, HostRegister } from '../../../messaging/wire/schemas/hosts.js';

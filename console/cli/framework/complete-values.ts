@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
-import { type MemberRow, membersOf } from '../../../messaging/rules/health/members.js';
+import { type MemberRow, membersOf } from '../../../messaging/rules/health/judge/members.js';
 import type { OperationView } from '../../../messaging/wire/schemas/operations.js';
 import { factsOf } from '../../session/cluster-view.js';
 import { contextsPath, readContexts } from '../../session/contexts.js';

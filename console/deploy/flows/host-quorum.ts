@@ -2,7 +2,7 @@
 
 import { addressOf } from '../../../messaging/nats/address.js';
 import { requestPeer } from '../../../messaging/nats/requests/peer-request.js';
-import { natsServersOf } from '../../../messaging/rules/health/nats-servers.js';
+import { natsServersOf } from '../../../messaging/rules/health/judge/nats-servers.js';
 import { fail } from '../../../messaging/rules/operations/finding.js';
 import { pollLast } from '../../../messaging/util/poll.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';

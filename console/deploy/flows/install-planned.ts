@@ -1,6 +1,6 @@
 /** Installs the hosts of a plan through ssh. It can be repeated, because it asks each host what it has. */
 
-import { statusesOf } from '../../../messaging/rules/health/places.js';
+import { statusesOf } from '../../../messaging/rules/health/judge/places.js';
 import { pollLast } from '../../../messaging/util/poll.js';
 import { inOrder } from '../../../messaging/util/words.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';

@@ -1,8 +1,8 @@
 /** The warnings and the further steps of a plan for Kubernetes. */
 
-import { judgeHealth } from '../../../messaging/rules/health/judge.js';
-import { configurationOf } from '../../../messaging/rules/health/members.js';
-import { kubectl } from '../../../messaging/rules/health/pods.js';
+import { judgeHealth } from '../../../messaging/rules/health/judge/judge.js';
+import { configurationOf } from '../../../messaging/rules/health/judge/members.js';
+import { kubectl } from '../../../messaging/rules/health/word/pods.js';
 import {
   natsServerVersionShipped,
   serverVersionFindings,

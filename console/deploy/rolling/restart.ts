@@ -2,9 +2,9 @@
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { hostOf } from '../../../messaging/nats/address.js';
-import { configurationOf } from '../../../messaging/rules/health/members.js';
-import { natsServersOf } from '../../../messaging/rules/health/nats-servers.js';
-import { inabilityOf } from '../../../messaging/rules/health/voters.js';
+import { configurationOf } from '../../../messaging/rules/health/judge/members.js';
+import { natsServersOf } from '../../../messaging/rules/health/judge/nats-servers.js';
+import { inabilityOf } from '../../../messaging/rules/health/judge/voters.js';
 import { pollLast, retryWhile } from '../../../messaging/util/poll.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../messaging/util/words.js';

@@ -1,7 +1,7 @@
 /** Decides whether hosts may go back, and whether the cluster can bear their restarts. All functions are pure. */
 
-import { hostsOfMembers } from '../../../messaging/rules/health/places.js';
-import { majority, spareVoters } from '../../../messaging/rules/health/voters.js';
+import { hostsOfMembers } from '../../../messaging/rules/health/judge/places.js';
+import { majority, spareVoters } from '../../../messaging/rules/health/judge/voters.js';
 import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../messaging/util/words.js';

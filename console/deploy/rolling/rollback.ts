@@ -1,7 +1,7 @@
 /** Takes hosts back to their previous package. It needs only ssh, and protects the quorum as long as there may be one. */
 
-import { configurationOf } from '../../../messaging/rules/health/members.js';
-import { statusesOf } from '../../../messaging/rules/health/places.js';
+import { configurationOf } from '../../../messaging/rules/health/judge/members.js';
+import { statusesOf } from '../../../messaging/rules/health/judge/places.js';
 import { type PollClock, pollLast } from '../../../messaging/util/poll.js';
 import { inOrder } from '../../../messaging/util/words.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';

@@ -22,7 +22,7 @@ import { denialOf, hasTimedOut, natsFailureOf } from '../../../messaging/nats/fa
 import { type Certificate, probeServer, type TlsGiven } from '../../../messaging/nats/probes/server-probe.js';
 import { isToLeafNode } from '../../../messaging/nats/search/past-leaf-nodes.js';
 import { searchServers } from '../../../messaging/nats/search/trials.js';
-import { usualServers } from '../../../messaging/rules/health/partial-view.js';
+import { usualServers } from '../../../messaging/rules/health/judge/partial-view.js';
 import { hasLeafPortFault } from '../../../messaging/rules/operations/server-versions.js';
 import { deployPrefix, deployVerbs } from '../../../messaging/wire/deploy-verbs.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';

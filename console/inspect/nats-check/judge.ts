@@ -11,8 +11,8 @@ import {
   natsRoundTripWarnMs,
 } from '../../../messaging/nats/needs.js';
 import type { ServerProbe } from '../../../messaging/nats/probes/server-probe.js';
-import { dateOf } from '../../../messaging/rules/health/certificates.js';
-import { certificateWarnDays } from '../../../messaging/rules/health/limits.js';
+import { dateOf } from '../../../messaging/rules/health/judge/certificates.js';
+import { certificateWarnDays } from '../../../messaging/rules/health/judge/limits.js';
 import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
 import { serverVersionFindings } from '../../../messaging/rules/operations/server-versions.js';
 import { dayMs } from '../../../messaging/util/time-units.js';

@@ -1,6 +1,6 @@
 /** Columns of the table of backup schedules. */
 
-import { type ClusterFacts, isFresh, type MemberRow } from '../../../messaging/rules/health/members.js';
+import { type ClusterFacts, isFresh, type MemberRow } from '../../../messaging/rules/health/judge/members.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatBytes, formatDuration } from '../format.js';
 import { type Cell, type Column, none, numberCell, sortedNumber, stateCell } from './column.js';

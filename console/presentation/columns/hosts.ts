@@ -1,7 +1,7 @@
 /** Columns of the table of hosts. `?` stands for a value that is unknown, and `-` for one that does not exist. */
-import type { HostRow } from '../../../messaging/rules/health/hosts.js';
-import { certificateWarnDays } from '../../../messaging/rules/health/limits.js';
-import type { ClusterFacts } from '../../../messaging/rules/health/members.js';
+import type { HostRow } from '../../../messaging/rules/health/judge/hosts.js';
+import { certificateWarnDays } from '../../../messaging/rules/health/judge/limits.js';
+import type { ClusterFacts } from '../../../messaging/rules/health/judge/members.js';
 import { volatile } from '../../../messaging/util/phrase.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatBytes, plural } from '../format.js';

@@ -1,7 +1,7 @@
 /** Columns of the table of controllers. */
-import { lagEntriesMax, staleAfterMs } from '../../../messaging/rules/health/limits.js';
-import { type ClusterFacts, isFresh, lagOf, type MemberRow } from '../../../messaging/rules/health/members.js';
-import { isFullBy, isRecovering, isStalled, lacksSpace } from '../../../messaging/rules/health/voters.js';
+import { lagEntriesMax, staleAfterMs } from '../../../messaging/rules/health/judge/limits.js';
+import { type ClusterFacts, isFresh, lagOf, type MemberRow } from '../../../messaging/rules/health/judge/members.js';
+import { isFullBy, isRecovering, isStalled, lacksSpace } from '../../../messaging/rules/health/judge/voters.js';
 import { formatDuration } from '../format.js';
 import { type Cell, type Columns, keyedByName, none, numberCell, sortedText, stateCell } from './column.js';
 

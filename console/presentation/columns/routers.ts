@@ -1,6 +1,6 @@
 /** Columns of the table of routers. */
-import { staleAfterMs } from '../../../messaging/rules/health/limits.js';
-import { type ClusterFacts, leaderOf } from '../../../messaging/rules/health/members.js';
+import { staleAfterMs } from '../../../messaging/rules/health/judge/limits.js';
+import { type ClusterFacts, leaderOf } from '../../../messaging/rules/health/judge/members.js';
 import { type ApplyState, applyStateOf, healthReasonOf } from '../../../messaging/rules/rollout/reports.js';
 import { comparable, type Position } from '../../../messaging/wire/position.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';

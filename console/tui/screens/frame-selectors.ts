@@ -1,7 +1,7 @@
 /** Selects the data for the header and the footer from the state. */
 
-import { insecurityOf } from '../../../messaging/rules/health/insecurity.js';
-import { judgeHealth } from '../../../messaging/rules/health/judge.js';
+import { judgeHealth } from '../../../messaging/rules/health/judge/judge.js';
+import { insecurityOf } from '../../../messaging/rules/health/word/insecurity.js';
 import { mayOnlyRead } from '../../presentation/access.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
 import { type Binding, keysIn } from '../key-bindings.js';

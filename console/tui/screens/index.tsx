@@ -4,7 +4,7 @@
  */
 
 import { Text } from 'ink';
-import { judgeHealth } from '../../../messaging/rules/health/judge.js';
+import { judgeHealth } from '../../../messaging/rules/health/judge/judge.js';
 import { servingStatus } from '../../presentation/rejections.js';
 import { policyNote } from '../../presentation/stages.js';
 import { cut, wrap } from '../../presentation/text.js';

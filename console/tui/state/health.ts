@@ -1,8 +1,8 @@
 /** The health of the cluster, with remedies that name the commands of the palette. */
 
-import type { RemedyCommands } from '../../../messaging/rules/health/commands.js';
-import { type Health, judgeHealth } from '../../../messaging/rules/health/judge.js';
-import { withRepairAdvice } from '../../../messaging/rules/health/workflow-advice.js';
+import { withRepairAdvice } from '../../../messaging/rules/health/advise/workflow-advice.js';
+import { type Health, judgeHealth } from '../../../messaging/rules/health/judge/judge.js';
+import type { RemedyCommands } from '../../../messaging/rules/health/word/commands.js';
 import type { ShownPlan } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { commandHint } from '../key-bindings.js';
 import { findProcess, stoppedIds } from './processes.js';

@@ -1,9 +1,9 @@
 /** Divides the rows of the screen. The reducer needs the sizes for paging and scrolling, the screens for drawing. */
 
-import { insecurityOf } from '../../../messaging/rules/health/insecurity.js';
-import { keepersOf, membersOf, prunerIds } from '../../../messaging/rules/health/members.js';
-import { phraseOf } from '../../../messaging/rules/health/reason.js';
-import type { Reason } from '../../../messaging/rules/health/reasons.js';
+import { keepersOf, membersOf, prunerIds } from '../../../messaging/rules/health/judge/members.js';
+import { insecurityOf } from '../../../messaging/rules/health/word/insecurity.js';
+import { phraseOf } from '../../../messaging/rules/health/word/reason.js';
+import type { Reason } from '../../../messaging/rules/health/word/reasons.js';
 import type { Phrase } from '../../../messaging/util/phrase.js';
 import { consoleLines } from '../../presentation/aimed-commands.js';
 import { nameOf } from '../../presentation/labelled-routers.js';

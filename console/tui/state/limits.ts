@@ -1,7 +1,7 @@
 /** Limits and intervals of the console. */
-export { silentAfterMs, staleAfterMs } from '../../../messaging/rules/health/limits.js';
+export { silentAfterMs, staleAfterMs } from '../../../messaging/rules/health/judge/limits.js';
 
-export { readingSecondsMax as seriesMax } from '../../../messaging/rules/health/readings.js';
+export { readingSecondsMax as seriesMax } from '../../../messaging/rules/health/judge/readings.js';
 
 /** How long the first frame waits for a status. */
 export const firstFrameWaitMs = 100;

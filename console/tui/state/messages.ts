@@ -10,7 +10,7 @@ import type {
   UndoPlan,
   WireError,
 } from '../../../messaging/index.js';
-import type { LoginRefusal } from '../../../messaging/rules/health/members.js';
+import type { LoginRefusal } from '../../../messaging/rules/health/judge/members.js';
 import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { Beginning, ConfirmedPlan } from '../../../messaging/wire/schemas/operations.js';

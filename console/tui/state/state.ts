@@ -9,7 +9,7 @@ import type {
   SnapshotView,
   WireError,
 } from '../../../messaging/index.js';
-import type { ClusterFacts, Connection, HeardStatus } from '../../../messaging/rules/health/members.js';
+import type { ClusterFacts, Connection, HeardStatus } from '../../../messaging/rules/health/judge/members.js';
 import type { Incident } from '../../../messaging/rules/history/incidents.js';
 import type { KeyState } from '../../../messaging/rules/registers/key-register.js';
 import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';

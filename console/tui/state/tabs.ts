@@ -1,8 +1,8 @@
 /** The tab bar: the main screens in the order of their keys, each with a badge that counts its problems. */
 
-import { hostsOf } from '../../../messaging/rules/health/hosts.js';
-import { keepersOf, membersOf } from '../../../messaging/rules/health/members.js';
-import { natsServersOf } from '../../../messaging/rules/health/nats-servers.js';
+import { hostsOf } from '../../../messaging/rules/health/judge/hosts.js';
+import { keepersOf, membersOf } from '../../../messaging/rules/health/judge/members.js';
+import { natsServersOf } from '../../../messaging/rules/health/judge/nats-servers.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
 import { backupState } from '../../presentation/columns/backups.js';
 import { memberState } from '../../presentation/columns/members.js';

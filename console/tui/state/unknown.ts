@@ -1,5 +1,5 @@
 /** Tells missing answers from empty ones: the console says that there is nothing only if the cluster has said so. */
-import { ageOf } from '../../../messaging/rules/health/members.js';
+import { ageOf } from '../../../messaging/rules/health/judge/members.js';
 import { silentAfterMs } from './limits.js';
 import type { Poll } from './poll.js';
 import type { Facts } from './state.js';

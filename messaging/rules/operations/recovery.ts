@@ -11,7 +11,7 @@
 
 import { relateTimelines, type Timeline } from '../../wire/position.js';
 import type { Held, NodeStatus, SilentMember } from '../../wire/schemas/status.js';
-import { awaitedMembers, isRecovering } from '../health/voters.js';
+import { awaitedMembers, isRecovering } from '../health/judge/voters.js';
 
 /** The state of one reachable controller. */
 export interface Survivor {

@@ -4,7 +4,7 @@
  */
 
 import { advertiseRemedy, skippedInWords } from '../../../messaging/nats/advertised.js';
-import { reuseRemedy } from '../../../messaging/rules/health/removed.js';
+import { reuseRemedy } from '../../../messaging/rules/health/advise/removed.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { listed } from '../../../messaging/util/words.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';

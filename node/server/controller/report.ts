@@ -1,9 +1,9 @@
 /** Gathers a controller's status, and the facts for health and metrics, from its parts. */
 
 import { freeBytesAt } from '../../../messaging/files/free-space.js';
-import { judgeHealth } from '../../../messaging/rules/health/judge.js';
-import { lostRoutesOf } from '../../../messaging/rules/health/route-reasons.js';
-import { otherMembersOf } from '../../../messaging/rules/health/routes.js';
+import { judgeHealth } from '../../../messaging/rules/health/judge/judge.js';
+import { otherMembersOf } from '../../../messaging/rules/health/judge/routes.js';
+import { lostRoutesOf } from '../../../messaging/rules/health/word/route-reasons.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { requestsMax } from '../api/index.js';

@@ -4,8 +4,8 @@
  */
 
 import { join } from 'node:path';
-import { silentAfterMs } from '../../../messaging/rules/health/limits.js';
-import { isRouteLostAt, lostElsewhere } from '../../../messaging/rules/health/route-reasons.js';
+import { silentAfterMs } from '../../../messaging/rules/health/judge/limits.js';
+import { isRouteLostAt, lostElsewhere } from '../../../messaging/rules/health/word/route-reasons.js';
 import { compareModels } from '../../../messaging/rules/model/comparison.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { AppliedEntry, Replica } from '../../member/replica.js';

@@ -1,4 +1,4 @@
-import { silentAfterMs } from '../../../messaging/rules/health/limits.js';
+import { silentAfterMs } from '../../../messaging/rules/health/judge/limits.js';
 import { SnapshotServer } from '../../member/snapshot-transfer.js';
 import type { InitialState } from '../../storage/index.js';
 import { createHandlers } from '../api/handlers.js';

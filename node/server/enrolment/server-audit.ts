@@ -3,7 +3,7 @@
  * and about the certificates of leaf nodes. It cannot push the account itself: that needs a user of the system account,
  * who could also bring back an older one.
  */
-import { dateOf, isExpiring } from '../../../messaging/rules/health/certificates.js';
+import { dateOf, isExpiring } from '../../../messaging/rules/health/judge/certificates.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Clock } from '../../member/clock.js';
 import type { Alarms } from '../publish/alarms.js';

@@ -7,7 +7,7 @@ import {
   readingNames,
   readingSecondsMax,
   readingsOf,
-} from '../../../messaging/rules/health/readings.js';
+} from '../../../messaging/rules/health/judge/readings.js';
 import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Clock } from '../../member/clock.js';

@@ -1,5 +1,5 @@
 /** The leader's alarm about a controller of another cluster with the same name. */
-import { remedyAmong } from '../../../messaging/rules/health/two-clusters.js';
+import { remedyAmong } from '../../../messaging/rules/health/advise/two-clusters.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type ClusterLineage, supersedes } from '../../storage/lineage.js';

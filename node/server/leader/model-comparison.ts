@@ -5,7 +5,7 @@
  * raised it too, and followers remember it in case the leader dies.
  */
 
-import { replaceCommand } from '../../../messaging/rules/health/remedies.js';
+import { replaceCommand } from '../../../messaging/rules/health/word/remedies.js';
 import { type ModelComparison, minorityOf } from '../../../messaging/rules/model/comparison.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import type { Position } from '../../../messaging/wire/position.js';

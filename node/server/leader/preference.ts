@@ -1,6 +1,6 @@
 /** Chooses the member that should lead, by priority and health. Pure; the core acts on the choice (`considerPreferred`). */
 
-import { extraVotersHeard } from '../../../messaging/rules/health/routes.js';
+import { extraVotersHeard } from '../../../messaging/rules/health/judge/routes.js';
 import { backoffMs } from '../../../messaging/util/backoff.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { NodeId } from '../../raft/index.js';

@@ -3,7 +3,7 @@
  * away, or received lost entries again. A comparison may be the only way to detect a disk that was rolled back, namely
  * if its member was restarted before the other members returned.
  */
-import { isRecovering } from '../../../messaging/rules/health/voters.js';
+import { isRecovering } from '../../../messaging/rules/health/judge/voters.js';
 import { backoffMs } from '../../../messaging/util/backoff.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Clock } from '../../member/clock.js';

@@ -1,7 +1,7 @@
 /**
  * Facts about a controller at the moment of a scrape or probe. Metrics and health are derived only from these facts.
  */
-import type { Health } from '../../../messaging/rules/health/judge.js';
+import type { Health } from '../../../messaging/rules/health/judge/judge.js';
 import type { ApplyState } from '../../../messaging/rules/rollout/reports.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Histogram } from '../../member/histogram.js';

@@ -1,7 +1,7 @@
 /** Actions of workflows on a running leader: see `node/workflows/actions.ts`. */
 
 import { decode, encode } from '@msgpack/msgpack';
-import { isUnheard } from '../../../messaging/rules/health/voters.js';
+import { isUnheard } from '../../../messaging/rules/health/judge/voters.js';
 import { softwareVersion } from '../../../messaging/version.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/wire/errors.js';
 import type { WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';

@@ -1,6 +1,10 @@
 /** Operations on this controller: connects the workflow engine to a running member. */
 
-import { awaitedRestart, mayShareRestart, membersChangedBy } from '../../../messaging/rules/health/operator-wait.js';
+import {
+  awaitedRestart,
+  mayShareRestart,
+  membersChangedBy,
+} from '../../../messaging/rules/health/advise/operator-wait.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type {
   ConfirmedPlan,

@@ -20,8 +20,8 @@
 import { randomUUID } from 'node:crypto';
 import { encode } from '@msgpack/msgpack';
 import * as z from 'zod';
-import { knowsEarlierCluster } from '../../../messaging/rules/health/members.js';
-import { existingClusterRemedy } from '../../../messaging/rules/health/two-clusters.js';
+import { existingClusterRemedy } from '../../../messaging/rules/health/advise/two-clusters.js';
+import { knowsEarlierCluster } from '../../../messaging/rules/health/judge/members.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';

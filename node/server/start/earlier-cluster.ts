@@ -7,8 +7,8 @@
  */
 import * as z from 'zod';
 import { parseJson } from '../../../messaging/clients/api/client.js';
-import { shellCommands } from '../../../messaging/rules/health/commands.js';
-import { survivingCopiesAdvice } from '../../../messaging/rules/health/copies.js';
+import { survivingCopiesAdvice } from '../../../messaging/rules/health/advise/copies.js';
+import { shellCommands } from '../../../messaging/rules/health/word/commands.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { formatPosition, positionSchema } from '../../../messaging/wire/position.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';

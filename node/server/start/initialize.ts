@@ -6,13 +6,13 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { withRegularFile } from '../../../messaging/files/given-file.js';
-import { isOfEarlierDirectory } from '../../../messaging/rules/health/members.js';
 import {
   type ClusterContents,
   contentsOf,
   entityCount,
   twoClustersRemedy,
-} from '../../../messaging/rules/health/two-clusters.js';
+} from '../../../messaging/rules/health/advise/two-clusters.js';
+import { isOfEarlierDirectory } from '../../../messaging/rules/health/judge/members.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/wire/schemas/status.js';

@@ -1,6 +1,6 @@
 /** Before a controller begins a cluster, looks for one that only a lost route between NATS servers hides. */
 
-import { leadsWithQuorum, usualServers } from '../../../messaging/rules/health/partial-view.js';
+import { leadsWithQuorum, usualServers } from '../../../messaging/rules/health/judge/partial-view.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Context } from '../context/index.js';
 

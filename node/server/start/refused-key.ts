@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/connection.js';
 import { openPastLeafNodes } from '../../../messaging/nats/search/past-leaf-nodes.js';
-import { saveFromDisk } from '../../../messaging/rules/health/copies.js';
+import { saveFromDisk } from '../../../messaging/rules/health/advise/copies.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 
 const refusedWaitMs = 5_000;

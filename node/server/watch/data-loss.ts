@@ -5,12 +5,12 @@
  * an operator, because replacing the log would destroy data.
  */
 
-import { callBackAdvice } from '../../../messaging/rules/health/call-back.js';
-import { keepDamaged } from '../../../messaging/rules/health/causes.js';
-import { silentAfterMs } from '../../../messaging/rules/health/limits.js';
-import { emptyVolume, isPod } from '../../../messaging/rules/health/pods.js';
-import { replaceCommand } from '../../../messaging/rules/health/remedies.js';
-import { reuseRemedy } from '../../../messaging/rules/health/removed.js';
+import { callBackAdvice } from '../../../messaging/rules/health/advise/call-back.js';
+import { keepDamaged } from '../../../messaging/rules/health/advise/causes.js';
+import { reuseRemedy } from '../../../messaging/rules/health/advise/removed.js';
+import { silentAfterMs } from '../../../messaging/rules/health/judge/limits.js';
+import { emptyVolume, isPod } from '../../../messaging/rules/health/word/pods.js';
+import { replaceCommand } from '../../../messaging/rules/health/word/remedies.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Timeline } from '../../../messaging/wire/position.js';

@@ -7,7 +7,7 @@ import { connect, type NatsConnection, toNatsOptions } from '../../../messaging/
 import { announcedBy } from '../../../messaging/nats/dial/announced.js';
 import { ownFirst } from '../../../messaging/nats/dial/server-order.js';
 import { type Inspection, ServerInspector } from '../../../messaging/nats/probes/server-inspector.js';
-import { serversOfMembers } from '../../../messaging/rules/health/places.js';
+import { serversOfMembers } from '../../../messaging/rules/health/judge/places.js';
 import type { NatsServerStatus, Place } from '../../../messaging/wire/schemas/hosts.js';
 import type { Member, NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Clock } from '../../member/clock.js';

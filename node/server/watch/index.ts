@@ -3,8 +3,8 @@
  * and other clusters of the same name. Findings become alarms in its status.
  */
 
-import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../messaging/rules/health/expiry-watch.js';
-import { isOfEarlierDirectory } from '../../../messaging/rules/health/members.js';
+import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../messaging/rules/health/judge/expiry-watch.js';
+import { isOfEarlierDirectory } from '../../../messaging/rules/health/judge/members.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { readLineage, supersedes } from '../../storage/lineage.js';
 import type { Context } from '../context/index.js';

@@ -1,6 +1,6 @@
 /** The leader raises an alarm for a member that runs with an address from which it has moved: that may be an old machine. */
 
-import { howTo, moveTemplate } from '../../../messaging/rules/health/remedies.js';
+import { howTo, moveTemplate } from '../../../messaging/rules/health/word/remedies.js';
 import { lastMoveOf } from '../../../messaging/rules/registers/host-register.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import type { HostEntry, HostRegister } from '../../../messaging/wire/schemas/hosts.js';

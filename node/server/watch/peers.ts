@@ -2,7 +2,7 @@
  * Records which controllers this one hears. Time counts only while its own statuses come back from NATS, so that a pause
  * of this process, or the loss of its connection, is not taken for the silence of the others.
  */
-import { lastingMs, silentAfterMs, staleAfterMs } from '../../../messaging/rules/health/limits.js';
+import { lastingMs, silentAfterMs, staleAfterMs } from '../../../messaging/rules/health/judge/limits.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
 import type { NodeStatus, Peer } from '../../../messaging/wire/schemas/status.js';
 

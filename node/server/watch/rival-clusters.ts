@@ -19,7 +19,7 @@ import {
   remedyAmong,
   type Standing,
   standingOf,
-} from '../../../messaging/rules/health/two-clusters.js';
+} from '../../../messaging/rules/health/advise/two-clusters.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
 import { shellOption, shellWord } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';

@@ -7,7 +7,7 @@ import { addressOf } from '../../../messaging/nats/address.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { announcedBy } from '../../../messaging/nats/dial/announced.js';
 import type { Inspection } from '../../../messaging/nats/probes/server-inspector.js';
-import { isExpiring } from '../../../messaging/rules/health/certificates.js';
+import { isExpiring } from '../../../messaging/rules/health/judge/certificates.js';
 import type { Clock } from '../../member/clock.js';
 
 type Connection = Pick<NatsConnection, 'info' | 'flush' | 'close' | 'isClosed'>;

@@ -2,7 +2,7 @@
 
 import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { Subscription } from '../../../messaging/nats/connection.js';
-import { type ClusterFacts, heard, isOfEarlierDirectory } from '../../../messaging/rules/health/members.js';
+import { type ClusterFacts, heard, isOfEarlierDirectory } from '../../../messaging/rules/health/judge/members.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
 import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { type NodeStatus, nodeStatusSchema } from '../../../messaging/wire/schemas/status.js';

@@ -10,7 +10,7 @@
 import { existsSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freeBytesAt } from '../../../messaging/files/free-space.js';
-import { reuseRemedy } from '../../../messaging/rules/health/removed.js';
+import { reuseRemedy } from '../../../messaging/rules/health/advise/removed.js';
 import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
 import { shellOperands, shellOption, shellWord } from '../../../messaging/util/shell-word.js';
 import { tryOr } from '../../../messaging/util/try-or.js';

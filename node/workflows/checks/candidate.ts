@@ -5,11 +5,16 @@
 
 import { advertisedOf, advertiseRemedy, skippedInWords } from '../../../messaging/nats/advertised.js';
 import { maxPayloadNeededBytes, natsRoundTripFailMs, natsRoundTripWarnMs } from '../../../messaging/nats/needs.js';
-import { diskBytesNeeded, gatesBeyond, mayUseId, sharingNoProtocol } from '../../../messaging/rules/health/joining.js';
-import { isPod, planAgain } from '../../../messaging/rules/health/pods.js';
-import { isLeftBehind, reuseRemedy } from '../../../messaging/rules/health/removed.js';
-import { membersAt } from '../../../messaging/rules/health/route-reasons.js';
-import { lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
+import {
+  diskBytesNeeded,
+  gatesBeyond,
+  mayUseId,
+  sharingNoProtocol,
+} from '../../../messaging/rules/health/advise/joining.js';
+import { isLeftBehind, reuseRemedy } from '../../../messaging/rules/health/advise/removed.js';
+import { lostRoutesAmong } from '../../../messaging/rules/health/judge/routes.js';
+import { isPod, planAgain } from '../../../messaging/rules/health/word/pods.js';
+import { membersAt } from '../../../messaging/rules/health/word/route-reasons.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { gateRemedy } from '../../../messaging/wire/errors.js';

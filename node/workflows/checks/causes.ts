@@ -1,10 +1,10 @@
 /** Finds the state of the members that lies behind a finding, so that all such findings give the remedy of the status. Pure. */
-import { remedyFor } from '../../../messaging/rules/health/causes.js';
-import { shellCommands } from '../../../messaging/rules/health/commands.js';
-import { staleAfterMs } from '../../../messaging/rules/health/limits.js';
-import { type ClusterFacts, heard } from '../../../messaging/rules/health/members.js';
-import { membersAt } from '../../../messaging/rules/health/route-reasons.js';
-import { lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
+import { remedyFor } from '../../../messaging/rules/health/advise/causes.js';
+import { staleAfterMs } from '../../../messaging/rules/health/judge/limits.js';
+import { type ClusterFacts, heard } from '../../../messaging/rules/health/judge/members.js';
+import { lostRoutesAmong } from '../../../messaging/rules/health/judge/routes.js';
+import { shellCommands } from '../../../messaging/rules/health/word/commands.js';
+import { membersAt } from '../../../messaging/rules/health/word/route-reasons.js';
 import type { Cause, Finding } from '../../../messaging/wire/schemas/operations.js';
 import { type Facts, heardOf, inabilityIn, isMemberNow, progressOf, statusesNow } from '../facts.js';
 import type { Subject } from './check.js';

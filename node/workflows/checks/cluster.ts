@@ -5,10 +5,10 @@ import {
   joinerOf,
   restarterOf,
   silentJoinerRemedy,
-} from '../../../messaging/rules/health/operator-wait.js';
-import { howTo } from '../../../messaging/rules/health/remedies.js';
-import { lostRoutesInWords, membersAt } from '../../../messaging/rules/health/route-reasons.js';
-import { lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
+} from '../../../messaging/rules/health/advise/operator-wait.js';
+import { lostRoutesAmong } from '../../../messaging/rules/health/judge/routes.js';
+import { howTo } from '../../../messaging/rules/health/word/remedies.js';
+import { lostRoutesInWords, membersAt } from '../../../messaging/rules/health/word/route-reasons.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { isDrivenByDeploy } from '../../../messaging/wire/identifiers.js';

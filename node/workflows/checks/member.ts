@@ -1,9 +1,9 @@
 /** Checks of an existing member, for example one that is about to be removed or to become the leader. */
 
-import { replaceCommand } from '../../../messaging/rules/health/remedies.js';
-import { routeRemedy, splitQuorumWarning } from '../../../messaging/rules/health/route-reasons.js';
-import { endsAt, extraVotersHeard, lostRoutesAmong } from '../../../messaging/rules/health/routes.js';
-import { inabilitiesInWords, spareVotersWithout } from '../../../messaging/rules/health/voters.js';
+import { endsAt, extraVotersHeard, lostRoutesAmong } from '../../../messaging/rules/health/judge/routes.js';
+import { inabilitiesInWords, spareVotersWithout } from '../../../messaging/rules/health/judge/voters.js';
+import { replaceCommand } from '../../../messaging/rules/health/word/remedies.js';
+import { routeRemedy, splitQuorumWarning } from '../../../messaging/rules/health/word/route-reasons.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { inOrder, plural, someNames } from '../../../messaging/util/words.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';

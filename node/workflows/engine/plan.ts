@@ -1,6 +1,6 @@
 /** Plans an operation before anything changes: its target, the findings of its checks, and its effect. Pure. */
 
-import { forPod } from '../../../messaging/rules/health/pods.js';
+import { forPod } from '../../../messaging/rules/health/word/pods.js';
 import { plural } from '../../../messaging/util/words.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type {

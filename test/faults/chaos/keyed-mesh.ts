@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { addIdentity } from '../../../console/auth/operator/index.js';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
-import type { Health } from '../../../messaging/rules/health/judge.js';
+import type { Health } from '../../../messaging/rules/health/judge/judge.js';
 import { callQuorate, callWorkflow } from '../../support/cli.js';
 import { startOperatorServers } from '../../support/operator-mode.js';
 import { startQuorate } from '../../support/process.js';

@@ -1,8 +1,9 @@
 /** Reads the advice of a state as an operator does, from its words, and lets the workflows' real checks judge it. */
-import { shellCommands } from '../../../messaging/rules/health/commands.js';
-import { judgeHealth } from '../../../messaging/rules/health/judge.js';
-import { withRepairAdvice } from '../../../messaging/rules/health/workflow-advice.js';
-import { type WorkflowStep, wordsOfStep } from '../../../messaging/rules/health/workflow-step.js';
+
+import { withRepairAdvice } from '../../../messaging/rules/health/advise/workflow-advice.js';
+import { type WorkflowStep, wordsOfStep } from '../../../messaging/rules/health/advise/workflow-step.js';
+import { judgeHealth } from '../../../messaging/rules/health/judge/judge.js';
+import { shellCommands } from '../../../messaging/rules/health/word/commands.js';
 import { planFrom } from '../../../node/workflows/engine/plan.js';
 import { afterStep, cured, type State, titleOf, withRole } from './states.js';
 import { parametersOf, Views } from './views.js';

@@ -1,5 +1,5 @@
 /** Lists every small state of a cluster that has a leader, and says what a workflow or a repair makes of it. */
-import type { WorkflowStep } from '../../../messaging/rules/health/workflow-step.js';
+import type { WorkflowStep } from '../../../messaging/rules/health/advise/workflow-step.js';
 
 const faults = ['dead', 'wiped', 'full', 'older', 'cut off', 'foreign', 'left behind'] as const;
 export type Fault = (typeof faults)[number];

@@ -1,8 +1,8 @@
 /** Turns a state into the statuses that an operator sees, and into the facts on which the leader runs its checks. */
 import { factsOf } from '../../../console/session/cluster-view.js';
-import type { ClusterFacts } from '../../../messaging/rules/health/members.js';
-import { membersChangedBy } from '../../../messaging/rules/health/operator-wait.js';
-import type { WorkflowStep } from '../../../messaging/rules/health/workflow-step.js';
+import { membersChangedBy } from '../../../messaging/rules/health/advise/operator-wait.js';
+import type { WorkflowStep } from '../../../messaging/rules/health/advise/workflow-step.js';
+import type { ClusterFacts } from '../../../messaging/rules/health/judge/members.js';
 import { featureGateNames, featureGates } from '../../../messaging/wire/feature-gates.js';
 import { supportedVersions } from '../../../messaging/wire/protocol.js';
 import type { Operation, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';

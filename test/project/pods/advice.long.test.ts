@@ -1,10 +1,10 @@
 import test from 'ava';
 import { restartWarnings } from '../../../console/deploy/flows/plan-pods.js';
 import { factsOf } from '../../../console/session/cluster-view.js';
-import { remedyFor } from '../../../messaging/rules/health/causes.js';
-import { shellCommands } from '../../../messaging/rules/health/commands.js';
-import { mayEmptyVolume } from '../../../messaging/rules/health/pod-replacement.js';
-import { alarmRemedy, forPod } from '../../../messaging/rules/health/pods.js';
+import { remedyFor } from '../../../messaging/rules/health/advise/causes.js';
+import { mayEmptyVolume } from '../../../messaging/rules/health/judge/pod-replacement.js';
+import { shellCommands } from '../../../messaging/rules/health/word/commands.js';
+import { alarmRemedy, forPod } from '../../../messaging/rules/health/word/pods.js';
 import { progressOf, statusOf } from '../../ui/console/fixtures.js';
 
 const pod = { name: 'n2', platform: 'kubernetes', namespace: 'shops' } as const;

@@ -1,8 +1,8 @@
 /** At short and long election timeouts, health reports neither a false failure nor a false success. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
-import { judgeHealth } from '../../../messaging/rules/health/judge.js';
-import { heard } from '../../../messaging/rules/health/members.js';
+import { judgeHealth } from '../../../messaging/rules/health/judge/judge.js';
+import { heard } from '../../../messaging/rules/health/judge/members.js';
 import { type Statuses, startCluster } from '../../support/cluster.js';
 import { untilHealth } from '../../support/health.js';
 import { eventually } from '../../support/wait.js';

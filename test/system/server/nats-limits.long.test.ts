@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { ExpiryWatch } from '../../../messaging/rules/health/expiry-watch.js';
+import { ExpiryWatch } from '../../../messaging/rules/health/judge/expiry-watch.js';
 import { startCluster } from '../../support/cluster.js';
 import { nodesWith, untilHealth } from '../../support/health.js';
 import { startNatsServer } from '../../support/nats.js';

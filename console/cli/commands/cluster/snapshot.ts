@@ -1,5 +1,5 @@
 import { absoluteOrDash, nameOfGiven, withRegularFile } from '../../../../messaging/files/given-file.js';
-import { leaderOrStandalone, prunerIds } from '../../../../messaging/rules/health/members.js';
+import { leaderOrStandalone, prunerIds } from '../../../../messaging/rules/health/judge/members.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { SnapshotView } from '../../../../messaging/wire/schemas/api.js';

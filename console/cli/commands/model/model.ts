@@ -1,7 +1,7 @@
 /** `quorate model`: reads and changes the entities of the model. */
 
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
-import { entityCountsOf } from '../../../../messaging/rules/health/members.js';
+import { entityCountsOf } from '../../../../messaging/rules/health/judge/members.js';
 import { parseSelector } from '../../../../messaging/rules/model/selector.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';

@@ -2,7 +2,7 @@
 
 import type { RouterOptions } from '../../../../messaging/clients/router/index.js';
 import { makeDirectory } from '../../../../messaging/files/make-directory.js';
-import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../../messaging/rules/health/expiry-watch.js';
+import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../../messaging/rules/health/judge/expiry-watch.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { spokenVersions } from '../../../../messaging/wire/protocol.js';

@@ -1,7 +1,7 @@
 /** The lines above every screen: the path and the clock, the cluster's health, the tabs, and a warning if NATS is insecure. */
 
 import { useIsScreenReaderEnabled } from 'ink';
-import type { Health } from '../../../../messaging/rules/health/judge.js';
+import type { Health } from '../../../../messaging/rules/health/judge/judge.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import type { ContextMark } from '../../../presentation/context-mark.js';
 import { formatClock } from '../../../presentation/format.js';

@@ -1,10 +1,10 @@
 /** How to add a controller: the commands for its host, and how to join it once it runs. */
 
-import { leaderOf, mayJoin, membersOf } from '../../../../messaging/rules/health/members.js';
-import { deploymentOf } from '../../../../messaging/rules/health/places.js';
-import { mayEmptyVolume } from '../../../../messaging/rules/health/pod-replacement.js';
-import { emptyVolume, ifNodeIsOff, isPod, type Pod } from '../../../../messaging/rules/health/pods.js';
-import { isLeftBehind, reuseRemedy } from '../../../../messaging/rules/health/removed.js';
+import { isLeftBehind, reuseRemedy } from '../../../../messaging/rules/health/advise/removed.js';
+import { leaderOf, mayJoin, membersOf } from '../../../../messaging/rules/health/judge/members.js';
+import { deploymentOf } from '../../../../messaging/rules/health/judge/places.js';
+import { mayEmptyVolume } from '../../../../messaging/rules/health/judge/pod-replacement.js';
+import { emptyVolume, ifNodeIsOff, isPod, type Pod } from '../../../../messaging/rules/health/word/pods.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { startCommand } from '../../../presentation/start-command.js';
 import { glyphs } from '../../../presentation/tones.js';

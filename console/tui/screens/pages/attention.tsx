@@ -1,6 +1,6 @@
 /** Everything that needs attention, worst first, with the remedies and their keys. */
 
-import { phraseOf } from '../../../../messaging/rules/health/reason.js';
+import { phraseOf } from '../../../../messaging/rules/health/word/reason.js';
 import { volatile } from '../../../../messaging/util/phrase.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { formatAge } from '../../../presentation/format.js';

@@ -1,6 +1,6 @@
 /** The detail screens of a router, an entity, an event and a snapshot. */
 
-import { leaderOf, membersOf } from '../../../../messaging/rules/health/members.js';
+import { leaderOf, membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import { joinPhrases, volatile } from '../../../../messaging/util/phrase.js';
 import { withMaskedKeys } from '../../../../messaging/util/private-keys.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';

@@ -1,8 +1,8 @@
 /** The machines of the controllers, each with its NATS server, disk, certificates and backups. */
 
-import type { HostRow } from '../../../../messaging/rules/health/hosts.js';
-import { countNatsServers, natsServersOf } from '../../../../messaging/rules/health/nats-servers.js';
-import { lostRoutesOf } from '../../../../messaging/rules/health/route-reasons.js';
+import type { HostRow } from '../../../../messaging/rules/health/judge/hosts.js';
+import { countNatsServers, natsServersOf } from '../../../../messaging/rules/health/judge/nats-servers.js';
+import { lostRoutesOf } from '../../../../messaging/rules/health/word/route-reasons.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { hostColumns } from '../../../presentation/columns/hosts.js';
 import { listed, plural } from '../../../presentation/format.js';

@@ -1,6 +1,6 @@
 /** Screens that consist of one list: controllers, routers, the model by kind, events, operations. */
 import { Box } from 'ink';
-import { configurationOf, membersOf } from '../../../../messaging/rules/health/members.js';
+import { configurationOf, membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import { joinPhrases, volatile } from '../../../../messaging/util/phrase.js';
 import {
   formatAge,

@@ -1,5 +1,5 @@
-import { placeOf } from '../../../../messaging/rules/health/hosts.js';
-import { howTo } from '../../../../messaging/rules/health/remedies.js';
+import { placeOf } from '../../../../messaging/rules/health/judge/hosts.js';
+import { howTo } from '../../../../messaging/rules/health/word/remedies.js';
 import { formatTime } from '../../../presentation/format.js';
 import { glyphs } from '../../../presentation/tones.js';
 import { levelCell } from '../../state/data/log.js';

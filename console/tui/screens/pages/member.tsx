@@ -1,17 +1,17 @@
 /** The details of one controller: its own status, and the leader's view of it. */
 
-import { hostsOf, placeOf } from '../../../../messaging/rules/health/hosts.js';
+import { hostsOf, placeOf } from '../../../../messaging/rules/health/judge/hosts.js';
 import {
   lagOf,
   leaderOf,
   type MemberRow,
   membersOf,
   type RaftView,
-} from '../../../../messaging/rules/health/members.js';
-import type { Reason } from '../../../../messaging/rules/health/reason.js';
-import { replaceCommand, serviceCommand } from '../../../../messaging/rules/health/remedies.js';
-import { behindLostRoute, routeLostCode } from '../../../../messaging/rules/health/route-reasons.js';
-import { gateText } from '../../../../messaging/rules/health/version-reasons.js';
+} from '../../../../messaging/rules/health/judge/members.js';
+import type { Reason } from '../../../../messaging/rules/health/word/reason.js';
+import { replaceCommand, serviceCommand } from '../../../../messaging/rules/health/word/remedies.js';
+import { behindLostRoute, routeLostCode } from '../../../../messaging/rules/health/word/route-reasons.js';
+import { gateText } from '../../../../messaging/rules/health/word/version-reasons.js';
 import { joinPhrases, volatile } from '../../../../messaging/util/phrase.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';

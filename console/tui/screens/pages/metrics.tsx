@@ -2,7 +2,7 @@
  * Charts of one controller's metrics over several minutes. Each column shows its highest value; missing measurements stay empty.
  */
 
-import { lastLeaderOf } from '../../../../messaging/rules/health/members.js';
+import { lastLeaderOf } from '../../../../messaging/rules/health/judge/members.js';
 import { formatCount, formatLatency, formatRate } from '../../../presentation/format.js';
 import { glyphs } from '../../../presentation/tones.js';
 import { inColumns, type MetricKey, metricKeys, metrics, windowsMinutes } from '../../state/data/metrics.js';

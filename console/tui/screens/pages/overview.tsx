@@ -1,8 +1,13 @@
 /** The overview of the cluster: reasons for attention, controllers, rates, routers and recent events. */
 
 import { Box, useIsScreenReaderEnabled } from 'ink';
-import { configurationOf, lastLeaderOf, leaderOf, membersOf } from '../../../../messaging/rules/health/members.js';
-import { phraseOf } from '../../../../messaging/rules/health/reason.js';
+import {
+  configurationOf,
+  lastLeaderOf,
+  leaderOf,
+  membersOf,
+} from '../../../../messaging/rules/health/judge/members.js';
+import { phraseOf } from '../../../../messaging/rules/health/word/reason.js';
 import { joinPhrases, volatile } from '../../../../messaging/util/phrase.js';
 import { isNotServing } from '../../../presentation/columns/routers.js';
 import { formatCount, formatDuration, formatRate, plural } from '../../../presentation/format.js';

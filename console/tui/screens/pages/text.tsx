@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Box } from 'ink';
 import { createContext, useContext, useLayoutEffect } from 'react';
-import { phraseOf, type Reason } from '../../../../messaging/rules/health/reason.js';
+import { phraseOf, type Reason } from '../../../../messaging/rules/health/word/reason.js';
 import type { Phrase } from '../../../../messaging/util/phrase.js';
 import { consoleLines } from '../../../presentation/aimed-commands.js';
 import { emphasisOfLine } from '../../../presentation/field-changes.js';

@@ -5,10 +5,16 @@
  */
 
 import type { WorkflowParameters } from '../../../../messaging/index.js';
-import { isFresh, leaderOf, type MemberRow, mayJoin, membersOf } from '../../../../messaging/rules/health/members.js';
-import { type RepairStep, repairPlan, repairStepOf } from '../../../../messaging/rules/health/repair-plan.js';
-import { behindLostRoute } from '../../../../messaging/rules/health/route-reasons.js';
-import { followerAmong } from '../../../../messaging/rules/health/without-leader.js';
+import { type RepairStep, repairPlan, repairStepOf } from '../../../../messaging/rules/health/advise/repair-plan.js';
+import {
+  isFresh,
+  leaderOf,
+  type MemberRow,
+  mayJoin,
+  membersOf,
+} from '../../../../messaging/rules/health/judge/members.js';
+import { followerAmong } from '../../../../messaging/rules/health/judge/without-leader.js';
+import { behindLostRoute } from '../../../../messaging/rules/health/word/route-reasons.js';
 import { viewOfRecovery } from '../../../../messaging/rules/operations/recovery.js';
 import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { accessText, mayOnlyRead } from '../../../presentation/access.js';

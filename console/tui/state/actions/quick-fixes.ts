@@ -1,9 +1,9 @@
 /** Maps each reason that needs attention to the command that repairs it, or shows more about it. */
 
-import { worstFirst } from '../../../../messaging/rules/health/judge.js';
-import type { Reason } from '../../../../messaging/rules/health/reasons.js';
-import { mayStart, repairPlan } from '../../../../messaging/rules/health/repair-plan.js';
-import { wordsOfStep } from '../../../../messaging/rules/health/workflow-step.js';
+import { mayStart, repairPlan } from '../../../../messaging/rules/health/advise/repair-plan.js';
+import { wordsOfStep } from '../../../../messaging/rules/health/advise/workflow-step.js';
+import { worstFirst } from '../../../../messaging/rules/health/judge/judge.js';
+import type { Reason } from '../../../../messaging/rules/health/word/reasons.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
 import { retryInShell, withRouterReasons } from '../../../presentation/rejections.js';

@@ -1,7 +1,7 @@
 /** The disasters whose advice is too long for the overview, as one sentence and a short menu. Attention has all steps. */
 
-import { ifNeverRun } from '../../../../messaging/rules/health/no-member.js';
-import type { Reason } from '../../../../messaging/rules/health/reason.js';
+import { ifNeverRun } from '../../../../messaging/rules/health/advise/no-member.js';
+import type { Reason } from '../../../../messaging/rules/health/word/reason.js';
 import { keyFor } from '../../key-bindings.js';
 import { paletteHint, type State } from '../state.js';
 

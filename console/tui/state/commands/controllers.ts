@@ -1,5 +1,5 @@
 /** Commands for controllers, and the menu of one controller. */
-import { type MemberRow, mayJoin, membersOf } from '../../../../messaging/rules/health/members.js';
+import { type MemberRow, mayJoin, membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import { offersOf } from '../actions/offers.js';
 import { beginWorkflow } from '../actions/workflow.js';
 import { flashed, open } from '../input/navigation.js';

@@ -1,6 +1,6 @@
 /** A command that changes something takes exactly the name that was typed. Similar names are only offered. */
 
-import { membersOf } from '../../../../messaging/rules/health/members.js';
+import { membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import { listed, someNames } from '../../../../messaging/util/words.js';
 import { editDistance } from '../../../presentation/suggest.js';
 import { shortId } from '../../../presentation/workflow-names.js';

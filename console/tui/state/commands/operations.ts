@@ -1,6 +1,6 @@
 /** Commands that cancel and resume operations. The leader decides whether that is still possible. */
 
-import { isCancellable } from '../../../../messaging/rules/health/operator-wait.js';
+import { isCancellable } from '../../../../messaging/rules/health/advise/operator-wait.js';
 import { isResumable, type OperationView } from '../../../../messaging/wire/schemas/operations.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
 import { barredBy } from '../actions/offers.js';

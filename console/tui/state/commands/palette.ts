@@ -1,6 +1,6 @@
 /** Finds the commands for the text in the palette. */
 
-import { membersOf } from '../../../../messaging/rules/health/members.js';
+import { membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import { formatPosition, parsePosition } from '../../../../messaging/wire/position.js';
 import { barredBy, restoreBarredBy } from '../actions/offers.js';
 import { quickFixCommands } from '../actions/quick-fixes.js';

@@ -2,7 +2,7 @@
  * What a command needs before it can run. A command that has no target now, such as a join without a blank controller,
  * is replaced by an entry that says what is missing, and opens the screen where the operator can provide it.
  */
-import { configurationOf, leaderOf, membersOf } from '../../../../messaging/rules/health/members.js';
+import { configurationOf, leaderOf, membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import { ownValue } from '../../../../messaging/rules/model/patch.js';
 import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { keyFor } from '../../key-bindings.js';

@@ -1,5 +1,5 @@
 /** Commands that kill, start and reset the processes that were handed to the console. */
-import { leaderOf } from '../../../../messaging/rules/health/members.js';
+import { leaderOf } from '../../../../messaging/rules/health/judge/members.js';
 import { confirmationFor } from '../../../presentation/confirmation.js';
 import type { Action } from '../../key-bindings.js';
 import { withheldBy } from '../actions/offers.js';

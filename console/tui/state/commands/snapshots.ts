@@ -1,6 +1,6 @@
 /** Commands that take, verify and restore snapshots. */
 
-import { type MemberRow, membersOf } from '../../../../messaging/rules/health/members.js';
+import { type MemberRow, membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import { formatBytes } from '../../../presentation/format.js';
 import { restoreBarredBy, withheldBy } from '../actions/offers.js';

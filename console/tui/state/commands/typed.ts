@@ -3,8 +3,8 @@
  * for its list. It reports that a target does not exist only if that list is complete.
  */
 
-import { listenMs } from '../../../../messaging/rules/health/limits.js';
-import { membersOf } from '../../../../messaging/rules/health/members.js';
+import { listenMs } from '../../../../messaging/rules/health/judge/limits.js';
+import { membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import type { Action } from '../../key-bindings.js';
 import { withheldBy } from '../actions/offers.js';
 import { isRolloutTab } from '../actions/stages.js';

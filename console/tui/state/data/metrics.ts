@@ -3,7 +3,7 @@
  * the controller's own counters and clock.
  */
 
-import { type ReadingName, type Readings, readingNames } from '../../../../messaging/rules/health/readings.js';
+import { type ReadingName, type Readings, readingNames } from '../../../../messaging/rules/health/judge/readings.js';
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type Point, precededBy, rateBetween, record, type Series } from './series.js';
 

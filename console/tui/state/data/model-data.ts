@@ -3,7 +3,7 @@
  * update the list between polls.
  */
 
-import { entityCountsOf, membersOf } from '../../../../messaging/rules/health/members.js';
+import { entityCountsOf, membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import { firstWithin } from '../../../../messaging/util/json-size.js';
 import type { EntityChangeEvent } from '../../../../messaging/wire/schemas/events.js';
 import { type Entity, entityTypeOfKind } from '../../../../messaging/wire/schemas/model.js';

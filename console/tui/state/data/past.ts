@@ -1,6 +1,6 @@
 /** Backfills the events and the charts with the controllers' records of the minutes before the console started. */
 
-import { isFresh, leaderOf } from '../../../../messaging/rules/health/members.js';
+import { isFresh, leaderOf } from '../../../../messaging/rules/health/judge/members.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { isRetryable, QuorateError } from '../../../../messaging/wire/errors.js';
 import { sinceOf } from '../../../../messaging/wire/schemas/api.js';

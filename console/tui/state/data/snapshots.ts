@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { membersOf } from '../../../../messaging/rules/health/members.js';
+import { membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import { memoized } from '../../../../messaging/util/caches.js';
 import { formatBytes, listed } from '../../../presentation/format.js';
 import {

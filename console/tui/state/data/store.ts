@@ -1,8 +1,8 @@
 /** Stores the statuses and events that the cluster reports in the state. Every collection has a size limit. */
 
 import type { NodeStatus, QuorateEvent } from '../../../../messaging/index.js';
-import { ageOf, heard, isOvertaken } from '../../../../messaging/rules/health/members.js';
-import { readingsOf } from '../../../../messaging/rules/health/readings.js';
+import { ageOf, heard, isOvertaken } from '../../../../messaging/rules/health/judge/members.js';
+import { readingsOf } from '../../../../messaging/rules/health/judge/readings.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { type EventRow, eventRowOf } from '../../../presentation/event-row.js';
 import { eventsMax, nodesMax, silentAfterMs } from '../limits.js';

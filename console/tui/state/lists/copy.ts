@@ -1,7 +1,7 @@
 /** The text that `y` copies: everything the controllers reported about the row under the cursor. */
 
-import { judgeHealth } from '../../../../messaging/rules/health/judge.js';
-import { leaderOf } from '../../../../messaging/rules/health/members.js';
+import { judgeHealth } from '../../../../messaging/rules/health/judge/judge.js';
+import { leaderOf } from '../../../../messaging/rules/health/judge/members.js';
 import { plural } from '../../../presentation/format.js';
 import { reasonsOf } from '../actions/quick-fixes.js';
 import { snapshotRows } from '../data/snapshots.js';

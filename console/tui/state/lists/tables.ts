@@ -4,8 +4,8 @@
  */
 
 import type { Entity, OperationView, PastChange, RouterView } from '../../../../messaging/index.js';
-import { type HostRow, hostsOf } from '../../../../messaging/rules/health/hosts.js';
-import { keepersOf, type MemberRow, membersOf } from '../../../../messaging/rules/health/members.js';
+import { type HostRow, hostsOf } from '../../../../messaging/rules/health/judge/hosts.js';
+import { keepersOf, type MemberRow, membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import type { Incident } from '../../../../messaging/rules/history/incidents.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';

@@ -1,5 +1,5 @@
 /** Puts the rows with a problem first, so that the end of the screen never hides them behind healthy ones. */
-import type { HostRow } from '../../../../messaging/rules/health/hosts.js';
+import type { HostRow } from '../../../../messaging/rules/health/judge/hosts.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { hostColumns } from '../../../presentation/columns/hosts.js';

@@ -7,8 +7,8 @@ import { paletteCommandsIn } from '../../../../console/presentation/suggested-co
 import { advisedIn } from '../../../../console/tui/state/actions/advised.js';
 import { offersOf } from '../../../../console/tui/state/actions/offers.js';
 import { withConsoleAdvice } from '../../../../console/tui/state/health.js';
-import { judgeHealth } from '../../../../messaging/rules/health/judge.js';
-import { configurationOf } from '../../../../messaging/rules/health/members.js';
+import { judgeHealth } from '../../../../messaging/rules/health/judge/judge.js';
+import { configurationOf } from '../../../../messaging/rules/health/judge/members.js';
 import { type Finding, isAsked, type WorkflowParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { simulateSite } from '../fleet/site.js';
 import { Estate } from './estate.js';

@@ -3,7 +3,7 @@
  * controllers return, and the operator does so again. One healthy cluster must remain, with every acknowledged write that
  * the failure left on any disk, unless the operator was told of the loss.
  */
-import { judgeHealth } from '../../../../messaging/rules/health/judge.js';
+import { judgeHealth } from '../../../../messaging/rules/health/judge/judge.js';
 import { simulateSite } from '../fleet/site.js';
 import { Estate } from './estate.js';
 import { Operator } from './operator.js';

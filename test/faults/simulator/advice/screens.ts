@@ -7,7 +7,7 @@ import { takeOperation } from '../../../../console/tui/state/data/operations.js'
 import type { Step } from '../../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../../console/tui/state/reduce.js';
 import type { State } from '../../../../console/tui/state/state.js';
-import { membersOf } from '../../../../messaging/rules/health/members.js';
+import { membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import { frameOf } from '../../../ui/console/frame.js';
 import { SimulatedRouter } from '../fleet/router.js';
 import { simulateSite } from '../fleet/site.js';

@@ -11,7 +11,7 @@ import {
   type RouterOptions,
 } from '../../../../messaging/clients/router/client.js';
 import type { NatsConnection } from '../../../../messaging/nats/connection.js';
-import type { Health } from '../../../../messaging/rules/health/judge.js';
+import type { Health } from '../../../../messaging/rules/health/judge/judge.js';
 import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import type { BusConnection } from '../fleet/bus.js';
 import { Fleet } from '../fleet/fleet.js';

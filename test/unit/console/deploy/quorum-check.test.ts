@@ -2,9 +2,9 @@
 import test from 'ava';
 import { answeredFinding, unansweredFinding } from '../../../../console/deploy/quorum-check.js';
 import { factsOf } from '../../../../console/session/cluster-view.js';
-import { judgeHealth } from '../../../../messaging/rules/health/judge.js';
-import { membersOf } from '../../../../messaging/rules/health/members.js';
-import { spareVotersWithout } from '../../../../messaging/rules/health/voters.js';
+import { judgeHealth } from '../../../../messaging/rules/health/judge/judge.js';
+import { membersOf } from '../../../../messaging/rules/health/judge/members.js';
+import { spareVotersWithout } from '../../../../messaging/rules/health/judge/voters.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { blankStatus, fullStatus, progressOf, statusOf } from '../../../ui/console/fixtures.js';

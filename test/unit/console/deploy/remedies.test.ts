@@ -5,7 +5,7 @@ import { occupiedRemedy } from '../../../../console/deploy/host-checks.js';
 import { needsBundle, stateFinding } from '../../../../console/deploy/host-state.js';
 import { movedPlan, moveRefusal } from '../../../../console/deploy/move.js';
 import { firstPlan, successorPlan, withHost, withoutHost } from '../../../../console/deploy/plan.js';
-import { forPod } from '../../../../messaging/rules/health/pods.js';
+import { forPod } from '../../../../messaging/rules/health/word/pods.js';
 import { mergeHosts } from '../../../../messaging/rules/registers/host-register.js';
 
 test('no remedy for an occupied host deletes data, or stops a member', (t) => {

@@ -1,7 +1,7 @@
 /** The health report names running and failed operations, and gives no advice that would interfere with them. */
 import test from 'ava';
 import { withOperation } from '../../../../console/presentation/operation-reasons.js';
-import type { Reason } from '../../../../messaging/rules/health/reasons.js';
+import type { Reason } from '../../../../messaging/rules/health/word/reasons.js';
 import { type OperationView, operationViewSchema } from '../../../../messaging/wire/schemas/operations.js';
 
 const now = 1_000_000;

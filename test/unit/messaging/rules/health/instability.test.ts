@@ -1,5 +1,5 @@
 import test from 'ava';
-import { judgeHealth } from '../../../../../messaging/rules/health/judge.js';
+import { judgeHealth } from '../../../../../messaging/rules/health/judge/judge.js';
 import type { Instability } from '../../../../../messaging/wire/schemas/status.js';
 import { healthyState, size, statusOf } from '../../../../ui/console/fixtures.js';
 

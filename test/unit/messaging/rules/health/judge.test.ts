@@ -3,9 +3,9 @@ import { memberRole, memberState } from '../../../../../console/presentation/col
 import type { Message } from '../../../../../console/tui/state/messages.js';
 import type { State } from '../../../../../console/tui/state/state.js';
 import type { NodeStatus, ProgressView } from '../../../../../messaging/index.js';
-import { insecurityOf } from '../../../../../messaging/rules/health/insecurity.js';
-import { judgeHealth } from '../../../../../messaging/rules/health/judge.js';
-import { lagOf, membersOf } from '../../../../../messaging/rules/health/members.js';
+import { judgeHealth } from '../../../../../messaging/rules/health/judge/judge.js';
+import { lagOf, membersOf } from '../../../../../messaging/rules/health/judge/members.js';
+import { insecurityOf } from '../../../../../messaging/rules/health/word/insecurity.js';
 import { featureGateNames } from '../../../../../messaging/wire/feature-gates.js';
 import { supportedVersions } from '../../../../../messaging/wire/protocol.js';
 import { firstDisagreement } from '../../../../support/agreement.js';

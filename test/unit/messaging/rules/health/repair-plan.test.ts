@@ -8,12 +8,12 @@ import { consoleLines } from '../../../../../console/presentation/aimed-commands
 import { advisedErrorOf } from '../../../../../console/presentation/operation-reasons.js';
 import { factsOf } from '../../../../../console/session/cluster-view.js';
 import type { ApiClient } from '../../../../../messaging/clients/api/client.js';
-import { shellCommands } from '../../../../../messaging/rules/health/commands.js';
-import { judgeHealth } from '../../../../../messaging/rules/health/judge.js';
-import type { ClusterFacts } from '../../../../../messaging/rules/health/members.js';
-import { statusesOf } from '../../../../../messaging/rules/health/places.js';
-import { repairPlan, repairStepOf } from '../../../../../messaging/rules/health/repair-plan.js';
-import { withRepairAdvice } from '../../../../../messaging/rules/health/workflow-advice.js';
+import { repairPlan, repairStepOf } from '../../../../../messaging/rules/health/advise/repair-plan.js';
+import { withRepairAdvice } from '../../../../../messaging/rules/health/advise/workflow-advice.js';
+import { judgeHealth } from '../../../../../messaging/rules/health/judge/judge.js';
+import type { ClusterFacts } from '../../../../../messaging/rules/health/judge/members.js';
+import { statusesOf } from '../../../../../messaging/rules/health/judge/places.js';
+import { shellCommands } from '../../../../../messaging/rules/health/word/commands.js';
 import { errorTable, isErrorCode, QuorateError, toQuorateError } from '../../../../../messaging/wire/errors.js';
 import type { Finding, OperationParameters } from '../../../../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../../../../messaging/wire/schemas/status.js';

@@ -9,15 +9,15 @@ import { LeaderTracker } from '../../../../../console/leader-search/search.js';
 import { judgeElsewhere } from '../../../../../console/operations/elsewhere.js';
 import { factsOf } from '../../../../../console/session/cluster-view.js';
 import type { ApiClient, RequestOptions } from '../../../../../messaging/clients/api/client.js';
-import { hostsOf } from '../../../../../messaging/rules/health/hosts.js';
-import { judgeHealth } from '../../../../../messaging/rules/health/judge.js';
-import { countNatsServers, natsServersOf } from '../../../../../messaging/rules/health/nats-servers.js';
+import { hostsOf } from '../../../../../messaging/rules/health/judge/hosts.js';
+import { judgeHealth } from '../../../../../messaging/rules/health/judge/judge.js';
+import { countNatsServers, natsServersOf } from '../../../../../messaging/rules/health/judge/nats-servers.js';
 import {
   canElect,
   type LostRoute,
   lostRoutesAmong,
   spareVotersOver,
-} from '../../../../../messaging/rules/health/routes.js';
+} from '../../../../../messaging/rules/health/judge/routes.js';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
 import type { NodeStatus } from '../../../../../messaging/wire/schemas/status.js';
 import { prioritiesOf } from '../../../../../node/server/leader/preference.js';

@@ -1,7 +1,7 @@
 /** Runs each row of `guards.ts` through the engine, in every workflow that must have it. */
 import test from 'ava';
 import type { Operation, OperationParameters } from '../../../../../messaging/index.js';
-import { mayShareRestart } from '../../../../../messaging/rules/health/operator-wait.js';
+import { mayShareRestart } from '../../../../../messaging/rules/health/advise/operator-wait.js';
 import { reservationPrefixes } from '../../../../../messaging/wire/identifiers.js';
 import { initialConfiguration } from '../../../../../node/raft/index.js';
 import { type RecheckName, rechecks } from '../../../../../node/workflows/checks/rechecks.js';

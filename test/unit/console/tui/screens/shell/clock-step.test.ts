@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { formatClock } from '../../../../../../console/presentation/format.js';
 import { followCluster } from '../../../../../../console/session/cluster-view.js';
 import { startShell } from '../../../../../../console/tui/screens/shell/shell.js';
-import { judgeHealth } from '../../../../../../messaging/rules/health/judge.js';
+import { judgeHealth } from '../../../../../../messaging/rules/health/judge/judge.js';
 import { currentMoment, wallTime } from '../../../../../../messaging/util/steady-time.js';
 import { eventually } from '../../../../../support/wait.js';
 import { fakeCluster } from '../../../../../ui/console/fake-cluster.js';

@@ -5,7 +5,7 @@ import { commandsOf } from '../../../../../../console/tui/state/commands/index.j
 import { healthOf } from '../../../../../../console/tui/state/health.js';
 import { reduceAll } from '../../../../../../console/tui/state/reduce.js';
 import type { State } from '../../../../../../console/tui/state/state.js';
-import { judgeHealth } from '../../../../../../messaging/rules/health/judge.js';
+import { judgeHealth } from '../../../../../../messaging/rules/health/judge/judge.js';
 import {
   answerOf,
   blankStatus,

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { offersOf } from '../../../../../../console/tui/state/actions/offers.js';
-import { judgeHealth } from '../../../../../../messaging/rules/health/judge.js';
+import { judgeHealth } from '../../../../../../messaging/rules/health/judge/judge.js';
 import { viewOfRecovery } from '../../../../../../messaging/rules/operations/recovery.js';
 import { healthyState, startAt, stateAfter, statusOf, tick } from '../../../../../ui/console/fixtures.js';
 

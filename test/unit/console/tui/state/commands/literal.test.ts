@@ -12,9 +12,9 @@ import { open } from '../../../../../../console/tui/state/input/navigation.js';
 import { consoleRemedy } from '../../../../../../console/tui/state/remedies.js';
 import type { State } from '../../../../../../console/tui/state/state.js';
 import { placeOf } from '../../../../../../console/tui/state/state.js';
-import { shellCommands } from '../../../../../../messaging/rules/health/commands.js';
-import { leaderOrStandalone, membersOf } from '../../../../../../messaging/rules/health/members.js';
-import { noMemberReason } from '../../../../../../messaging/rules/health/no-member.js';
+import { noMemberReason } from '../../../../../../messaging/rules/health/advise/no-member.js';
+import { leaderOrStandalone, membersOf } from '../../../../../../messaging/rules/health/judge/members.js';
+import { shellCommands } from '../../../../../../messaging/rules/health/word/commands.js';
 import { drawn } from '../../../../../support/texts.js';
 import {
   answerOf,
