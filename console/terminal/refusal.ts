@@ -22,7 +22,8 @@ export const bareReason = (error: unknown): string =>
 /** The same error without the claim that nothing was changed, for a command that is a later step of a change. */
 export function afterEarlierChange(error: unknown): unknown {
   if (!(error instanceof NothingChanged)) return error;
-  return new QuorateError(error.code, error.reason, { remedy: error.remedy, details: error.details });
+  const { code, reason, remedy, details } = error;
+  return QuorateError.fromWire({ code, message: reason, remedy, details });
 }
 
 export function refusal(plan: { readonly findings: readonly Finding[] }): QuorateError {
