@@ -9,7 +9,7 @@ import { Writes } from '../model-access/run-writes.js';
 import type { Step } from '../model-access/step.js';
 import type { ApplyCommand } from '../reconcile/apply-command.js';
 import { phasesOf } from '../reconcile/apply-plan.js';
-import { takeBack } from '../rollout/flows/wait.js';
+import { undoAdvice } from '../rollout/flows/wait.js';
 import type { CommandContext } from '../terminal/context.js';
 import { ProgressLine } from '../terminal/progress.js';
 
@@ -75,7 +75,7 @@ function stopped(
   const failure = QuorateError.fromWire({
     code,
     message: `the apply stopped after ${isOpen ? 'at least ' : ''}${formatCount(count)} of ${plural(total, 'change')}: ${message}`,
-    remedy: `${first}An apply is not atomic, so what was written stays. Run the same command again to finish it.${position === null ? '' : `\n${takeBack(context, position)}`}`,
+    remedy: `${first}An apply is not atomic, so what was written stays. Run the same command again to finish it.${position === null ? '' : `\n${undoAdvice(context, position)}`}`,
     details: { done: count, total, position, ...(isOpen && { mayBeDone: true }) },
   });
   return Object.assign(failure, { cause });

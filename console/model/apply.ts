@@ -21,10 +21,10 @@ import { type DescribedConfigs, describedConfigs } from '../reconcile/described-
 import { withSelectedConfigs } from '../reconcile/selected-configs.js';
 import { unfinishedRollout } from '../rollout/drive/start.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
-import { isWaiting, takeBack, type WaitSettings } from '../rollout/flows/wait.js';
+import { isWaiting, undoAdvice, type WaitSettings } from '../rollout/flows/wait.js';
 import { lossText, lostServices } from '../rollout/plan/lost-services.js';
 import { withoutForeignRejections } from '../rollout/plan/own-routers.js';
-import { contradiction, pendingEntities } from '../rollout/plan/pending-entities.js';
+import { pendingEntities, pendingRolloutRefusal } from '../rollout/plan/pending-entities.js';
 import { readRolloutState } from '../rollout/plan/plan-delivery.js';
 import { planJson, stageLines } from '../rollout/plan/plan-text.js';
 import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
@@ -133,7 +133,7 @@ async function prepareApply(
           lostServices: lost,
           ...(stopping.length > 0 && { stopped: stopping }),
         });
-      else if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
+      else if (position !== null) out.print(out.style('dim', `  ${undoAdvice(context, position)}`));
     },
   };
 }
@@ -170,7 +170,7 @@ export async function diffFiles(
     const pruned = new Set(view.plan.steps.map(({ entity }) => entityKey(entity)));
     const onlyInModel = absent.filter((entity) => !pruned.has(entityKey(entity))).map(onlyInModelOf);
     const pending = pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
-    const refusal = contradiction(unfinished, pending);
+    const refusal = pendingRolloutRefusal(unfinished, pending);
     const lost = lostServices(held.entities, view.plan.after);
     const described = configsOfFiles(view, manifests);
     const running =

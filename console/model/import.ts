@@ -38,7 +38,7 @@ import { type ImportOutcome, runImport } from '../reconcile/run-import.js';
 import { unfinishedRollout } from '../rollout/drive/start.js';
 import type { WaitSettings } from '../rollout/flows/wait.js';
 import { creationOf } from '../rollout/plan/edit-plan.js';
-import { contradiction, pendingEntities } from '../rollout/plan/pending-entities.js';
+import { pendingEntities, pendingRolloutRefusal } from '../rollout/plan/pending-entities.js';
 import { type ClientSettings, withSession } from '../session/session.js';
 import {
   type ConfirmFlags,
@@ -51,7 +51,7 @@ import { type CommandContext, type ExitCode, followUp, inTarget, usageError } fr
 import type { Output } from '../terminal/output.js';
 import { ProgressLine } from '../terminal/progress.js';
 import { privateKeyWarnings } from '../write/key-warnings.js';
-import { type AwaitRouters, creating, runWrite } from '../write/run.js';
+import { type AwaitRouters, intentToCreate, runWrite } from '../write/run.js';
 
 export interface ImportOptions extends ClientSettings, WaitSettings, ConfirmFlags {
   readonly files: readonly string[];
@@ -90,7 +90,7 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
     for (const warning of privateKeyWarnings(unchecked)) out.warn(warning);
     const count = sumOf(plan.create);
     await runWrite(context, session, given, async () => ({
-      ...(await creating(client, settings, Array.from(entitiesByKind(source).get('router') ?? [], creationOf))),
+      ...(await intentToCreate(client, settings, Array.from(entitiesByKind(source).get('router') ?? [], creationOf))),
       preview() {
         const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];
         if (out.json) out.printJson(planJson(source, plan));
@@ -126,7 +126,7 @@ async function warnOfRollout(
   const wanted = entitiesByKind(source)
     .values()
     .flatMap((ofKind) => ofKind);
-  const found = contradiction(unfinished, pendingEntities(unfinished, entities, wanted));
+  const found = pendingRolloutRefusal(unfinished, pendingEntities(unfinished, entities, wanted));
   if (found !== null) context.out.warn(clean(found.message));
 }
 

@@ -29,7 +29,7 @@ import type { StageFlags } from '../rollout/plan/stage-flags.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { type CommandContext, inTarget, usageError } from '../terminal/context.js';
 import { abortNotice } from '../write/override.js';
-import { creating, runWrite } from '../write/run.js';
+import { intentToCreate, runWrite } from '../write/run.js';
 import { runUpdates, stagingOfEdits } from './edits.js';
 import { mergedData, parseSets, parseTags, readFiles, setsWithinData, unquotedInSets } from './input.js';
 import { oneByOne } from './one-by-one.js';
@@ -75,7 +75,7 @@ export async function createEntities(context: CommandContext, given: Input): Pro
     }
     const writes = drafts.map((draft, at) => ({ ...creationOf(draft), unquoted: documents[at]?.unquoted }));
     await runWrite(context, session, given, async () => ({
-      ...(await creating(client, given, writes)),
+      ...(await intentToCreate(client, given, writes)),
       writeAtOnce: oneByOne(context, 'created', drafts, (draft) =>
         context.out.during(`Creating ${draft.kind} ${draft.name}`, client.request('model.create', draft)),
       ),

@@ -16,8 +16,8 @@ import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { atPlace, closedGate, entityRules } from '../entity-rules.js';
 import { allOfKind, enrolledRouters } from '../model-access/read-routers.js';
 import { uncheckedTexts } from '../model-files/formats/unquoted.js';
-import { type Change, mayHarm } from '../rollout/plan/edit-plan.js';
-import { contradiction, pendingEntities } from '../rollout/plan/pending-entities.js';
+import { affectsRouters, type Change } from '../rollout/plan/edit-plan.js';
+import { pendingEntities, pendingRolloutRefusal } from '../rollout/plan/pending-entities.js';
 import type { Delivery, RolloutState } from '../rollout/plan/plan-delivery.js';
 import { replacementWarnings } from '../rollout/plan/replace.js';
 import type { Author, IntendedWrite, Intent } from './intent.js';
@@ -48,7 +48,10 @@ const hasUnquotedData = ({ kind, unquoted = [] }: IntendedWrite): boolean => kin
 export const writeChecks = {
   'pending-rollout': { concernsNew: never, run: pendingRollout },
   'large-data': { concernsNew: isLarge, run: largeData },
-  delivery: { concernsNew: mayHarm, run: ({ delivery: { warnings, refusal } }) => [...warnings, refusal ?? []].flat() },
+  delivery: {
+    concernsNew: affectsRouters,
+    run: ({ delivery: { warnings, refusal } }) => [...warnings, refusal ?? []].flat(),
+  },
   replacement: { concernsNew: never, run: replacement },
   'admin-access': { concernsNew: isTaggedRouter, run: adminAccess },
   'valid-keys': { concernsNew: never, run: validKeys },
@@ -65,13 +68,13 @@ function replacement({ state: { unfinished }, change, delivery: { staged } }: Fa
   return unfinished && change.replacement && staged ? replacementWarnings(unfinished, staged.planned) : [];
 }
 
-/** Files that match the model now would not once the unfinished rollout has ended. */
+/** Refuses files that match the model only until the unfinished rollout ends. */
 function pendingRollout({ state: { unfinished }, intent: { files }, change }: Facts): Findings {
   if (files === undefined || change.replacement) return [];
-  return [contradiction(unfinished, pendingEntities(unfinished, files.held, files.unchanged)) ?? []].flat();
+  return [pendingRolloutRefusal(unfinished, pendingEntities(unfinished, files.held, files.unchanged)) ?? []].flat();
 }
 
-/** The leader would refuse large data only at its write, and one of an earlier release would undo a rollout for it. */
+/** Refuses large data before the first write. A leader would refuse it halfway, and an older one would undo the rollout. */
 function largeData({ state: { leader }, intent, change, delivery: { staged }, author }: Facts): Findings {
   const closed = !intent.isUndo && intent.writes.some(isLarge) ? closedGate('large-configs', leader) : null;
   if (closed !== null) return [atPlace(`data above ${smallDocumentBytesMax / 1024} KiB`, closed)];
@@ -81,7 +84,7 @@ function largeData({ state: { leader }, intent, change, delivery: { staged }, au
   ].flat();
 }
 
-/** The leader judges a key with the access `deploy` write by write, so it would stop such a change halfway. */
+/** Refuses writes that a `deploy` key may not make. The leader checks each write separately, and would stop halfway. */
 async function adminAccess({ state: { client, leader }, intent, author }: Facts): Promise<Findings> {
   const suspects = intent.writes.filter(
     ({ kind, type, patch }) =>
@@ -118,7 +121,7 @@ async function validKeys({ state: { client, leader }, intent, author }: Facts): 
   ];
 }
 
-/** Texts in a config's data that YAML may have been meant to read otherwise, and that the schema does not ask for. */
+/** Warns of unquoted YAML values that were read as text, if the schema does not require text there. */
 async function unquotedText({ state: { client }, intent: { writes } }: Facts): Promise<Findings> {
   const suspects = writes.filter(hasUnquotedData);
   if (suspects.length === 0) return [];
@@ -162,7 +165,7 @@ function firstStage({ state: { policy }, change: { before, after } }: Facts): Fi
   ];
 }
 
-/** A wait covers only this change, so its success would hide a router that does not run the rest of the files. */
+/** Warns of routers that reject unchanged entities of the files. A wait covers only this change, and would not report them. */
 async function rejectedFiles({ state: { client, leader }, intent: { files } }: Facts): Promise<Findings> {
   if (files === undefined || !leader.routers.rejecting) return [];
   const unchanged = new Set(files.unchanged.map(entityKey));

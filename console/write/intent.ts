@@ -31,11 +31,11 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
   readonly series?: { readonly name?: string };
   /** Set if the writes only bring back what was stored. */
   readonly isUndo?: boolean;
-  /** The keys of the entities that an override takes from an unfinished rollout, besides those of the steps. */
+  /** Keys of further entities that the write needs. An override aborts a rollout that has locked one of them. */
   readonly claims?: readonly string[];
   /** For files that describe the wanted state: the model with its staged data, and the entities that already match. */
   readonly files?: { readonly held: readonly Entity[]; readonly unchanged: readonly Entity[] };
-  /** The configs that such files describe, of which a wait names those that a router does not run. */
+  /** The configs that the files describe. After a wait, the command warns of routers that do not run them. */
   readonly described?: DescribedConfigs;
 }
 

@@ -11,14 +11,14 @@ import type { UnfinishedRollout } from '../rollout/drive/start.js';
 import { type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
 import { planDelivery, type RolloutState } from '../rollout/plan/plan-delivery.js';
 import { planInParts, type SeriesPlan } from '../rollout/plan/plan-parts.js';
-import { replacing } from '../rollout/plan/replace.js';
+import { asReplacement } from '../rollout/plan/replace.js';
 import { writeChecks } from './checks.js';
 import type { Author, Intent } from './intent.js';
 
 type Subject = Pick<Entity, 'kind' | 'id'>;
 
 export interface WritePlan extends SeriesPlan {
-  /** The rollout that an earlier run of the same command has left. Continuing it is all that there is to do. */
+  /** The rollout that an earlier run of the same command has left. The command only continues it. */
   readonly continues?: UnfinishedRollout;
   /** The rollout that must be aborted first. That changes the model, so the write is then planned again. */
   readonly aborts?: StagedRollout;
@@ -36,7 +36,7 @@ export async function planWrite(state: RolloutState, intent: Intent, author: Aut
   const aborts =
     author.mayAbort && unfinished && isInTheWay(unfinished, intent, subjects) ? unfinished.rollout : undefined;
   const change =
-    (!aborts && unfinished && intent.files && replacing(unfinished, wanted, intent.files.held, subjects)) || wanted;
+    (!aborts && unfinished && intent.files && asReplacement(unfinished, wanted, intent.files.held, subjects)) || wanted;
   const delivery = aborts ? { warnings: [] } : await deliveryOf(state, change, intent, author);
   const facts = { state: aborts ? { ...state, unfinished: null } : state, intent, change, delivery, author };
   const findings = (await Promise.all(Object.values(writeChecks).map((check) => check.run(facts)))).flat();

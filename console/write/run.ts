@@ -1,7 +1,7 @@
 /** Carries out the plan of a write on the command line: dry run, access, confirmation, writing and waiting. */
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { isOpenPart } from '../../messaging/rules/rollout/parts.js';
+import { belongsToUnfinishedSeries } from '../../messaging/rules/rollout/parts.js';
 import type { Position } from '../../messaging/wire/position.js';
 import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
 import { clean } from '../presentation/text.js';
@@ -28,9 +28,9 @@ export type AwaitRouters = (
   awaited?: readonly string[],
 ) => Promise<ReportSummary | undefined>;
 
-/** What a command contributes to a write: its change, its words, and its requests. */
+/** The command's own part of a write: the change, the output, and the requests. */
 export interface Write {
-  /** Null if no check can object to the write. The leader is then asked nothing before it. */
+  /** Null if no check applies to the write. No request is then sent before it. */
   readonly state: RolloutState | null;
   readonly intent: Intent;
   /** Prints the result of a dry run. */
@@ -127,7 +127,8 @@ async function carryOut(
   }
   const ended = state && (await rollOut(context, state, given, intent, plan));
   if (ended === null) await write.writeAtOnce(plan, routerWait(run, intent, plan));
-  else if (plan.continues && ended.rollout.state === 'completed' && isOpenPart(ended.rollout)) return 'finished-part';
+  else if (plan.continues && ended.rollout.state === 'completed' && belongsToUnfinishedSeries(ended.rollout))
+    return 'finished-part';
   else await reportRollout(run, write, plan, ended);
   return 'done';
 }
@@ -184,7 +185,7 @@ export function rolloutNotices({ aborts, continues }: WritePlan): readonly strin
 }
 
 /** The state is read only if a check needs it. Commands that only create have no `--retry`, so a retry is always allowed. */
-export async function creating(
+export async function intentToCreate(
   client: ApiClient,
   given: { readonly overridePolicy?: string | undefined },
   writes: readonly IntendedWrite[],

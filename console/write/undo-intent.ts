@@ -22,7 +22,7 @@ interface Options {
 
 export const isRolloutLock = ({ error }: UndoObstacle): boolean => error.code === 'rollout-running';
 
-/** A leader that has not listed the writes still enforces the policy before the first. @throws QuorateError `check-failed` */
+/** If the leader has not listed the writes, only its own check of the policy applies. @throws QuorateError `check-failed` */
 export async function undoIntent(
   state: RolloutState,
   target: UndoTarget,

@@ -5,7 +5,7 @@ import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { type DriveOptions, endedElsewhereError, requestTimeoutMs } from './drive-options.js';
 import { pauseMaxMs, pollReports } from './poll-reports.js';
 
-/** Takes the rollout, whose stage is written, through that stage. Returns it unfinished if the next stage is due. */
+/** Waits for the current stage, whose writes are complete. Returns an unfinished rollout if another stage follows. */
 export async function driveStage(
   client: ApiClient,
   begun: StagedRollout,
@@ -52,7 +52,7 @@ function watchStage(client: ApiClient, begun: StagedRollout, options: DriveOptio
     if (rollout.state !== 'running') return { result: [rollout, null] };
     if (rollout.stage !== stage) onEvent?.({ type: 'stage', rollout });
     stage = rollout.stage;
-    // The time without a leader, or in which this process was suspended, is not the routers' fault.
+    // Time without a leader, or while this process was suspended, does not count towards the timeout.
     waitedMs = progress?.state === 'waiting' ? waitedMs + Math.min(elapsedMs() - answeredAtMs, 2 * pauseMaxMs) : 0;
     answeredAtMs = elapsedMs();
     if (progress === null) {

@@ -32,7 +32,7 @@ export async function driveRollout(
   let rollout = given;
   let hasRepeated = false;
   try {
-    // With a leader that drives, this loop ends in its first round.
+    // If the leader drives the rollout itself, this loop runs only once.
     for (let stage = Math.max(1, rollout.stage); rollout.state === 'running'; ) {
       signal.throwIfAborted();
       try {
@@ -59,7 +59,7 @@ export async function driveRollout(
   }
 }
 
-/** Polls until the rollout has ended or is paused at `untilStage`. That keeps a rollout moving which is not detached. */
+/** Polls until the rollout has ended or is paused at `untilStage`. A rollout that is not detached advances only while it is polled. */
 export async function followLeader(
   client: ApiClient,
   begun: StagedRollout,

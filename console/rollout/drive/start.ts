@@ -17,7 +17,7 @@ export interface UnfinishedRollout
   readonly rollout: StagedRollout;
 }
 
-/** Asks only a leader whose status shows a rollout, so this works with earlier releases and their credentials. */
+/** Requests the rollout only if the leader's status shows one, so this works with earlier releases and their credentials. */
 export async function unfinishedRollout(client: ApiClient, leader: NodeStatus): Promise<UnfinishedRollout | null> {
   if (leader.rollout === undefined) return null;
   const { rollout, details, stalled, progress } = await client.request('rollout.get', { details: true });
@@ -56,7 +56,7 @@ export function startRollout(
   { steps, planned: { plan }, input, bakeMs, tolerate, retry, replaces, undoes }: PlannedRollout,
   { requestId, part }: { readonly requestId?: string | undefined; readonly part?: Record<'id' | 'name', string> } = {},
 ): Promise<StagedRollout> {
-  // The rollout is named after a shared config if it has one, because that is the change that the stages protect from.
+  // The rollout is named after a shared config if it has one, because a shared config is the main reason for stages.
   const shared = plan.writes.findIndex((write) => write.shared === true);
   const step = steps[Math.max(0, shared)];
   const more = steps.length > 1 ? ` and ${plural(steps.length - 1, 'other change')}` : '';

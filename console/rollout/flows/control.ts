@@ -41,7 +41,7 @@ import { promoteRollout } from '../drive/older-leader.js';
 import type { UnfinishedRollout } from '../drive/start.js';
 import { followUndo, partLines, printCompleted, rolloutCommand, warnOfOtherParts } from './follow.js';
 import { afterRollout, warnIfNotCurrent } from './not-current.js';
-import { prepareWait, takeBack, waitForRouters } from './wait.js';
+import { prepareWait, undoAdvice, waitForRouters } from './wait.js';
 
 export async function confirmAndPromote(
   context: CommandContext,
@@ -63,7 +63,7 @@ export async function confirmAndPromote(
   const purpose = `give ${clean(title)} to ${plural(rest, 'more router')} at once${inTarget(context)}`;
   await confirm(context, { action: 'promote', word: given.cluster, purpose, yes: given.yes });
   const waiting = { wait: true, undoOnReject: false, waitTimeoutMs: given.waitTimeoutMs };
-  // A router that restarted while the rollout stood still was not lost to the remaining changes.
+  // A router that restarted while the rollout was paused does not count as lost because of the remaining changes.
   const lostAfter = await prepareWait(client, waiting);
   const rollout = await promoteRollout(client, id, unlessFailing, given.understood).catch(refuse);
   if (rollout.state !== 'completed')
@@ -83,7 +83,7 @@ export async function abortAndFollow(context: CommandContext, client: ApiClient)
   const rollout = await out.during('Undoing', client.request('rollout.end', { id: found.id, as: 'undone' }));
   if (rollout.state === 'completed')
     throw new QuorateError('not-cancellable', `the rollout had already been completed by ${rollout.endedBy}`, {
-      remedy: rollout.position === null ? 'See `quorate model history`.' : takeBack(context, rollout.position),
+      remedy: rollout.position === null ? 'See `quorate model history`.' : undoAdvice(context, rollout.position),
     });
   const restored = await followUndo(context, client, rollout, details.stages);
   const mark = restored.isConfirmed && rollout.kept === undefined ? out.style('good', '✔') : ' ';

@@ -1,7 +1,7 @@
 /** Drives a staged rollout from the command line, and prints its progress and its outcome. */
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
-import { isOpenPart, partSentences } from '../../../messaging/rules/rollout/parts.js';
+import { belongsToUnfinishedSeries, partSentences } from '../../../messaging/rules/rollout/parts.js';
 import { excusedText, judgeReports } from '../../../messaging/rules/rollout/report-verdict.js';
 import { namesText, outcomeText } from '../../../messaging/rules/rollout/reports.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
@@ -33,7 +33,7 @@ import { followWrite } from '../drive/follow-write.js';
 import { requireStages } from '../drive/start.js';
 import { withRetryFlag } from '../plan/refusal-text.js';
 import { completedPartsOf } from '../plan/series.js';
-import { ifInterrupted, takeBack, warnIfUnhandled } from './wait.js';
+import { reportOnInterrupt, undoAdvice, warnIfUnhandled } from './wait.js';
 
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 
@@ -95,7 +95,7 @@ export async function followRollout(
     } else line.showText(progressText(event.progress));
   };
   const remedy = `Continue it with the same command or with \`${rolloutCommand(context, 'resume')}\`, or undo it with \`${rolloutCommand(context, 'abort')}\`.`;
-  const ended = await ifInterrupted(context, 'the rollout stays where it is', remedy, () =>
+  const ended = await reportOnInterrupt(context, 'the rollout stays where it is', remedy, () =>
     driveRollout(client, rollout, { timeoutMs, detach, untilStage, signal, onEvent }),
   )
     .catch((error: unknown) => {
@@ -110,7 +110,7 @@ export async function followRollout(
       throw new QuorateError(
         'rollout-failed',
         `a stage has failed, but ${ended.endedBy} completed the rollout at that moment`,
-        ended.position === null ? undefined : takeBack(context, ended.position),
+        ended.position === null ? undefined : undoAdvice(context, ended.position),
       );
     if (routers === undefined)
       out.warn(`${ended.endedBy} completed the rollout; this command did not see its last stage pass`);
@@ -198,16 +198,16 @@ export function printCompleted(
   out.print(
     `${routers === undefined ? ' ' : out.style('good', '✔')} The rollout of ${clean(title)} is complete${inTarget(context)}`,
   );
-  if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
+  if (position !== null) out.print(out.style('dim', `  ${undoAdvice(context, position)}`));
 }
 
-/** What stays and what is left, if the rollout is part of a change that is not complete. */
+/** Lists the completed and the remaining parts, if the rollout belongs to an unfinished series. */
 export function partLines(
   context: CommandContext,
   rollout: StagedRollout,
   completed: CompletedParts | undefined,
 ): readonly string[] {
-  const position = isOpenPart(rollout) && !isUnfinished(rollout) ? completed?.position : null;
+  const position = belongsToUnfinishedSeries(rollout) && !isUnfinished(rollout) ? completed?.position : null;
   const undo =
     position == null
       ? []
@@ -221,7 +221,7 @@ export async function warnOfOtherParts(
   rollout: StagedRollout,
 ): Promise<void> {
   const series = parsePartId(rollout.id)?.series;
-  if (series === undefined || !isOpenPart(rollout)) return;
+  if (series === undefined || !belongsToUnfinishedSeries(rollout)) return;
   const lines = partLines(context, rollout, await completedPartsOf(client, series));
   context.out.warn(['this is only one part of a larger change.', ...lines].join('\n  '));
 }

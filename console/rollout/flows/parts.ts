@@ -22,7 +22,7 @@ import { type RolloutState, readRolloutState } from '../plan/plan-delivery.js';
 import { partName, type Series, startPart, writesFrom } from '../plan/plan-parts.js';
 import { completedPartsOf } from '../plan/series.js';
 import { type CompletedRollout, followRollout } from './follow.js';
-import { takeBack } from './wait.js';
+import { undoAdvice } from './wait.js';
 
 export interface CompletedSeries extends CompletedRollout {
   /** Present for a change in parts: those of this run, and a title for them all. */
@@ -64,14 +64,14 @@ export async function runParts(
   throw new Error('a series has no parts');
 }
 
-/** What this run knows of the completed parts. Undefined if an earlier run has completed some. */
+/** The parts that this run has completed. Undefined if an earlier run has completed some. */
 function completedIn({ done, parts }: Series, ended: readonly CompletedRollout[]): CompletedParts | undefined {
   const routers = parts.slice(0, ended.length).flatMap(({ staged }) => staged.planned.plan.stages.flat());
   const position = ended.at(-1)?.rollout.position ?? null;
   return done > 0 ? undefined : { parts: ended.length, routers, routerCount: routers.length, position };
 }
 
-/** Runs one part. A failure or an interruption says what stays of the earlier ones. */
+/** Runs one part. After a failure or an interruption, it reports which earlier parts remain in effect. */
 async function withStayingParts(
   context: CommandContext,
   client: ApiClient,
@@ -95,7 +95,7 @@ async function withStayingParts(
       staying.length === 0 ? remedy : `For this part: ${remedy}`,
       ...staying,
       'The command that began the change continues with this part, and with any later ones, which have not begun.',
-      ...(completed?.position == null ? [] : [takeBack(context, completed.position)]),
+      ...(completed?.position == null ? [] : [undoAdvice(context, completed.position)]),
     ];
     throw QuorateError.fromWire({
       code,

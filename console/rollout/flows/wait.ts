@@ -100,7 +100,12 @@ export async function waitForRouters(
     );
   const { result, summary: routers } = await (position === null
     ? following()
-    : ifInterrupted(context, 'the change stays in the model, unconfirmed', takeBack(context, position), following));
+    : reportOnInterrupt(
+        context,
+        'the change stays in the model, unconfirmed',
+        undoAdvice(context, position),
+        following,
+      ));
   if (result === 'settled') {
     warnIfUnproven(context, routers);
     warnIfUnhandled(context, routers);
@@ -112,7 +117,7 @@ export async function waitForRouters(
       'timeout',
       `${plural(routers.counts.pending, 'router')} did not confirm the change within ${exactDuration(timeoutMs)}`,
       {
-        remedy: `The change stays in the model. See \`quorate routers\`.${position === null ? '' : `\n${takeBack(context, position)}`}`,
+        remedy: `The change stays in the model. See \`quorate routers\`.${position === null ? '' : `\n${undoAdvice(context, position)}`}`,
         details,
       },
     );
@@ -123,16 +128,16 @@ export async function waitForRouters(
       code,
       `the change is in place, but health still fails on ${plural(routers.counts.rejected, 'router')}`,
       {
-        remedy: `It counts as applied as soon as the health check passes. To load it again${routers.counts.rejected > 1 ? ', one router at a time' : ''}: ${followUp(context, 'routers retry', routers.rejections[0]?.router ?? 'ID')}\n${takeBack(context, position)}`,
+        remedy: `It counts as applied as soon as the health check passes. To load it again${routers.counts.rejected > 1 ? ', one router at a time' : ''}: ${followUp(context, 'routers retry', routers.rejections[0]?.router ?? 'ID')}\n${undoAdvice(context, position)}`,
         details,
       },
     );
   if (position === null || !given.undoOnReject) {
-    const first = position === null ? 'Nothing was written. See `quorate status`.' : takeBack(context, position);
+    const first = position === null ? 'Nothing was written. See `quorate status`.' : undoAdvice(context, position);
     throw new QuorateError(code, message, { remedy: `${first}${retryAdvice(context, routers)}`, details });
   }
   const finishing = `Finish it with: ${followUp(context, 'model undo', formatPosition(position))}`;
-  const undone = await ifInterrupted(context, 'the undo may be incomplete', finishing, () =>
+  const undone = await reportOnInterrupt(context, 'the undo may be incomplete', finishing, () =>
     undoWrite(client, given, position),
   ).catch((error: unknown) => {
     const { code: cause, message: why, remedy } = toQuorateError(error);
@@ -140,13 +145,16 @@ export async function waitForRouters(
       remedy:
         cause === 'version-mismatch'
           ? 'The later change may have corrected it. See `quorate status` and `quorate model history`.'
-          : `${remedy}\n${takeBack(context, position)}`,
+          : `${remedy}\n${undoAdvice(context, position)}`,
       details,
     });
   });
   if (!context.out.json) context.out.print(`  Undone at ${formatPosition(undone)}. The restored state:`);
-  const restored = await ifInterrupted(context, 'the change was undone, unconfirmed', 'See `quorate routers`.', () =>
-    follow(context, client, { position: undone, timeoutMs }),
+  const restored = await reportOnInterrupt(
+    context,
+    'the change was undone, unconfirmed',
+    'See `quorate routers`.',
+    () => follow(context, client, { position: undone, timeoutMs }),
   );
   const problem = undoProblemText(restored.summary, routers);
   throw new QuorateError(
@@ -201,7 +209,7 @@ export function warnIfUnhandled({ out }: Pick<Context, 'out'>, routers: ReportSu
  * Runs `work`. If a signal arrives meanwhile, prints the state in which the command leaves the model. This happens at
  * once, because the process may exit before a pending request ends.
  */
-export async function ifInterrupted<T>(
+export async function reportOnInterrupt<T>(
   { out, signal }: Context,
   state: string,
   remedy: string,
@@ -293,6 +301,6 @@ function reportsUnreadableError(error: unknown, position: Position): QuorateErro
  * Returns the advice on how to undo a change of the model. The suggested command names the cluster, because other
  * clusters have a change at the same position too.
  */
-export function takeBack(context: Pick<CommandContext, 'out' | 'target'>, position: Position): string {
+export function undoAdvice(context: Pick<CommandContext, 'out' | 'target'>, position: Position): string {
   return `Undo it with: ${followUp(context, 'model undo', formatPosition(position))}`;
 }

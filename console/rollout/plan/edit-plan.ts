@@ -81,7 +81,7 @@ export function creationOf({ kind, name, id = name, tags, spec }: Draft): Pendin
 }
 
 /** Whether the write can change what a router runs. A new router can be disabled, or get its first config. */
-export function mayHarm({ type, kind, patch: { spec } }: PendingWrite): boolean {
+export function affectsRouters({ type, kind, patch: { spec } }: PendingWrite): boolean {
   if (type === 'created')
     return kind === 'router' && (spec?.['disabled'] === true || configIdsOf({ spec: spec ?? {} }).length > 0);
   return (kind === 'config' || accessKinds.includes(kind)) && (type === 'deleted' || spec !== undefined);
@@ -100,7 +100,7 @@ export async function changeOfWrites(
   { client, policy }: { readonly client: ApiClient; readonly policy: Pick<CurrentPolicy, 'stages'> | null },
   writes: readonly PendingWrite[],
 ): Promise<Change> {
-  const risky = writes.filter((write) => mayHarm(write) && (write.kind === 'router' || write.kind === 'config'));
+  const risky = writes.filter((write) => affectsRouters(write) && (write.kind === 'router' || write.kind === 'config'));
   const isLimited = policy === null ? risky.filter(({ kind }) => kind === 'router').length > 1 : risky.length > 0;
   const policies = writes.some(mayTakeServices) ? await allOfKind(client, 'policy') : [];
   const services = policies.length > 0 ? await allOfKind(client, 'service') : [];

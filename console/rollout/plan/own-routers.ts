@@ -1,4 +1,4 @@
-/** A run without changes fails if a router rejects what its files say, but not for the faults of other files. */
+/** An `apply` without changes fails if a router rejects an entity of its files. Rejections of other entities are ignored. */
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';

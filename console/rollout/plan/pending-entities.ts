@@ -1,4 +1,4 @@
-/** Finds the entities that an unfinished rollout has yet to change. A file that matches one now will not later. Pure. */
+/** Finds the entities that an unfinished rollout has yet to change. A file that matches such an entity now will differ afterwards. Pure. */
 
 import { plural } from '../../../messaging/util/words.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -17,7 +17,7 @@ export function pendingEntities(
   if (rollout.state === 'running' && rollout.written === rollout.stages.length) return [];
   const named = new Set(Array.from(subjects, entityKey));
   const locked = new Set(details.entities.filter((key) => named.has(key)));
-  // Only the rollout can write what it has locked, except for the keys of a router.
+  // Only the rollout can write a locked entity, except for the keys of a router.
   const waiting = new Set(details.stages.slice(rollout.written).flat());
   const isPending = (entity: Entity): boolean =>
     rollout.state === 'undoing' ||
@@ -26,8 +26,8 @@ export function pendingEntities(
   return held.filter((entity) => locked.has(entityKey(entity)) && isPending(entity));
 }
 
-/** The refusal of files that an unfinished rollout is about to depart from. */
-export function contradiction(
+/** Refuses files that match the model now, but will differ from it when the unfinished rollout completes. */
+export function pendingRolloutRefusal(
   unfinished: UnfinishedRollout | null,
   [first, ...others]: readonly Entity[],
 ): QuorateError | null {

@@ -44,7 +44,7 @@ export interface RolloutState {
   readonly unfinished: UnfinishedRollout | null;
 }
 
-/** Asks only for what the leader's status shows, so this works with earlier releases and their credentials. */
+/** Requests the policy and the rollout only if the leader's status shows them, so this works with earlier releases and their credentials. */
 export async function readRolloutState(
   client: ApiClient,
   { overridePolicy }: { readonly overridePolicy?: string | undefined } = {},
@@ -91,7 +91,7 @@ export interface StagedWrite extends Staging {
   readonly retry: boolean;
   /** The id of the stalled rollout whose place it takes. */
   readonly replaces?: string | undefined;
-  /** Set for a part of a larger change that has nothing for an online router to try. It is completed at once. */
+  /** Set for a part of a series that changes no online router. Such a part is completed without waiting. */
   readonly isUnwatched?: true;
 }
 

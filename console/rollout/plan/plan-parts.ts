@@ -91,7 +91,7 @@ async function planSeries(
     goesFirst: (id) => counted.has(id),
   });
   if (changes === null) return null;
-  // Each part bakes, so what counts against the allowance now no longer does when a later part starts.
+  // Each part waits for the bake time, so the allowance is free again when the next part starts.
   const later = { ...state, policy: policy && { ...policy, allowance: { ...policy.allowance, used: [] } } };
   const parts: Part[] = [];
   const warnings = new Set<string>();

@@ -19,11 +19,11 @@ import { planStages, type StageInput, type StagePlan } from './stage-plan.js';
 
 const needsAdmin = 'That needs admin access.';
 
-/** What a change does to the routers that the policy counts, or without one to the online routers. */
+/** The effect of a change on the routers that the policy counts. Without a policy, all online routers count. */
 export interface Impact extends AffectedRouters {
   /** Why the policy refuses to write the change at once, if it does. */
   readonly refusal: QuorateError | null;
-  /** Whether stages can satisfy the policy. They cannot notice that a stopped router is missed. */
+  /** Whether stages can satisfy the policy. They cannot if too many routers are stopped, because no check fails for that. */
   readonly isStageable: boolean;
 }
 
@@ -124,7 +124,7 @@ interface RefusedWrite extends Pick<FleetChange, 'after' | 'routers'> {
   readonly args: readonly string[] | undefined;
 }
 
-/** The policy's refusal of a write without stages, with the way out. */
+/** The policy's refusal of a write without stages, with its remedy. */
 export function atOnceRefusal(impact: Impact, write: RefusedWrite): QuorateError | null {
   const { refusal, stopped, changed } = impact;
   if (refusal === null) return null;

@@ -22,7 +22,7 @@ const survivesUndoSince = 12;
  * @param change planned without the staged data that `held` has
  * @param subjects the entities that the files name or prune
  */
-export function replacing(
+export function asReplacement(
   { rollout, details, stalled }: UnfinishedRollout,
   change: Change,
   held: readonly Entity[],

@@ -1,6 +1,6 @@
 /** Finds out from the history whether a change continues a series of rollouts that has stopped. */
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
-import { isOpenPart, stayingSentences, writesLeftBy } from '../../../messaging/rules/rollout/parts.js';
+import { belongsToUnfinishedSeries, stayingSentences, writesLeftBy } from '../../../messaging/rules/rollout/parts.js';
 import { plural } from '../../../messaging/util/words.js';
 import { parseApplyRequestId, parsePartId, revertIdOf, seriesPrefix } from '../../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../../messaging/wire/position.js';
@@ -17,7 +17,7 @@ export interface BegunSeries {
 }
 
 /**
- * The series of this input whose rest these steps are. A finished series has no rest, and a series is over once another
+ * Finds the stopped series that these steps continue. A series cannot be continued if it has finished, or if another
  * change, such as an undo, has written an entity of its completed parts.
  */
 export async function seriesContinuedBy(
@@ -57,12 +57,12 @@ export async function stoppedSeries({ client }: RolloutState, { id, done }: Begu
   return [[`this change has stopped before part ${done + 1}.`, ...staying].join(' ')];
 }
 
-/** Other files are another change, although they may only correct the one that has stopped. Returns a warning of that. */
+/** Warns that changed files begin a new series, even if they only correct the series that has stopped. */
 export async function abandonedSeries({ client, leader }: RolloutState): Promise<readonly string[]> {
   if ((leader.lastRollout ?? leader.rollout) === undefined) return [];
   const { rollout } = await client.request('rollout.get', {});
   const last = parsePartId(rollout?.id ?? '');
-  if (rollout === null || last === undefined || !isOpenPart(rollout)) return [];
+  if (rollout === null || last === undefined || !belongsToUnfinishedSeries(rollout)) return [];
   const left = rollout.state === 'completed' ? last.after : last.before;
   const parts = await Array.fromAsync(historyOf(client, last.series));
   const completed = parts.find(({ requestId }) => parsePartId(requestId)?.after === left);

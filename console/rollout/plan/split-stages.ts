@@ -74,7 +74,7 @@ export function splitStages(given: string[][], candidates: readonly string[], in
       stages,
       stages.map((stage, at) => {
         const canaries = new Set(untried.flatMap((each) => (at > 0 && each.at === at ? best(testersOf(each), 1) : [])));
-        // The canaries of several configs may in turn be too many for what those configs have in common.
+        // Together, the canaries of several configs may exceed the limit of a change that those configs share.
         return best([...canaries], canaries.size < stage.length ? Infinity : 1);
       }),
     );

@@ -3,7 +3,7 @@
  *
  * - New data of a config that several routers refer to is *shared*: routers get it in their stage, through `spec.next`.
  * - A change of a router, or of a config that only one router refers to, is written in that router's stage.
- * - New configs and config types concern nobody until something refers to them, so they are written first. So is
+ * - New configs and config types affect no router until an entity refers to them, so they are written first. So is
  *   a rename that frees a name for one of them.
  * - Everything else reaches all routers at once, and is written with the last stage.
  */
@@ -42,10 +42,10 @@ import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
 /** The stalled rollout whose place a change takes. */
 export interface Replacement {
   readonly replaces: string;
-  /** The routers that have had the stalled change, and those of them that run its staged data. */
+  /** The routers that received the stalled change. The holders are those that still run its staged data. */
   readonly reached: readonly string[];
   readonly holders: readonly string[];
-  /** The holders that get data which is neither the stalled nor the stable data. */
+  /** The holders that would get untried data: neither that of the stalled rollout nor the stable data. */
   readonly untried: readonly string[];
   /** The routers that were unhealthy when they got the stalled change. */
   readonly wereUnhealthy: readonly string[];
@@ -75,7 +75,7 @@ export interface StagePlan {
   /** Online routers that are already unhealthy, or reject a change. */
   readonly unhealthy: readonly string[];
   readonly repeated?: RepeatedChange | undefined;
-  /** Routers in service that the change leaves without a config that they run. No health check can object to that. */
+  /** Routers in service that the change leaves without a config that they run. No health check fails for that. */
   readonly stopped: readonly string[];
   /** Of the routers with a replaced rollout's data: those that return to the stable data, and those that get untried data. */
   readonly holders?: Readonly<Record<'returning' | 'untried', readonly string[]>>;
@@ -176,7 +176,7 @@ function holdersIn(stages: RolloutPlan['stages'], { holders, untried }: Replacem
   return { returning: holders.filter((id) => later.has(id)), untried: untried.filter((id) => first.has(id)) };
 }
 
-/** Orders the routers by how much they can show as canaries, and by how little is lost if they fail. */
+/** Orders the routers as canaries: first those that test most of the change, then those whose failure costs least. */
 function bestFirst(
   ids: readonly string[],
   { after, routers, policy, spread = '', repeated, replacement }: StageInput,
@@ -287,9 +287,9 @@ interface ConcernedRouters {
   readonly all: readonly string[];
   /** The online routers that can confirm a stage, in the order in which they are chosen. */
   readonly candidates: readonly string[];
-  /** The offline routers that could. Only a selector puts them into an early stage. */
+  /** The offline routers that could confirm a stage. Only a selector puts them into an early stage. */
   readonly away: readonly string[];
-  /** The routers whose own change, such as a tag, says nothing about that of the others. None is in the first stage. */
+  /** The routers with only a minor change, such as a tag. They would test nothing, so none is in the first stage. */
   readonly bystanders: ReadonlySet<string>;
 }
 
@@ -336,14 +336,14 @@ function withExposedFirst(stages: string[][], candidates: readonly string[], { r
   return withFirst(new Set(candidates.filter((id) => exposed.includes(id)).slice(0, stages[0]?.length)), stages);
 }
 
-/** Moves those of these routers that have a stage into a first stage of their own. */
+/** Moves the given routers out of their stages, into a new first stage. */
 function withFirst(first: ReadonlySet<string>, stages: readonly (readonly string[])[]): string[][] {
   const planned = new Set(stages.flat());
   const later = stages.map((stage) => stage.filter((id) => !first.has(id)));
   return [[...first].filter((id) => planned.has(id)), ...later].filter(({ length }) => length > 0);
 }
 
-/** The canaries of new config data say nothing about other routers that lose their services, so one of those goes first. */
+/** Adds a router that loses its services to the first stage, because the canaries of a config do not test that loss. */
 function withLoserFirst(stages: string[][], [loser]: readonly string[], cutOff: ReadonlySet<string>): string[][] {
   if (loser === undefined || stages[0]?.some((id) => cutOff.has(id))) return stages;
   return [[loser], ...stages.map((stage) => stage.filter((id) => id !== loser))].filter(({ length }) => length > 0);

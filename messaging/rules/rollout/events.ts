@@ -4,7 +4,7 @@ import { formatDuration, plural } from '../../util/words.js';
 import { shortened } from '../../wire/kinds/document.js';
 import type { clusterEventTypes } from '../../wire/schemas/events.js';
 import { type EndedRollout, isPaused, isUnfinished, type StagedRollout } from '../../wire/schemas/stages.js';
-import { isOpenPart, partSentences, writesLeftBy } from './parts.js';
+import { belongsToUnfinishedSeries, partSentences, writesLeftBy } from './parts.js';
 import { excusedText } from './report-verdict.js';
 
 interface RolloutEvent {
@@ -26,7 +26,8 @@ export function rolloutEventOf(before: StagedRollout | undefined, now: StagedRol
   if (isPaused(now) && !isPaused(before)) return event('rollout.paused', `is paused after ${stageOf(now)}`);
   if (now.halted && !before.halted) return event('rollout.failed', `stands still in ${stageOf(now)}: ${now.halted}`);
   if (before.state === now.state && before.stage === now.stage) return null;
-  const withParts = (text: string): string => (isOpenPart(now) ? `${text}. ${partSentences(now).join(' ')}` : text);
+  const withParts = (text: string): string =>
+    belongsToUnfinishedSeries(now) ? `${text}. ${partSentences(now).join(' ')}` : text;
   switch (now.state) {
     case 'running': {
       const added = now.stages.slice(before.stage, now.stage).reduce((sum, count) => sum + count, 0);
@@ -76,7 +77,9 @@ export function endOfRollout(rollout: StagedRollout): EndedRollout | undefined {
     };
   const message = [
     kept ? 'Only partly undone.' : 'Undone.',
-    ...(isOpenPart(rollout) ? [`Completed parts stay; ${plural(writesLeftBy(rollout), 'change')} left.`] : []),
+    ...(belongsToUnfinishedSeries(rollout)
+      ? [`Completed parts stay; ${plural(writesLeftBy(rollout), 'change')} left.`]
+      : []),
     `The rollout ${stopText(rollout)}`,
   ].join(' ');
   const outcome = reason === undefined && kept === undefined ? 'aborted' : 'failed';

@@ -13,7 +13,7 @@ export function writesLeftBy({ id, state }: Part): number {
 }
 
 /** Whether the rollout belongs to a change in parts that is not complete. */
-export const isOpenPart = (rollout: Part): boolean =>
+export const belongsToUnfinishedSeries = (rollout: Part): boolean =>
   parsePartId(rollout.id) !== undefined && (rollout.state !== 'completed' || writesLeftBy(rollout) > 0);
 
 /** @param completed undefined if it is not known, as with a leader before 0.11.0 */
@@ -26,7 +26,7 @@ export function stayingSentences(completed: CompletedParts | undefined, namedMax
 }
 
 export function partSentences(rollout: Part, completed?: CompletedParts, namedMax?: number): readonly string[] {
-  if (!isOpenPart(rollout)) return [];
+  if (!belongsToUnfinishedSeries(rollout)) return [];
   const left = writesLeftBy(rollout);
   const isUndone = rollout.state === 'undone' || rollout.state === 'undoing';
   const rest = `${plural(left, 'change')} ${left === 1 ? 'is' : 'are'} left${isUndone ? ', including this part' : ' for later parts'}`;

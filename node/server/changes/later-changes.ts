@@ -23,7 +23,7 @@ export class LaterChanges {
   readonly #undoId: string;
   /** By entity, what the command has changed. */
   readonly #undone: ReadonlyMap<string, NetChange>;
-  /** By entity, the later commands that have restored its state before the command. */
+  /** For each entity, the later commands that have returned it to its state before the command that is being undone. */
   readonly #restorers = new Map<string, Set<string>>();
   readonly #commands = new Set<string>();
   readonly #origins = new Map<string, ChangeRow>();
@@ -71,7 +71,7 @@ export class LaterChanges {
     return this.#origins.get(entityKey(latest.entity)) ?? latest;
   }
 
-  /** A rollout that has failed and was reverted has taken nothing back. */
+  /** A rollout that failed and was reverted does not count as an undo of the command. */
   #wasTakenBack(key: string): boolean {
     return [...(this.#restorers.get(key) ?? [])].some((command) => !this.#commands.has(revertIdOf(command)));
   }

@@ -251,7 +251,7 @@ async function commandsBefore(
   room: AnswerRoom,
 ): Promise<Page> {
   const groups = new Map<string, { readonly last: ChangeRow; readonly counts: Counts }>();
-  /** By command. The record of an override has only its time, so its author is whoever wrote next. */
+  /** Keyed by command. An override is recorded only with its time, so it is attributed to the next write. */
   const overriders = new Map<string, string>();
   const listed = (last: ChangeRow, counts: Counts): PastChange => {
     const change = pastChange(journal, last, counts.all);

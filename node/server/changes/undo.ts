@@ -213,7 +213,7 @@ function toStableData(net: NetChange): NetChange {
 }
 
 function refusedWith({ code, message }: { readonly code: string; readonly message: string }): QuorateError {
-  // An undo has no field that the operator could correct, and cannot choose another name.
+  // The usual remedies do not apply, because the operator cannot correct a field or a name of an undo.
   const remedy = {
     'invalid-entity': 'Choose another change from `quorate model history`, or write the values again.',
     'name-taken': 'Rename or delete the entity that has this name now, and run the undo again.',
