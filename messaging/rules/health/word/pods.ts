@@ -61,6 +61,11 @@ function withoutStops(remedy: string, pod: Pod, isRunning: boolean): string {
     .replaceAll(/\b([Ss])top (?:it|the controller),? and (?:run|on its host:)(?= `)/g, (_, s) =>
       inCaseOf(s, `${restart}run`),
     )
+    .replaceAll(
+      /stop the controller\. To reuse its machine, |, (?:and )?start it with (?:a new|another) (?:--)?id/g,
+      '',
+    )
+    .replaceAll('join that id:', 'join it:')
     .replaceAll(/stop it, then (?=`)|, (?:and )?start it(?: again| without --bootstrap)?(?=[,.])/g, '');
 }
 
