@@ -1,6 +1,8 @@
 /** The tables of docs/reference/protocol.md, made from the schemas. */
+
 import * as z from 'zod';
 import { type Principal, permissionsOf, readOnlyVerbs } from '../../../messaging/nats/credentials/permissions.js';
+import { listed } from '../../../messaging/util/words.js';
 import { identifierPattern } from '../../../messaging/wire/identifiers.js';
 import { kinds } from '../../../messaging/wire/kinds/index.js';
 import { positionSchema, timelineSchema } from '../../../messaging/wire/position.js';
@@ -231,9 +233,21 @@ export function schemaNamed(source: string): z.ZodType | undefined {
   return all[source];
 }
 
+/** Names the schema of a message, and its top-level fields. Of a union, it names those of all variants. */
+function fieldsSentence(source: string, schema: z.ZodType): string {
+  const fieldsOf = (json: z.core.JSONSchema.BaseSchema): readonly string[] => [
+    ...Object.keys(json.properties ?? {}),
+    ...(json.anyOf ?? json.oneOf ?? json.allOf ?? []).flatMap(fieldsOf),
+  ];
+  const fields = new Set(fieldsOf(z.toJSONSchema(schema, { unrepresentable: 'any' })));
+  return `The schema \`${definitionOf(source)}\` has ${listed([...fields].map((field) => `\`${field}\``))}.`;
+}
+
 /** What the page has in place of the tables that the schema file replaces. */
 export const briefProtocolParts: Readonly<Record<string, () => string>> = {
-  ...Object.fromEntries(Object.keys(messages).map((source) => [source, () => `Schema: \`${definitionOf(source)}\`.`])),
+  ...Object.fromEntries(
+    Object.entries(messages).map(([source, schema]) => [source, () => fieldsSentence(source, schema)]),
+  ),
   apiRequestSchema: () => table('apiRequestSchema', apiRequestSchema, 'input'),
   verbs: () =>
     Object.entries(apiVerbs)

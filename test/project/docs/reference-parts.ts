@@ -7,6 +7,7 @@ import { allSettings } from '../../../console/cli/description/help.js';
 import { bindings, contexts, keyLabel } from '../../../console/tui/key-bindings.js';
 import { uncertainErrors } from '../../../messaging/clients/api/may-be-done.js';
 import { routerLogCodes } from '../../../messaging/clients/router/log-codes.js';
+import { formatCount } from '../../../messaging/util/words.js';
 import { errorTable } from '../../../messaging/wire/errors.js';
 import { logCodes } from '../../../node/server/log/codes.js';
 import { conditionMeanings } from '../../../node/server/observe/health.js';
@@ -91,7 +92,7 @@ export const referenceParts = {
         code(rule.alert),
         rule.labels.severity.replace(/^.*\{\{.*/s, 'critical or warning'),
         rule.for ?? 'at once',
-        conditionOf(rule.annotations.summary),
+        thresholds[rule.alert]?.(limitsIn(rule.expr)) ?? conditionOf(rule.annotations.summary),
       ]),
     ),
   metrics: () => [...new Set(metrics.map(({ group }) => group))].map(metricSection).join('\n\n'),
@@ -114,6 +115,29 @@ const groupedOutputs = () =>
   Object.groupBy(Object.entries(jsonOutputs), ([, { source }]) =>
     source === 'operationViewSchema' ? 'operations' : 'others',
   );
+
+/** The numbers that an expression compares with, in order. */
+const limitsIn = (expression: string): readonly number[] =>
+  [...expression.matchAll(/[<>] ([\d.e]+)/g)].map(([, limit]) => Number(limit));
+
+/** The conditions of the alerts whose summaries do not state their thresholds. */
+const thresholds: Readonly<Record<string, (limits: readonly number[]) => string>> = {
+  QuorateLeaderChangesOften: ([n]) => `More than ${n} changes of the leader in 15 minutes`,
+  QuorateFollowerBehind: ([n = 0]) => `An active follower is more than ${formatCount(n)} entries behind`,
+  QuorateApplyBehind: ([n = 0]) => `A model is more than ${formatCount(n)} entries behind its log`,
+  QuorateSnapshotsRepeat: ([n]) => `A controller has received more than ${n} snapshots in an hour`,
+  QuorateLogSyncSlow: ([s = 0]) => `The p99 of a controller's syncs is above ${s * 1000} ms`,
+  QuorateCommitSlow: ([s]) => `The p99 of a controller's commits is above ${s} s`,
+  QuorateEventLoopBusy: ([share = 0]) => `A controller's event loop is busy more than ${share * 100}% of the time`,
+  QuorateOverloaded: () => 'A controller has rejected any message for overload in five minutes',
+  QuorateStorageLow: ([bytes = 0, times]) =>
+    `Less than ${bytes / 1e9} GB is free, or less than ${times} times the size of the databases`,
+  QuorateBackupOverdue: ([times]) => `No backup for ${times} intervals and five minutes`,
+  QuorateRoutersAway: ([share = 0]) => `More than ${share * 100}% of the routers are offline`,
+  QuorateRoutersRejectChange: () => 'Any router rejects a change',
+  QuorateRoutersStuck: () => 'Any router is stuck',
+  QuorateRoutersUnhealthy: () => 'Any router is unhealthy',
+};
 
 /** The summary of an alert, with names in place of its templates. */
 const conditionOf = (summary: string): string =>
