@@ -58,7 +58,7 @@ test('the overview is read as sentences, without charts, rules or columns', asyn
   const text = await spoken(degradedState());
   t.regex(text, /Quorate demo › Overview/);
   t.regex(text, /DEGRADED: 2 of 3 voters, leader n1, survives no failure/);
-  t.regex(text, /n3 \(voter\) has been silent for 12 s\. press m then 1/);
+  t.regex(text, /n3 \(voter\) has been silent for 12 s\. press m then 2/);
   t.regex(text, /^Events newest first/mu);
   t.regex(text, /selected: n1, State ● up, Role leader/);
   t.notRegex(text, /[▁▂▃▄▅▆▇█─]/u, 'no charts and no rules');
