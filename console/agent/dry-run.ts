@@ -44,9 +44,9 @@ export async function previewRule(
   const files: RulePreview['files'][number][] = [];
   const preview = { rule: context.name, hasConfig: data !== null, error: null, files };
   if (data === null) return preview;
-  const record = await readRecord(context.recordFolder, commands.paths);
-  const { loaded, sets } = record;
   const holdings = new Holdings(commands.paths, commands.folder?.has);
+  const record = holdings.adopt(await readRecord(context.recordFolder, commands.paths));
+  const { loaded, sets } = record;
   const { held = [], made = [] } = record.folder ?? {};
   const { key } = contentOf(data);
   // The revision of running data must not show as a difference.

@@ -23,12 +23,15 @@ export const sha256Of = (contents: Buffer | string): string => createHash('sha25
 
 export const folderMode = 0o755;
 
+/** The mode for a folder that was just created. It keeps an inherited setgid bit, so that its files get the group too. */
+export const openedMode = (path: string): number => folderMode | (statSync(path).mode & 0o2000);
+
 /** Carries the attributes of the file `from` over to the open file that replaces `path`. */
 export type Inherit = (from: string, descriptor: number, path: string) => void;
 
 /** The program usually runs as another user, so the agent's umask must not close a new folder to it. */
 export function makeReadableFolder(path: string): void {
-  for (const created of makeDirectory(path)) chmodSync(created, folderMode);
+  for (const created of makeDirectory(path)) chmodSync(created, openedMode(created));
 }
 
 /** @throws Error if something other than a regular file of a supported size is at this path. */
@@ -68,7 +71,11 @@ export async function writeVersion(path: string, version: FileVersion | null, in
 }
 
 /** A mount point cannot be replaced. If this write is interrupted, the agent repairs the file from its saved copy. */
-async function overwrite(path: string, bytes: Buffer, { mode, uid, gid }: Omit<FileVersion, 'sha256'>): Promise<void> {
+export async function overwrite(
+  path: string,
+  bytes: Buffer,
+  { mode, uid, gid }: Omit<FileVersion, 'sha256'>,
+): Promise<void> {
   const file = await promises.open(path, 'r+');
   try {
     const held = await file.stat();

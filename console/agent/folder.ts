@@ -15,6 +15,8 @@ import {
   folderMode,
   type Inherit,
   makeReadableFolder,
+  openedMode,
+  overwrite,
   permittedOwner,
   realPathOf,
   sha256Of,
@@ -84,7 +86,13 @@ export class RuleFolder {
       const options = { mode, owner: permittedOwner(uid, gid), temporaryName };
       if (found === undefined) return replaceFile(entry, [bytes], options);
       return withOpen(entry, O_NOFOLLOW | O_NONBLOCK, (old) =>
-        replaceFile(entry, [bytes], { ...options, prepare: (descriptor) => inherit(pathOf(old), descriptor, path) }),
+        replaceFile(entry, [bytes], {
+          ...options,
+          prepare: (descriptor) => inherit(pathOf(old), descriptor, path),
+        }).catch((error: NodeJS.ErrnoException) => {
+          if (error.code !== 'EBUSY') throw error;
+          return overwrite(pathOf(old), bytes, { mode, ...options.owner });
+        }),
       );
     };
     await this.#at(path, replace, { creates: true });
@@ -152,7 +160,7 @@ export class RuleFolder {
       const isMissing = creates && entryAt(entry) === undefined;
       if (isMissing) await promises.mkdir(entry, folderMode).then(() => parent.sync());
       return withOpen(entry, O_DIRECTORY | O_NOFOLLOW, async (folder) => {
-        if (isMissing) await folder.chmod(folderMode);
+        if (isMissing) await folder.chmod(openedMode(pathOf(folder)));
         return descend(folder, rest);
       });
     };

@@ -38,6 +38,14 @@ export class Holdings {
     );
   }
 
+  /** The files that an earlier form of the rule has named, and that are now in its folder, stay its own with their originals. */
+  adopt(record: RuleRecord): RuleRecord {
+    const { folder = none } = record;
+    const known = [...folder.held, ...folder.settled];
+    const named = Object.keys(record.originals).filter((path) => this.#isInFolder(path) && !known.includes(path));
+    return named.length === 0 ? record : { ...record, folder: { ...folder, held: union(folder.held, named) } };
+  }
+
   /** Call this when the loaded set is known to be good. */
   settle(record: RuleRecord): RuleRecord {
     const { folder, sets, loaded } = record;

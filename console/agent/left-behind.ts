@@ -13,8 +13,7 @@ export async function leftBehind(rules: ApplyRules, dataDirectory: string): Prom
   for (const name of tryOr(() => readdirSync(join(dataDirectory, 'agent')), [])) {
     const record = await readRecord(join(dataDirectory, 'agent', name), []).catch(() => undefined);
     const folder = Object.hasOwn(rules, name) ? rules[name]?.folder?.path : undefined;
-    const isHeld = (path: string) =>
-      folder !== undefined && isBelow(folder, path) && record?.folder?.held.includes(path);
+    const isHeld = (path: string) => folder !== undefined && isBelow(folder, path);
     const isReleased = (path: string) => record?.folder?.settled.includes(path) && !record.folder.held.includes(path);
     for (const path of Object.keys(record?.originals ?? {}))
       if (!named.includes(path) && !isHeld(path) && !isReleased(path) && existsSync(path))

@@ -425,7 +425,7 @@ export class ManagedFiles {
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
     const opened = async (): Promise<Result> => {
       if (!this.#isOpen) {
-        this.#record = await readRecord(this.#context.folder, this.#commands.paths);
+        this.#record = this.#holdings.adopt(await readRecord(this.#context.folder, this.#commands.paths));
         const sets = this.#record.isReloadDue ? Object.values(this.#record.sets) : [this.#loaded()];
         this.#keeper.expected = sets.map((set) => this.#filesOf(set));
         const due = this.#record.isReloadDue && (await this.#withContents(this.#loaded()));

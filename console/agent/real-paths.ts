@@ -18,7 +18,7 @@ import {
 } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
-import { type FileSet, type FileVersion, folderMode, permittedOwner, realPathOf } from './file-version.js';
+import { type FileSet, type FileVersion, openedMode, permittedOwner, realPathOf } from './file-version.js';
 import { isBelow, type RuleFolder } from './folder.js';
 
 type Changes = ReadonlyMap<string, FileVersion | null>;
@@ -99,11 +99,12 @@ class StandIns {
     } else if (below.some(([, each]) => each) || (below.length > 0 && entry?.isDirectory())) {
       const isThere = entry?.isDirectory() === true;
       mkdirSync(place);
+      // The access comes first, because new entries of a setgid folder take its group.
+      setAccess(place, isThere ? entry : { mode: openedMode(place), uid: -1, gid: -1 });
       const changed = below.map(([each]) => relative(path, each).split(sep)[0] ?? '');
       for (const name of new Set([...(isThere ? readdirSync(path) : []), ...changed]))
         this.of(join(path, name), join(place, name));
       if (this.#made.includes(path) && readdirSync(place).length === 0) rmdirSync(place);
-      else setAccess(place, isThere ? entry : { mode: folderMode, uid: -1, gid: -1 });
     } else if (entry?.isSymbolicLink()) symlinkSync(readlinkSync(path), place);
     else if (entry !== undefined && (version === undefined || !entry.isFile())) {
       if (entry.isDirectory()) mkdirSync(place);

@@ -9,6 +9,8 @@ const leftovers = [
   /^\.(?:git|gitkeep|keep|gitignore|gitattributes|gitmodules)$|\.(?:orig|rej)$|_(?:BACKUP|BASE|LOCAL|REMOTE)_\d+(?:\.|$)/,
   // editors
   /~$|^#.*#$|^\.#|^\..*\.(?:sw[a-p]|kate-swp)$|^\.(?:editorconfig|idea|vscode)$/,
+  // the copies behind the links of a mounted ConfigMap
+  /^\.\.(?:data|\d{4}_[\d_.]+)$/,
   // Finder and Explorer
   /^(?:\.DS_Store|\._.*|__MACOSX|Icon\r|Thumbs\.db|desktop\.ini)$/,
 ];

@@ -1,4 +1,5 @@
 /** A rule with a folder, on a real disk: drawn changes, drawn names, and what `check` sees. */
+import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -48,16 +49,19 @@ function site(byHand: Tree = {}, more: (at: (name: string) => string) => Partial
     state.loaded = treeAt(folder.path);
     return { isOk: true, output: Buffer.alloc(0) } as const;
   };
-  const start = () =>
-    new ManagedFiles(rule, {
-      name: 'web',
-      folder: at('data'),
-      routerId: 'shop',
-      ruleFiles: [at('conf d/taken.conf')],
-      env: { PATH: process.env['PATH'], HERE: here },
-      log: (_level, message) => void state.logs.push(message),
-      ...(rule.reload === 'reload' && { shell }),
-    });
+  const start = (changes: Partial<ApplyRule> = {}) =>
+    new ManagedFiles(
+      { ...rule, ...changes },
+      {
+        name: 'web',
+        folder: at('data'),
+        routerId: 'shop',
+        ruleFiles: [at('conf d/taken.conf')],
+        env: { PATH: process.env['PATH'], HERE: here },
+        log: (_level, message) => void state.logs.push(message),
+        ...(rule.reload === 'reload' && { shell }),
+      },
+    );
   let managed = start();
   const give = (data: unknown) => {
     const key = data === undefined ? noConfig.key : JSON.stringify(data);
@@ -70,8 +74,8 @@ function site(byHand: Tree = {}, more: (at: (name: string) => string) => Partial
     give,
     tree: () => treeAt(folder.path),
     drift: () => managed.drift(),
-    restart() {
-      managed = start();
+    restart(changes?: Partial<ApplyRule>) {
+      managed = start(changes);
     },
     apply: (files: unknown) => give({ files }),
     pass(files: Tree) {
@@ -286,3 +290,38 @@ test("a folder may hold neither the agent's own files nor another rule's folder"
     t.throws(check(...folders), { code: 'invalid-config' }, folders.join());
   t.notThrows(check('etc/web', 'etc/web.d', 'database'));
 });
+
+test('the original of a file is kept when its rule becomes one for the whole folder', async (t) => {
+  for (const files of [{ a: 'two' }, { b: 'two' }]) {
+    const { apply, at, give, restart, tree } = site({ a: 'by hand' });
+    restart({ folder: undefined, files: [{ path: at('conf d/a'), field: 'files.a' }] });
+    await apply({ a: 'one' });
+    restart();
+    await apply(files);
+    await give(undefined);
+    t.deepEqual(tree(), { a: 'by hand' });
+  }
+});
+
+(hasRealPaths && process.geteuid?.() === 0 ? test : test.skip)(
+  'new files of a setgid folder have its group, for check and for the program',
+  async (t) => {
+    const check = 'test "$(stat -c %g "$HERE/conf d/new" "$HERE/conf d/sub/new" | uniq)" = 4242';
+    const { apply, at } = site({ own: '' }, () => ({ check, reload: check }));
+    fs.chownSync(at('conf d'), 0, 4242);
+    fs.chmodSync(at('conf d'), 0o2750);
+    await t.notThrowsAsync(apply({ new: 'one', 'sub/new': 'two' }));
+  },
+);
+
+(hasRealPaths && process.geteuid?.() === 0 ? test : test.skip)(
+  'a file of a folder that is a mount point is written in place',
+  async (t) => {
+    const { apply, at, put } = site({ a: '' });
+    put('outside', 'a longer text by hand');
+    execFileSync('mount', ['--bind', at('outside'), at('conf d/a')]);
+    t.teardown(() => void execFileSync('umount', [at('conf d/a')]));
+    await apply({ a: 'new' });
+    t.is(fs.readFileSync(at('outside'), 'utf8'), 'new');
+  },
+);
