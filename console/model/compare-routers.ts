@@ -51,7 +51,7 @@ export function compareRouters({ held, position, after, described, rows }: Compa
   );
   const isNewer = ({ change }: RunningConfig): boolean =>
     typeof change === 'object' && comparable(change.position, position) && change.position.index > position.index;
-  const routers = [...described].map(([id, { configs, isWhole }]): JudgedRouter => {
+  const routers = [...described].flatMap(([id, { configs, isWhole }]): JudgedRouter | [] => {
     const own = reports.get(id) ?? [];
     const types = new Set([...configs.keys(), ...(isWhole ? own.map(({ row }) => row.type) : [])]);
     const shortfalls = [...types].flatMap((type): Shortfall | [] => {
@@ -64,6 +64,8 @@ export function compareRouters({ held, position, after, described, rows }: Compa
       const { state, lacks, unhealthy } = row;
       return isCurrent(row) && !unhealthy ? [] : { ...common, state, lacks, unhealthy, reason: shortfallText(row) };
     });
+    // A router without configs counts only while it runs one that was removed.
+    if (configs.size === 0 && shortfalls.length === 0) return [];
     return { id, configs: shortfalls, reportedMsAgo: own[0]?.reportedMsAgo };
   });
   const {

@@ -8,7 +8,7 @@ export type DescribedConfigs = ReadonlyMap<
   { readonly configs: ReadonlyMap<string, string>; readonly isWhole: boolean }
 >;
 
-/** The enabled routers with configs that are described, with all those configs, and the users of a described config. */
+/** The enabled routers that are described, with all their configs, and the users of a described config. */
 export function describedConfigs(model: readonly Entity[], isDescribed: (entity: Entity) => boolean): DescribedConfigs {
   const configs = new Map(model.flatMap((each) => (each.kind === 'config' ? [[each.id, each] as const] : [])));
   const routers = model.filter(({ kind, spec }) => kind === 'router' && spec['disabled'] !== true);
@@ -19,7 +19,7 @@ export function describedConfigs(model: readonly Entity[], isDescribed: (entity:
       const named = own.flatMap((each) =>
         isWhole || isDescribed(each) ? [[typeOfConfig(each), each.name] as const] : [],
       );
-      return named.length > 0 ? [[router.id, { configs: new Map(named), isWhole }] as const] : [];
+      return isWhole || named.length > 0 ? [[router.id, { configs: new Map(named), isWhole }] as const] : [];
     }),
   );
 }

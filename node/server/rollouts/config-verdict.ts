@@ -32,14 +32,52 @@ export function verdictsOf(history: History, router: Reporting): readonly Verdic
   const wanted = givenAt(history, router, Infinity) ?? new Map<string, Given>();
   const row = applied?.position == null ? undefined : history.rowOf(applied.position);
   const held = row === Infinity ? wanted : row === undefined ? undefined : givenAt(history, router, row);
-  return Array.from(new Map([...(held ?? []), ...wanted]), ([type, { config: given }]) => {
-    const finding = judge(history, router, type, wanted.get(type), held && (held.get(type) ?? null));
+  const all = new Map([...keptAfterRemoval(history, router), ...(held ?? []), ...wanted]);
+  return Array.from(all, ([type, { config: given }]) => {
+    const reported = judge(history, router, type, wanted.get(type), held && (held.get(type) ?? null));
+    const isInBetween = isCurrent(reported) && mayRunOtherData(history, router, type, row, wanted.get(type));
+    const finding = isInBetween ? inBetween : reported;
     const common = { type, given, ...finding, ...(isUnhealthy(applied, type) && { unhealthy: true }) };
     if (isCurrent(finding)) return { ...common, ...(applied?.unchanged?.includes(type) && { unchanged: true }) };
     const rejection = applied?.rejected.find(({ kind, id }) => kind === 'config' && id === given.id);
     const reason = finding.state === 'gone-back' ? rejection?.reason : undefined;
     return { ...common, lacks: lackedChange(history, router, given.id, wanted.get(type)), ...(reason && { reason }) };
   });
+}
+
+/** A router that rejects the removal of a config still runs it, although its model no longer has that type. */
+function keptAfterRemoval(history: History, router: Reporting): readonly (readonly [string, Given])[] {
+  const running = Object.entries(router.applied?.runs ?? {}).filter(([, hash]) => hash !== 'none');
+  return running.flatMap(([type]) => {
+    const ids = new Set(history.assignmentsOf(router.id).flatMap(({ configs = [] }) => configs));
+    const config = [...ids].flatMap((id) => history.statesOf(id)).findLast((each) => each.type === type);
+    return config === undefined ? [] : [[type, givenBy(config, router)] as const];
+  });
+}
+
+const inBetween: Finding = {
+  change: 'unknown',
+  state: 'not-received',
+  reason: 'may still run a change that was taken back',
+};
+
+/**
+ * After a change from A to B and back, a router that last reported A may be running B. That holds for an offline router
+ * too, because it may have loaded B just before it stopped reporting.
+ * @param applied the row of the position that the router has applied
+ */
+function mayRunOtherData(
+  history: History,
+  router: Reporting,
+  type: string,
+  applied: number | undefined,
+  wanted: Given | undefined,
+): boolean {
+  if (applied === undefined || applied === Infinity) return false;
+  const writes = [...history.assignmentsOf(router.id), ...(wanted ? history.statesOf(wanted.config.id) : [])];
+  return writes
+    .filter(({ row }) => row > applied)
+    .some(({ row }) => givenAt(history, router, row)?.get(type)?.data.hash !== wanted?.data.hash);
 }
 
 /** A rule without a check has the health of its router. */

@@ -64,3 +64,11 @@ for (const [title, [rows, isDescribed, expected]] of Object.entries(waits))
     const described = describedConfigs([web, shop], () => isDescribed);
     t.regex(notCurrentWarnings(rows, { position: at(5), described }).join(), expected ?? /^$/);
   });
+
+test('a router without configs counts only while it runs one that was removed', (t) => {
+  const after = [web, { ...shop, spec: { configs: [] } }];
+  const compare = (rows: RunningConfig[]) =>
+    compareRouters({ held: after, position: at(5), after, described: describedConfigs(after, () => true), rows });
+  t.like(compare([row({ state: 'gone-back' })]), { count: 1, differing: [{ id: 'shop' }] });
+  t.is(compare([]).count, 0);
+});

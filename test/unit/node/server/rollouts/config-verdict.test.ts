@@ -53,3 +53,32 @@ for (const [title, [report, expected]] of Object.entries(verdicts))
     const router = { id: 'shop', online: true, applied, position: at(3), lastContactMs: 0 };
     t.like(verdictsOf(history, router)[0], expected);
   });
+
+const reporting = (applied: object, more: object = {}) => ({
+  id: 'shop',
+  online: true,
+  applied: { rejected: [], rejectedCount: 0, position: at(3), ...applied } as Applied,
+  position: at(3),
+  lastContactMs: 0,
+  ...more,
+});
+
+test('a router that rejects the removal of a config is not current', (t) => {
+  const assignments = [...history.assignmentsOf('shop'), { row: 2, configs: [] }];
+  const stateOf = (runs: string) =>
+    verdictsOf({ ...history, assignmentsOf: () => assignments }, reporting({ ...rejects(), runs: { 'web.v1': runs } }));
+  t.like(stateOf('old'), [{ type: 'web.v1', state: 'gone-back', change: { id: 'old' } }]);
+  t.like(stateOf('unknown'), [{ state: 'unknown' }]);
+  t.deepEqual(stateOf('none'), []);
+});
+
+test('after a change and its revert, a router is current only if it cannot be running that change', (t) => {
+  const reverted = { ...history, statesOf: () => [stateAt(1, 'a'), stateAt(2, 'b'), stateAt(3, 'a')] };
+  for (const [applied, received, online, state] of [
+    [3, 3, true, 'current'],
+    [1, 1, true, 'not-received'],
+    [3, 3, false, 'current'],
+    [1, 1, false, 'not-received'],
+  ] as const)
+    t.like(verdictsOf(reverted, reporting({ position: at(applied) }, { online, position: at(received) })), [{ state }]);
+});
