@@ -59,7 +59,7 @@ test('an edit that is not stored stays in a private file, which the printed comm
       ['sed -i.old s/1111/oops/', 1],
       ['sed -i.old s/1111/[oops/', 2],
       ['false', 1],
-      ['kill -TERM $PPID; false', 143],
+      ['kill -TERM $PPID; while kill -0 $PPID 2>/dev/null; do sleep 0.05; done; false', 143],
     ] as const
   ).entries()) {
     const edit = await quorate('model edit config web', {
