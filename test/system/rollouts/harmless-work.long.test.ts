@@ -32,7 +32,7 @@ test('a dry run shows its plan while a rollout is paused, and says that the same
   await succeed(`${line} --until-stage 1`);
   const { code, output } = await run(`${all(3)} --dry-run`);
   t.is(code, 1);
-  t.regex(output, /~ config s9.*rollout-running/s);
+  t.regex(output, /data\.version 0 -> 3.*rollout-running/s);
   t.regex(await succeed(`${line} --dry-run`), /A pause does not hold back/);
   await succeed(line);
 });

@@ -167,7 +167,10 @@ step('an offline router shows its last report, and one that rejects shows what i
   t.regex((await quorate('routers', 'configs')).stdout, /third\tnot yet received\t1 \(\S+ ?\S* offline\): c\tr\d+@1$/m);
   const lacking = await diff(webFile('four'));
   t.is(lacking.code, 1);
-  t.regex(lacking.stdout, /^ {2}b {2}web: gone back.*refused.*\n {2}c \(offline.*not yet received/m);
+  t.regex(
+    lacking.stdout,
+    /^ {2}b {2}web: lacks \S+ "fourth" \(gone back: .*refused.*\n {2}c \(offline.*not yet received/m,
+  );
 });
 
 step('a router that has not followed a move to another config is listed under the one that it runs', async (t) => {
