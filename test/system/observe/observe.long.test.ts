@@ -346,7 +346,7 @@ test.serial(
       );
       t.deepEqual(
         missing.map(({ name }) => name),
-        ['quorate_router_away_seconds', 'quorate_router_unhealthy_seconds'],
+        ['quorate_router_away_seconds', 'quorate_router_unhealthy_seconds', 'quorate_router_program_unhealthy'],
         'a leader without backups, TLS and alarms lacks only the metrics of routers in trouble',
       );
 
