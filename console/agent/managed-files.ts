@@ -50,6 +50,8 @@ interface Probe {
 
 const suspectsMax = 64;
 
+const isFirstConfig = (passed: readonly string[]): boolean => passed.every((each) => each === noConfig.key);
+
 export class ManagedFiles {
   readonly rule: ApplyRule;
   readonly types: ApplyRule['types'];
@@ -204,7 +206,7 @@ export class ManagedFiles {
     const { own, known, suspects } = this.#suspectsOf(data, call);
     signal.throwIfAborted();
     // A first config goes back to the files that it found.
-    const isFirst = passed.every((each) => each === noConfig.key) && this.#record.sets[noConfig.key] === undefined;
+    const isFirst = isFirstConfig(passed) && this.#record.sets[noConfig.key] === undefined;
     const previousKey = isFirst ? noConfig.key : (this.#record.loaded ?? noConfig.key);
     const previous = (await this.#withContents(loaded)) ?? { revision: '', files: present };
     this.#record = await writeRecord(this.#context.folder, {
@@ -352,7 +354,13 @@ export class ManagedFiles {
     const relinked = this.#commands.paths.filter((path) => !['', links?.[path] ?? linkAt(path)].includes(linkAt(path)));
     const homeless = Object.entries(originals).filter(([path]) => !paths.includes(path) || relinked.includes(path));
     await this.#keeper.keepOriginals(Object.fromEntries(homeless));
-    await this.#restore(noConfig.key, found ?? { revision: '', files: { ...originals, ...(await readSet(relinked)) } });
+    const set = found ?? { revision: '', files: { ...originals, ...(await readSet(relinked)) } };
+    // A program that was down before its first config cannot reload the originals either. No later change could end that.
+    const wasNeverRunning = reason === 'change' && isFirstConfig(passed) && !this.#record.suspects?.length;
+    await this.#restore(noConfig.key, set).catch((error: unknown) => {
+      if (!wasNeverRunning || !(error instanceof CommandError)) throw error;
+      this.#context.log('info', `restored ${this.#names()}, but ${reasonOf(error)}`, { type: this.#context.name });
+    });
     const { [noConfig.key]: _released, ...others } = setsToKeep(sets, passed);
     await this.#saveIfPossible({ ...emptyRecord, sets: others, suspects: this.#record.suspects });
   }

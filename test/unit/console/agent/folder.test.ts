@@ -325,3 +325,16 @@ test('the original of a file is kept when its rule becomes one for the whole fol
     t.is(fs.readFileSync(at('outside'), 'utf8'), 'new');
   },
 );
+
+test('the removal of a first config is accepted if its program never ran, and not if that config has killed it', async (t) => {
+  for (const wasRunning of [false, true]) {
+    const { apply, give, put, tree } = site({}, () => ({
+      reload: 'rm -f "$HERE/up"; false',
+      health: 'test -e "$HERE/up"',
+    }));
+    if (wasRunning) put('up', '');
+    await t.throwsAsync(apply({ a: 'one' }), { message: /reload failed/ });
+    await (wasRunning ? t.throwsAsync(give(undefined), { message: /reload failed/ }) : give(undefined));
+    t.deepEqual(tree(), {});
+  }
+});
