@@ -200,8 +200,8 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'a removed id cannot be joined again',
-    file: 'node/workflows/checks/candidate.js',
-    find: "gate === 'id-reuse'",
+    file: 'messaging/rules/health/advise/joining.js',
+    find: "gates.includes('id-reuse')",
     replace: 'false',
     why: 'A StatefulSet never has three voters again.',
   },
