@@ -92,7 +92,11 @@ async function planRecovery(client: ApiClient, asked: Of<'recover'>): Promise<Be
   if (view.obstacle === null) refuseOlderSurvivor(view, chosen, []);
   const { node } = chosen;
   const voters = view.survivors.filter(({ membership }) => membership === 'voter').length;
-  const others = [...view.missing, ...view.survivors.map((each) => each.node).filter((id) => id !== node)];
+  const others = [
+    ...view.missing,
+    ...(view.missingLearners ?? []),
+    ...view.survivors.map((each) => each.node).filter((id) => id !== node),
+  ];
   const lost = `Start ${listed(view.missing)} on the original data instead, if it exists: nothing is lost then.`;
   const findings = [
     ...elsewhereFindings(await lookElsewhere(client, statuses)),

@@ -37,6 +37,10 @@ export function mayBeLost(
       sentences.push(
         `Acknowledged writes that are only on ${listed(elsewhere)} are lost. ${knownLosses(view, chosen, now)}`,
       );
+    if (view.missingLearners !== undefined)
+      sentences.push(
+        `A learner that does not answer may hold such writes too, so start it first if you can: ${listed(view.missingLearners)}.`,
+      );
     if (damaged.length > 0)
       sentences.push(
         `The log of ${listed(damaged)} may lack acknowledged writes: damaged entries were dropped, or the directory is an older copy. Any absent member, even a learner, may hold them.`,

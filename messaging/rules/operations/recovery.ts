@@ -43,6 +43,8 @@ export interface RecoveryView {
   readonly survivors: readonly Survivor[];
   /** Unreachable voters, according to the configuration of the most up-to-date survivor. */
   readonly missing: readonly string[];
+  /** Unreachable learners. They count for no majority, but may hold writes that the survivors lack. */
+  readonly missingLearners?: readonly string[];
   /** The last known logs of unreachable controllers, the most up to date first. */
   readonly silent: readonly SilentMember[];
   /** The survivor on which the cluster should be recovered; null if there is none. */
@@ -68,7 +70,16 @@ export function viewOfRecovery(statuses: readonly NodeStatus[], clusterId?: stri
   const halves = votersOf(members, survivors);
   const missing = [...new Set(halves.flat())].filter((id) => !heard.has(id)).sort((a, b) => (a < b ? -1 : 1));
   const recommended = survivors.find(({ membership, removed }) => membership !== 'none' || removed)?.node ?? null;
-  return { survivors, missing, silent, recommended, obstacle: obstacleOf(members, survivors, halves) };
+  const { learners = [] } = members.find(({ node }) => node === survivors[0]?.node)?.raft?.configuration ?? {};
+  const missingLearners = learners.filter((id) => !heard.has(id));
+  return {
+    survivors,
+    missing,
+    ...(missingLearners.length > 0 && { missingLearners }),
+    silent,
+    recommended,
+    obstacle: obstacleOf(members, survivors, halves),
+  };
 }
 
 /**

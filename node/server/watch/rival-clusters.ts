@@ -146,7 +146,7 @@ export class RivalClusters {
       code: alarm,
       severity: 'error',
       message: `the cluster of ${nodeId} was replaced by another one named ${cluster} (cluster id ${clusterId}): it answers no requests and serves no routers, even while that one is down`,
-      remedy: `${held.join('')}Save the model of ${nodeId}, which may have changes that its successor lacks: \`quorate snapshot save FILE ${shellOption('node', nodeId)}\`.${restore} Then stop ${nodeId}, and make it blank: \`quorate reset --data-dir ${shellWord(dataDirectory)}\`. If the successor is lost, stop all controllers, and begin from the newest file: \`quorate restore --from FILE --id ID --data-dir DIR\`.`,
+      remedy: `${held.join('')}Save the model of ${nodeId}, which may have changes that its successor lacks: \`quorate snapshot save FILE ${shellOption('node', nodeId)}\`.${restore} After a crash, only a snapshot from its disk has its last writes. Then stop ${nodeId}, and make it blank: \`quorate reset --data-dir ${shellWord(dataDirectory)}\`. If the successor is lost, stop all controllers, and begin from the newest file: \`quorate restore --from FILE --id ID --data-dir DIR\`.`,
     });
   }
 

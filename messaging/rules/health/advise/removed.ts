@@ -22,6 +22,10 @@ export function beforeReset(node: string, wasLeftBehind: boolean): string {
     : `${node} may have the newest data, so keep its directory unless \`quorate status\` shows a leader.`;
 }
 
+/** A controller that a recovery has left behind takes part in no further recovery, and blocks a new cluster while it runs. */
+export const beginFromLeftBehind = (node: string): string =>
+  `If no member returns, save its model: \`quorate snapshot save FILE ${shellOption('node', node)}\`. Then stop ${node}, start a blank controller, and run \`quorate bootstrap --recover-from FILE\`.`;
+
 export function reuseRemedy(node: string, wasLeftBehind: boolean, directory: string, place?: Place): string {
   const save = `${node} may hold changes that a recovery has lost, so save its model first: \`quorate snapshot save FILE ${shellOption('node', node)}\`. ${compareFirst}`;
   return `${isPod(place) && wasLeftBehind ? save : beforeReset(node, wasLeftBehind)} ${reuseSteps(node, directory, place)}`;

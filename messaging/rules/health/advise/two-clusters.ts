@@ -99,5 +99,7 @@ export function remedyAmong(statuses: readonly NodeStatus[], oneId: string | nul
 
 /** The remedy for an operator who asks for an empty cluster while this member of an existing one is running. */
 export function existingClusterRemedy(member: NodeStatus): string {
+  if (member.state === 'removed')
+    return `${member.node} was removed from it. If no member of that cluster is left, stop ${member.node}, keep its data directory, and run the command again.`;
   return `The ${contentsInWords(contentsOf([member]))}. Use it (\`quorate status\`), or give the new cluster another name with --cluster.`;
 }

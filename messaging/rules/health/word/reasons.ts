@@ -11,7 +11,7 @@ import type { Place } from '../../../wire/schemas/hosts.js';
 import type { Cause } from '../../../wire/schemas/operations.js';
 import type { ConfigurationView, NodeStatus } from '../../../wire/schemas/status.js';
 import { keepDamaged, prerequisiteOf, remedyFor } from '../advise/causes.js';
-import { isLeftBehind, leftBehindRemedy } from '../advise/removed.js';
+import { beginFromLeftBehind, isLeftBehind, leftBehindRemedy } from '../advise/removed.js';
 import {
   mayStart,
   nextWorkflowOf,
@@ -63,6 +63,9 @@ export function rivalReasons(facts: ClusterFacts, leader: Leader | null): readon
     // Terms of another cluster with the same name are not comparable. The members of that cluster raise their own
     // alarm.
     if (rival.record.status.clusterId !== record.status.clusterId) continue;
+    // Neither are those of two recoveries from the same timeline, which raise the alarm `timeline-conflict`.
+    const [own, other] = [record.status.logTimeline, rival.record.status.logTimeline];
+    if (own?.epoch === other?.epoch && own?.id !== other?.id) continue;
     if (rival.raft.term === raft.term) {
       reasons.push({
         code: 'two-leaders-in-one-term',
@@ -217,7 +220,7 @@ function removedWithoutLeader(row: MemberRow, status: NodeStatus, rows: readonly
   );
   const remedy =
     serving === undefined
-      ? 'Keep its data directory while there is no leader: it may have the newest data. Compare with `quorate recover --dry-run`.'
+      ? `Keep its data directory while there is no leader: it may have the newest data. ${isLeftBehind(status) ? beginFromLeftBehind(row.id) : 'Compare with `quorate recover --dry-run`.'}`
       : `${serving.id} serves the routers without it. Stop it${howTo([status.host ?? null], 'stop')}, and keep its data directory until ${serving.id} has a backup.`;
   return { ...about(row, 'removed-runs', 'info', stillRuns, remedy), shellOnly: true };
 }
@@ -478,6 +481,7 @@ export function configurationReasons(
       sentence: `${voters.length} voters survive no more failures than ${voters.length - 1}, and need a larger quorum.`,
       remedy: voters.length === 2 ? 'Join a third controller.' : 'Join or remove one controller.',
       ...(nextVoterAdvice(facts, commands) ?? addHosts('a host')),
+      ...(leaderOf(facts) === null && { remedy: 'Change the number of voters once there is a leader.' }),
       node: null,
     });
   }

@@ -205,3 +205,15 @@ test('a recovery gives the age of its evidence, asks the routers, and never sugg
   t.regex(told(0), /does not show that nothing is lost/);
   t.regex(told(46), /At least 46 committed entries are lost.*copy model.json .* of edge/);
 });
+
+test('a learner that does not answer is named if writes may be lost', (t) => {
+  const lossesAmong = (...ids: string[]) => {
+    const view = viewOfRecovery(ids.map((id) => holding(id, { voters: ['n1', 'n2', 'n3'], learners: ['l1'] })));
+    return view.survivors
+      .slice(0, 1)
+      .flatMap((chosen) => mayBeLost(view, chosen))
+      .join(' ');
+  };
+  t.regex(lossesAmong('n3'), /start it first if you can: l1/);
+  t.notRegex(lossesAmong('n3', 'l1'), /start it first/);
+});

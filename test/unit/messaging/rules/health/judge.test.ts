@@ -509,3 +509,18 @@ test('health reports a clock that is hours off, and a single NATS server', (t) =
   t.deepEqual(codes(hearing(...['n1', 'n2', 'n3'].map((id) => statusOf(id, nats('one', 3))))), []);
   t.deepEqual(codes(hearing(...['n1', 'n2', 'n3'].map((id) => statusOf(id, nats(id, 1))))), []);
 });
+
+test('two voters without a leader are not advised to join a third', (t) => {
+  const configuration = { voters: ['n1', 'n2'], votersOutgoing: [], learners: [], learnersNext: [] };
+  const { reasons } = judgeHealth(hearing(statusOf('n2', { raft: { configuration, leader: null } })));
+  t.like(
+    reasons.find(({ code }) => code === 'even-voters'),
+    { remedy: 'Change the number of voters once there is a leader.' },
+  );
+});
+
+test('the leaders of two recoveries from one timeline are not compared by their terms', (t) => {
+  const leading = (id: string) =>
+    statusOf(id, { logTimeline: { id, epoch: 2 }, raft: { role: 'leader', leader: id, progress: [] } });
+  t.false(codes(hearing(leading('n1'), leading('n2'))).some((code) => /stale-leader|two-leaders/.test(code)));
+});
