@@ -49,7 +49,10 @@ export function examineForRecovery(facts: DirectoryFacts, given: GivenOwner): Re
   const { meta } = facts.model;
   const { removed } = facts.raft;
   if (removed?.leftBehindBy !== undefined)
-    throw new QuorateError('removed', `A recovery left ${node} behind: the cluster has continued without its data.`);
+    throw new QuorateError('removed', `A recovery left ${node} behind: the cluster has continued without its data.`, {
+      remedy:
+        'If `quorate status` shows a leader, make it blank with `quorate reset --data-dir DIR`, and join it again. Otherwise, keep the directory. If no member is left, save it with `quorate snapshot save FILE --data-dir DIR`, and run `quorate bootstrap --recover-from FILE`.',
+    });
   const isRemoved = removed !== null || meta?.configuration.removed.includes(node ?? '') === true;
   const asMember = given.fromRemoved ? { ...facts, raft: { ...facts.raft, removed: null } } : facts;
   const outcome = decideStart(asMember, {

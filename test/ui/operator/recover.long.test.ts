@@ -193,6 +193,7 @@ step(
     const { error } = await recover('--data-dir', cluster.node('n1').dataDirectory, '--dry-run');
     t.is(error.code, 'removed');
     t.regex(error.message, /A recovery left n1 behind/);
+    t.regex(error.remedy, /^If `quorate status` shows a leader.*Otherwise, keep the directory/);
     t.regex(error.remedy, /make it blank with `quorate reset --data-dir .+`, and join it again/);
     const { error: noModel } = await recover('--data-dir', temporaryDirectory(), '--dry-run');
     t.is(noModel.code, 'ambiguous-state');
