@@ -63,9 +63,8 @@ export function rivalReasons(facts: ClusterFacts, leader: Leader | null): readon
     // Terms of another cluster with the same name are not comparable. The members of that cluster raise their own
     // alarm.
     if (rival.record.status.clusterId !== record.status.clusterId) continue;
-    // Neither are those of two recoveries from the same timeline, which raise the alarm `timeline-conflict`.
     const [own, other] = [record.status.logTimeline, rival.record.status.logTimeline];
-    if (own?.epoch === other?.epoch && own?.id !== other?.id) continue;
+    const isRivalTimeline = own?.epoch === other?.epoch && own?.id !== other?.id;
     if (rival.raft.term === raft.term) {
       reasons.push({
         code: 'two-leaders-in-one-term',
@@ -81,7 +80,9 @@ export function rivalReasons(facts: ClusterFacts, leader: Leader | null): readon
         code: 'stale-leader',
         level: 'warn',
         sentence: `${id} still believes that it leads term ${formatCount(rival.raft.term)}; ${record.status.node} leads term ${formatCount(raft.term)}.`,
-        remedy: `Nothing it accepts can be committed. Check the network between ${id} and the others.`,
+        remedy: isRivalTimeline
+          ? 'Each was recovered separately, and commits writes of its own. Stop writing until one of them is stopped.'
+          : `Nothing it accepts can be committed. Check the network between ${id} and the others.`,
         node: id,
       });
     }

@@ -519,8 +519,14 @@ test('two voters without a leader are not advised to join a third', (t) => {
   );
 });
 
-test('the leaders of two recoveries from one timeline are not compared by their terms', (t) => {
-  const leading = (id: string) =>
-    statusOf(id, { logTimeline: { id, epoch: 2 }, raft: { role: 'leader', leader: id, progress: [] } });
-  t.false(codes(hearing(leading('n1'), leading('n2'))).some((code) => /stale-leader|two-leaders/.test(code)));
+test('the leader of another recovery is not said to commit nothing', (t) => {
+  const leading = (id: string, term: number, sequence: number) =>
+    statusOf(id, { sequence, logTimeline: { id, epoch: 2 }, raft: { role: 'leader', term, leader: id, progress: [] } });
+  const state = stateAfter(
+    hearing(leading('n1', 5, 1), leading('n2', 6, 1)),
+    tick(startAt + 3_000),
+    { type: 'status', status: leading('n1', 5, 4) },
+    { type: 'status', status: leading('n2', 6, 4) },
+  );
+  t.regex(judgeHealth(state).reasons.find(({ code }) => code === 'stale-leader')?.remedy ?? '', /commits writes/);
 });
