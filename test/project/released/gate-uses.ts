@@ -109,14 +109,14 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     const draft = { kind: 'config', id: 'large', name: 'large', spec: { type: 'large.v1', data: { text: text(-1) } } };
     await api.request('model.create', draft);
     const patch = { spec: { data: { text: text(-2) } } };
-    await api.request('model.update', { kind: 'config', id: 'large', patch }, { requestId: 'trimmed' });
+    await api.request('model.update', { kind: 'config', id: 'large', patch }, { requestId: 'trimmed-change' });
     for (let count = 0; count < journalBytesMax / 100_000; count += 1)
       await api.request('model.update', {
         kind: 'config',
         id: 'large',
         patch: { spec: { data: { text: text(count) } } },
       });
-    return (await api.request('model.history', { requestIdPrefix: 'trimmed' })).changes[0]?.before == null;
+    return (await api.request('model.history', { requestIdPrefix: 'trimmed-change' })).changes[0]?.before == null;
   },
   rollback: async (scene) => {
     await scene.run('model create service --name lasting');
