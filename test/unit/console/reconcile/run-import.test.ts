@@ -3,10 +3,10 @@
  * stop.
  */
 import test from 'ava';
-import { runImport } from '../../../../../console/reconcile/run-import.js';
-import type { ApiClient, Entity } from '../../../../../messaging/index.js';
-import { QuorateError } from '../../../../../messaging/wire/errors.js';
-import { commandIdOf } from '../../../../../node/model/index.js';
+import { runImport } from '../../../../console/reconcile/run-import.js';
+import type { ApiClient, Entity } from '../../../../messaging/index.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { commandIdOf } from '../../../../node/model/index.js';
 
 const wanted = ['a', 'b', 'c'].map((id) => {
   const about = { kind: 'service', id, name: id, tags: {}, spec: {} };

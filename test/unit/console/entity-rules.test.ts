@@ -1,9 +1,9 @@
 /** The command line refuses before its first write what a controller would refuse. */
 import test from 'ava';
-import { entityRules } from '../../../../../console/entity-rules.js';
-import { softwareVersion } from '../../../../../messaging/version.js';
-import { prepareImport } from '../../../../../node/model/index.js';
-import { stamp } from '../../../../core/model/support.js';
+import { entityRules } from '../../../console/entity-rules.js';
+import { softwareVersion } from '../../../messaging/version.js';
+import { prepareImport } from '../../../node/model/index.js';
+import { stamp } from '../../core/model/support.js';
 
 test('a version that leaves no room for updates is refused by the plan as by the controller', async (t) => {
   const rules = await entityRules({ version: softwareVersion }, ['service']);

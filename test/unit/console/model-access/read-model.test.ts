@@ -3,14 +3,14 @@
  * at every request.
  */
 import test from 'ava';
-import { readModel } from '../../../../../console/model-access/read-model.js';
-import type { ApiClient, Entity, Position } from '../../../../../messaging/index.js';
-import { QuorateError } from '../../../../../messaging/wire/errors.js';
-import { entitiesSha256 } from '../../../../../messaging/wire/model/entity-hash.js';
-import { everyEntity, type ModelStore } from '../../../../../node/model/index.js';
-import { Model, stamp } from '../../../../core/model/support.js';
-import { nodeStatus } from '../../../../core/workflows/world.js';
-import { seededRandom } from '../../../../support/random.js';
+import { readModel } from '../../../../console/model-access/read-model.js';
+import type { ApiClient, Entity, Position } from '../../../../messaging/index.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { entitiesSha256 } from '../../../../messaging/wire/model/entity-hash.js';
+import { everyEntity, type ModelStore } from '../../../../node/model/index.js';
+import { Model, stamp } from '../../../core/model/support.js';
+import { nodeStatus } from '../../../core/workflows/world.js';
+import { seededRandom } from '../../../support/random.js';
 
 const kinds = ['service', 'identity'];
 const contents = (store: ModelStore): Entity[] => kinds.flatMap((kind) => [...everyEntity(store, kind)]);

@@ -1,7 +1,7 @@
 /** The position that a command with many writes waits for. */
 import test from 'ava';
-import { Writes } from '../../../../../console/model-access/run-writes.js';
-import type { Position } from '../../../../../messaging/wire/position.js';
+import { Writes } from '../../../../console/model-access/run-writes.js';
+import type { Position } from '../../../../messaging/wire/position.js';
 
 test('the last change of a command is on the newest timeline, although its index is lower', async (t) => {
   const legacy: Position = { timeline: { id: 'alone', epoch: 1 }, indexType: 'legacy', index: 900 };
