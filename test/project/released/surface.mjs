@@ -230,6 +230,11 @@ const explained = [
   // Optional fields were added at the end of a Raft message. The old fields keep their positions, and old code
   // compiles.
   { where: 'exports › raftLayouts', holds: (was, is) => is.startsWith(`${was.slice(0, -'];'.length)}, `) },
+  // The same JSON. Release 0.11.0 also omits `before` for a new field, and `after` for a removed one; only the description was wrong.
+  ...['before', 'after'].map((key) => ({
+    where: `json › quorate model diff: fields[].${key}`,
+    holds: (was, is) => was === 'any' && is === 'any, may be left out',
+  })),
   // Event types were added, and all old ones remain.
   {
     where: 'exports › clusterEventTypes',
