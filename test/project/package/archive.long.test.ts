@@ -5,8 +5,10 @@ import test, { type ExecutionContext } from 'ava';
 import { checkoutRoot, findTool } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
+import { runProcess } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
+import { textBlockOf } from '../hosts/manual.js';
 import { archiveFolder, archiveFor, otherArchitecture } from './archives.js';
 import { commandsOf, succeed } from './installed.js';
 import { runCluster, runMigration } from './life-cycle.js';
@@ -88,6 +90,25 @@ test.serial('the wrong architecture and the wrong C library each get one sentenc
     t.is(code, 2);
     t.regex(stderr, new RegExp(`^error: .*${expected}.*\\n$`));
   }
+});
+
+test.serial('the commands of the guide replace an archive, but only with one that runs', async (t) => {
+  t.timeout(waitMs);
+  const cwd = temporaryDirectory('opt');
+  const commands = textBlockOf('upgrades.md', 'rm -rf /opt/quorate.new').replaceAll('/opt/', '');
+  const replaceWith = (archive: string) =>
+    runProcess('sh', ['-c', commands.replace(/\S+\.tar\.gz/, '"$0"'), archive], { cwd, timeoutMs: waitMs });
+  mkdirSync(path.join(cwd, 'quorate'));
+  writeFileSync(path.join(cwd, 'quorate/earlier'), '');
+  const archive = await archiveFor(process.arch);
+  await succeed('sh', ['-c', 'head -c 1000000 "$0" >cut.tar.gz', archive], waitMs, cwd);
+  for (const unusable of ['mistyped.tar.gz', 'cut.tar.gz', await archiveFor(otherArchitecture)]) {
+    t.not((await replaceWith(unusable)).code, 0, unusable);
+    t.deepEqual(globSync('*/earlier', { cwd }), ['quorate/earlier'], unusable);
+  }
+  t.like(await replaceWith(archive), { code: 0 });
+  t.regex(globSync('*/earlier', { cwd }).join(), /^quorate\.before-\d+\/earlier$/);
+  t.regex(await succeed(path.join(cwd, 'quorate/bin/quorate'), ['--version']), /\d+\.\d+\.\d+/);
 });
 
 const [qemu, libraries] = [findTool('qemu-aarch64'), path.join(checkoutRoot, '.tools/arm64-libraries')];
