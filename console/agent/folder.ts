@@ -42,6 +42,13 @@ function ignoreAbsence(error: unknown): undefined {
   if (!['ENOENT', 'ENOTDIR', 'ELOOP', 'ENXIO'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
 }
 
+/** A path from {@link pathOf} means nothing to an operator, so the error names the file instead. */
+function rethrowAbout(path: string, error: NodeJS.ErrnoException): never {
+  if (error.path?.startsWith('/proc/'))
+    Object.assign(error, { path, message: error.message.replace(/'\/proc\/.*/s, () => `'${path}'`) });
+  throw error;
+}
+
 export class RuleFolder {
   readonly path: string;
   readonly #ownFiles: readonly string[];
@@ -164,6 +171,9 @@ export class RuleFolder {
         return descend(folder, rest);
       });
     };
-    return withOpen(this.path, O_DIRECTORY, (folder) => descend(folder, relative(this.path, path).split(sep)));
+    const names = relative(this.path, path).split(sep);
+    return withOpen(this.path, O_DIRECTORY, (folder) => descend(folder, names)).catch((error) =>
+      rethrowAbout(path, error),
+    );
   }
 }

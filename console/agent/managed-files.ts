@@ -4,6 +4,7 @@
  * A `render` may write further files, so the last one before a check or a reload has the data that is being loaded.
  */
 import { existsSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { blame } from '../../messaging/clients/router/config/blame.js';
 import { type ApplyCall, StepError } from '../../messaging/clients/router/config/config-handler.js';
@@ -24,6 +25,7 @@ import {
   hasOtherContents,
   linkAt,
   readSet,
+  realPathOf,
   sha256Of,
 } from './file-version.js';
 import { Holdings } from './holdings.js';
@@ -171,8 +173,10 @@ export class ManagedFiles {
     if (loaded === null || isReloadDue) return [];
     const paths = this.#holdings.paths(this.#record);
     try {
-      const times = paths.map((path) => statSync(path, { bigint: true, throwIfNoEntry: false })?.ctimeNs);
-      const stamp = [loaded, ...times].join();
+      const times = paths.map((path) => tryOr(() => statSync(path, { bigint: true }).ctimeNs, undefined));
+      // A file keeps its time if its folder is moved, and replaced by a link.
+      const folders = [...new Set(paths.map(dirname))].map(realPathOf);
+      const stamp = [loaded, ...times, ...folders].join();
       if (stamp !== this.#lastDrift?.stamp)
         this.#lastDrift = { stamp, paths: differingPaths(this.#filesOf(this.#loaded()), await this.#read()) };
       return this.#lastDrift.paths;

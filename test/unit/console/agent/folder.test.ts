@@ -201,6 +201,26 @@ test('an edit is drift, and is kept when its file leaves the data', async (t) =>
   );
 });
 
+test('files behind a subfolder that was replaced are drift, and going back names one of them', async (t) => {
+  const replacements = {
+    link: (folder: string, moved: string) => fs.symlinkSync(moved, folder),
+    file: (folder: string) => fs.writeFileSync(folder, ''),
+  };
+  for (const name of ['sub', 'sub/deep'])
+    for (const [kind, replace] of Object.entries(replacements)) {
+      const { apply, at, drift, pass } = site();
+      const good = { top: 'one', 'sub/deep/a': 'one' };
+      await apply(good);
+      pass(good);
+      await apply({ ...good, top: 'two' });
+      t.deepEqual(await drift(), []);
+      fs.renameSync(at(`conf d/${name}`), at('moved'));
+      replace(at(`conf d/${name}`), at('moved'));
+      t.deepEqual(await drift(), [at('conf d/sub/deep/a')], `${name} is a ${kind}`);
+      await t.throwsAsync(apply(good), { message: /conf d\/sub\/deep\/a: a part of the path is not a directory/ });
+    }
+});
+
 test('the start after a kill before the reload restores the whole previous folder', async (t) => {
   const copy = 'cd "$HERE" && if [ -e die ]; then cp -a data "conf d" die; fi';
   const { apply, at, pass, restart, give, tree } = site({ a: 'by hand' }, () => ({ reload: copy }));
