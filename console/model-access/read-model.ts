@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
-import { comparable, type Position } from '../../messaging/wire/position.js';
+import { comparable, type Position, relateTimelines } from '../../messaging/wire/position.js';
 import type { ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { Entity, ModelChange } from '../../messaging/wire/schemas/model.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
@@ -129,6 +129,10 @@ function lay(entities: Map<string, Entity>, { type, entity }: ModelChange): void
  * Returns the later position. @throws QuorateError `snapshot-required` if the positions belong to different histories
  */
 export function later(held: Position, seen: Position): Position {
+  if (relateTimelines(held.timeline, seen.timeline) === 'conflict')
+    throw new QuorateError('snapshot-required', 'controllers of two different timelines answer for this cluster', {
+      remedy: 'Run `quorate status`, which names both leaders. Stop writing until one of them is stopped.',
+    });
   if (!comparable(held, seen))
     throw new QuorateError('snapshot-required', 'a new timeline began while the model was being read', {
       remedy: 'Run the command again.',

@@ -113,3 +113,13 @@ test('reading the model restarts on a new timeline, and fails if the journal nev
   t.is(position.timeline.epoch, 2);
   t.is(entitiesSha256(entities), restored.hashAt(position.index));
 });
+
+test('two leaders that answer in turn are named as the cause, and a repeat is not advised', async (t) => {
+  const split = new Busy(10);
+  split.change = () => {
+    split.timeline = { id: `recovery-${split.requests % 2}`, epoch: 2 };
+  };
+  const error = await t.throwsAsync(split.read(), { instanceOf: QuorateError, message: /two different timelines/ });
+  t.is(error?.code, 'snapshot-required');
+  t.regex(error?.remedy ?? '', /^Run `quorate status`/);
+});
