@@ -532,6 +532,17 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
       /^It changes 5 services; deletes 1 identity;/,
     ],
     ['ok', restore, file({ ...healthyFile(), differences: [] }), /the same entities.*journal is cleared/],
+    [
+      'warn',
+      restore,
+      {
+        ...file({ ...healthyFile(), differences: [] }),
+        ...heardOnly('a', {
+          rollout: { title: 'config web', startedBy: 'alice', undoing: false, stage: 1, stages: 2, driven: true },
+        }),
+      },
+      /the same entities.*the running rollout of config web ends/,
+    ],
   ],
   'routers-affected': [
     ['ok', restore, {}, /no online router/],

@@ -113,3 +113,23 @@ test.serial('after a restore, the record names the backup that has its earlier p
   t.notRegex(await succeed(`model history --since 2099-01-01 --from ${saved}`), /service late/);
   t.true(readFileSync(saved).equals(bytes));
 });
+
+test.serial('shared configs that exceed a plan together get the advice to use two commits, which works', async (t) => {
+  const names = ['one', 'two', 'three'];
+  const commit = (...versions: number[]): string =>
+    `apply -f ${fileOf(
+      ...names.flatMap((name, at) => [
+        `{kind: configType, name: ${name}.v1, spec: {schema: {}}}`,
+        `{kind: config, name: ${name}, spec: {type: ${name}.v1, data: {text: x${`${versions[at]}`.repeat(200_000)}}}}`,
+      ]),
+      ...['s10', 's11'].map((id) => `{kind: router, id: ${id}, name: ${id}, spec: {configs: [${[id, ...names]}]}}`),
+    )}`;
+  for (const router of routers.slice(0, 2))
+    for (const name of names) router.onConfig(`${name}.v1`, { apply() {}, probationMs: 0 });
+  await succeed(`${commit(1, 1, 1)} --wait`);
+  const stages = '--stages 1,100% --bake 200ms';
+  const { stderr } = await quorate(`${commit(2, 2, 2)} ${stages}`);
+  t.regex(stderr.replaceAll(/\s+/g, ' '), /too-large.*Change these 3 shared configs in two commits/);
+  await succeed(`${commit(2, 2, 1)} ${stages}`);
+  await succeed(`${commit(2, 2, 2)} ${stages}`);
+});

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { checkWrite } from '../../../console/write/dialogs.js';
 import { callQuorate } from '../../support/cli.js';
 import { eventually } from '../../support/wait.js';
 import { fileOf, fleet, ids, routersWith, startPolicyFleet } from './policy-fleet.js';
@@ -85,6 +86,13 @@ test.serial('a restore keeps the policy, and a new leader knows which routers co
   const moved = await quorate(`members transfer ${before.members.find(({ id }) => id !== before.leader)?.id} --yes`);
   t.is(moved.code, 0, moved.stderr);
   await t.throwsAsync(strip('edge-2'), { ...refused, message: /edge-1 still counts/ });
+  const author = { access: async () => 'admin' as const, hasStaticKey: false };
+  const { version } = (await api.request('model.get', { kind: 'router', id: 'edge-2' })).entity;
+  const { forbidden } = await checkWrite(
+    { client: api, author, signal: new AbortController().signal },
+    { verb: 'model.update', params: { kind: 'router', id: 'edge-2', version, patch: { spec: { configs: [] } } } },
+  );
+  t.regex(forbidden ?? '', /still counts for another .*Try again after that time$/);
   await quorate('rollout policy clear');
   await t.notThrowsAsync(strip('edge-2'));
 });
