@@ -316,6 +316,11 @@ test.serial(
         what: 'the router to be in sync',
         timeoutMs: waitMs,
       });
+      const peerHeard = `quorate_peer_heard{peer="${follower}"}`;
+      await eventually(async () => (await metricsOf(cluster, leader)).get(peerHeard) === 1, {
+        what: 'the contact with a follower to have lasted',
+        timeoutMs: waitMs,
+      });
       const before = await metricsOf(cluster, leader);
       if (findTool('promtool') !== undefined) {
         const input = (await ask(await addressOf(cluster, leader), '/metrics')).body;
