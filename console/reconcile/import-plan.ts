@@ -5,7 +5,7 @@
  */
 
 import { referencesOf } from '../../messaging/rules/model/rules.js';
-import { cached } from '../../messaging/util/caches.js';
+import { cached } from '../../messaging/util/memoize.js';
 import { toQuorateError } from '../../messaging/wire/errors.js';
 import { usesConfigs } from '../../messaging/wire/kinds/config.js';
 import { kinds as allKinds } from '../../messaging/wire/kinds/index.js';

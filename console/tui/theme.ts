@@ -1,6 +1,6 @@
 /** Colour themes. Each theme defines how a tone looks at the terminal's colour depth. */
 
-import { cached } from '../../messaging/util/caches.js';
+import { cached } from '../../messaging/util/memoize.js';
 import type { Level, Tone } from '../presentation/tones.js';
 import { nearestIndexed } from './indexed-colors.js';
 

@@ -11,7 +11,7 @@ import {
   statSync,
 } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { cached } from '../util/caches.js';
+import { cached } from '../util/memoize.js';
 import { looksSecret, withoutKeys } from '../util/secret-shapes.js';
 import { systemFailureOf } from '../util/system-errors.js';
 import { tryOr } from '../util/try-or.js';

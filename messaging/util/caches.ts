@@ -23,25 +23,3 @@ export function sizedCache<Key extends {}, Value extends {}>(
     sizeCalculation: (value, key) => bytesOf(value, key) + entryBytes,
   });
 }
-
-export function cached<Key extends {}, Value extends {}>(
-  cache: Cache<Key, Value> | Map<Key, Value>,
-  key: Key,
-  make: (key: Key) => Value,
-): Value {
-  const known = cache.get(key);
-  if (known !== undefined) return known;
-  const made = make(key);
-  cache.set(key, made);
-  return made;
-}
-
-/** Computes a value once for each object, and keeps it for as long as the object lives. */
-export function memoized<Key extends object, Value extends {}>(make: (key: Key) => Value): (key: Key) => Value {
-  const known = new WeakMap<Key, Value>();
-  return (key) => {
-    const value = known.get(key) ?? make(key);
-    known.set(key, value);
-    return value;
-  };
-}

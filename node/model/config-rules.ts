@@ -7,7 +7,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { Refusal } from '../../messaging/rules/model/rules.js';
-import { memoized } from '../../messaging/util/caches.js';
+import { memoized } from '../../messaging/util/memoize.js';
 import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
 import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';

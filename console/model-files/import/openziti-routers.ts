@@ -8,7 +8,7 @@
  * may use at the time of the import, so that an import never grants more access than before. Pure.
  */
 
-import { cached } from '../../../messaging/util/caches.js';
+import { cached } from '../../../messaging/util/memoize.js';
 
 export type RouterPolicy = {
   readonly semantic: 'AnyOf' | 'AllOf';

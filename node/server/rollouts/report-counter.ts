@@ -4,7 +4,8 @@
  */
 
 import { hasReached, unhealthyOf } from '../../../messaging/rules/rollout/reports.js';
-import { boundedCache, type Cache, cached } from '../../../messaging/util/caches.js';
+import { boundedCache, type Cache } from '../../../messaging/util/caches.js';
+import { cached } from '../../../messaging/util/memoize.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/wire/position.js';

@@ -3,7 +3,8 @@
 import { cutOffText, failureText, timeoutText } from '../../../messaging/rules/rollout/report-verdict.js';
 import { healthReasonOf, lossOf } from '../../../messaging/rules/rollout/reports.js';
 import { type InChange, inChange } from '../../../messaging/rules/rollout/rule-health.js';
-import { boundedCache, cached } from '../../../messaging/util/caches.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
+import { cached } from '../../../messaging/util/memoize.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/wire/position.js';
 import {
   type ReportSummary,

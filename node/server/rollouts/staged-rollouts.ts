@@ -12,7 +12,8 @@ import {
 } from '../../../messaging/rules/rollout/report-verdict.js';
 import { idsOf } from '../../../messaging/rules/rollout-policy/admission.js';
 import { exposedTo, failuresAfter, failuresWith } from '../../../messaging/rules/rollout-policy/failed-changes.js';
-import { boundedCache, cached } from '../../../messaging/util/caches.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
+import { cached } from '../../../messaging/util/memoize.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { revertIdOf } from '../../../messaging/wire/identifiers.js';

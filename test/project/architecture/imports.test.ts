@@ -40,6 +40,30 @@ test('what describes the commands loads no schema, no client and no command', as
   );
 });
 
+test('the library, which is not bundled, loads only packages that npm installs with it', async (t) => {
+  const { exports, dependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const entries = Object.values<{ default?: string }>(exports).flatMap((each) => each.default ?? []);
+  const { metafile } = await build({
+    entryPoints: entries.map((file) => file.replace(/^\.\/dist\/(.*)\.js$/, '$1.ts')),
+    packages: 'external',
+    platform: 'node',
+    format: 'esm',
+    bundle: true,
+    outdir: 'unused',
+    write: false,
+    metafile: true,
+  });
+  const packages = Object.entries(metafile.inputs).flatMap(([file, { imports }]) =>
+    imports.flatMap(({ path }) => (/^(node:|\.|messaging\/)/.test(path) ? [] : { file, path })),
+  );
+  const isInstalled = (path: string) => Object.keys(dependencies).some((name) => `${path}/`.startsWith(`${name}/`));
+  t.true(packages.some(({ path }) => path === 'nats'));
+  t.deepEqual(
+    packages.filter(({ path }) => !isInstalled(path)),
+    [],
+  );
+});
+
 const refused: readonly (readonly [file: string, source: string])[] = [
   ['messaging/index.ts', "import { x } from '../node/raft/index.js';"],
   ['messaging/wire/schemas/api.ts', "export * from '../../console/theme.js';"],

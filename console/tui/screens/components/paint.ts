@@ -1,6 +1,6 @@
 /** Adds the escape sequences for a tone to a text (ECMA-48, SGR). */
 
-import { cached, memoized } from '../../../../messaging/util/caches.js';
+import { cached, memoized } from '../../../../messaging/util/memoize.js';
 import type { Tone } from '../../../presentation/tones.js';
 import type { Looks, Theme } from '../../theme.js';
 

@@ -1,6 +1,7 @@
 /** Reads the routers' entities, which hold their names and their tags. */
 
-import { boundedCache, cached, memoized } from '../../../../messaging/util/caches.js';
+import { boundedCache } from '../../../../messaging/util/caches.js';
+import { cached, memoized } from '../../../../messaging/util/memoize.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { byText } from '../../../presentation/format.js';

@@ -1,6 +1,6 @@
 /** The list of routers, read from the leader in pages. */
 
-import { memoized } from '../../../../messaging/util/caches.js';
+import { memoized } from '../../../../messaging/util/memoize.js';
 import { isRejecting } from '../../../presentation/columns/routers.js';
 import { byText } from '../../../presentation/format.js';
 import { routersMax, routersPageLimit, routersPollMs, routersPollMsPerRouter } from '../limits.js';

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { membersOf } from '../../../../messaging/rules/health/judge/members.js';
-import { memoized } from '../../../../messaging/util/caches.js';
+import { memoized } from '../../../../messaging/util/memoize.js';
 import { formatBytes, listed } from '../../../presentation/format.js';
 import {
   type ListedSnapshot,

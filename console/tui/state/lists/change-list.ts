@@ -3,8 +3,8 @@
  * end where they reach the rows that are already listed.
  */
 
-import { memoized } from '../../../../messaging/util/caches.js';
 import { firstWithin } from '../../../../messaging/util/json-size.js';
+import { memoized } from '../../../../messaging/util/memoize.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { PastChange } from '../../../../messaging/wire/schemas/changes.js';
 import { aimedText } from '../../../presentation/aimed-commands.js';

@@ -3,7 +3,7 @@
  * them. A load can then continue although the controller that began it is gone.
  */
 
-import { memoized } from '../../../../messaging/util/caches.js';
+import { memoized } from '../../../../messaging/util/memoize.js';
 import { byKindAndId } from '../../../../messaging/wire/model/entity-hash.js';
 import { formatSum, sumOf } from '../../../../messaging/wire/model/entity-sum.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';

@@ -1,6 +1,7 @@
 /** Caches encoded answers with changes, because after a reconnect many routers miss exactly the same changes. */
 
-import { type Cache, cached, sizedCache } from '../../../../messaging/util/caches.js';
+import { type Cache, sizedCache } from '../../../../messaging/util/caches.js';
+import { cached } from '../../../../messaging/util/memoize.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { type Position, relateTimelines } from '../../../../messaging/wire/position.js';
 import { protocolVersion } from '../../../../messaging/wire/protocol.js';

@@ -1,6 +1,7 @@
 /** Checks whether a router's report matches the model. The layers that routers share are summed only once. */
 
-import { cached, memoized, sizedCache } from '../../../../messaging/util/caches.js';
+import { sizedCache } from '../../../../messaging/util/caches.js';
+import { cached, memoized } from '../../../../messaging/util/memoize.js';
 import { byKindAndId, EntityHash, hashedText } from '../../../../messaging/wire/model/entity-hash.js';
 import { formatSum, termOf } from '../../../../messaging/wire/model/entity-sum.js';
 import type { ModelGraph } from '../../../../messaging/wire/model/graph.js';

@@ -2,7 +2,8 @@ import { readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 
 import { join } from 'node:path';
 import test from 'ava';
 import { replaceFile, replaceFileSync } from '../../../../messaging/files/atomic-file.js';
-import { boundedCache, cached, sizedCache } from '../../../../messaging/util/caches.js';
+import { boundedCache, sizedCache } from '../../../../messaging/util/caches.js';
+import { cached } from '../../../../messaging/util/memoize.js';
 import { type PollClock, pollUntil, retryWhile } from '../../../../messaging/util/poll.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 
