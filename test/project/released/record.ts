@@ -8,7 +8,7 @@ import { processOf, replay } from './replay.js';
 const [version, commit] = process.argv.slice(2);
 if (version === undefined || commit === undefined) throw new Error('usage: record.js VERSION COMMIT');
 const main = path.join(olderBuildOf(commit), 'packed', 'quorate.js');
-const answers = await replay(version, main, processOf(main));
+const answers = await replay(main, processOf(main));
 const lines = answers.map((answer) => JSON.stringify(answer)).join(',\n');
 writeFileSync(path.join(checkoutRoot, 'test', 'project', 'released', version, 'replay.json'), `[\n${lines}\n]\n`);
 process.exit(0);

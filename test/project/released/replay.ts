@@ -1,6 +1,6 @@
 /**
  * Runs the commands of a script against one build, and reduces each answer to what a script may rely on: the exit code and the
- * JSON. `replay.json` in the folder of each release holds the answers of that release.
+ * JSON. `replay.json` in the folder of the latest release holds its answers.
  */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -27,15 +27,11 @@ interface Step {
   readonly line: string;
   /** The values depend on the moment, so only their types are compared. */
   readonly typesOnly?: true;
-  /** The first release that has this command or flag. */
-  readonly since?: string;
-  /** A release whose answer was incompatible with the previous release. The step is skipped for it. */
-  readonly brokenIn?: string;
 }
 
 const script: readonly Step[] = [
-  { line: 'model create service --id once --name once --request-id only-once', since: '0.2.0' },
-  { line: 'model create service --id once --name once --request-id only-once', since: '0.2.0' },
+  { line: 'model create service --id once --name once --request-id only-once' },
+  { line: 'model create service --id once --name once --request-id only-once' },
   { line: 'model create service --id web --name web --tag site=berlin --set roleAttributes=[a,b]' },
   { line: 'model create service --name web' },
   { line: 'model create router --name r --set cost=70000' },
@@ -47,13 +43,13 @@ const script: readonly Step[] = [
   { line: 'model delete service a --yes' },
   { line: 'model delete service shop' },
   { line: 'model delete service shop --yes' },
-  { line: 'model create -f hex.yaml', brokenIn: '0.2.0' },
-  { line: 'model update -f nulls.yaml', brokenIn: '0.2.0' },
-  { line: 'model create -f merge.yaml', brokenIn: '0.2.0' },
+  { line: 'model create -f hex.yaml' },
+  { line: 'model update -f nulls.yaml' },
+  { line: 'model create -f merge.yaml' },
   { line: 'model list' },
   { line: 'model list policy' },
-  { line: 'import one-line.json --dry-run', brokenIn: '0.2.0' },
-  { line: 'import routers.csv --kind router --yes', since: '0.2.0' },
+  { line: 'import one-line.json --dry-run' },
+  { line: 'import routers.csv --kind router --yes' },
   { line: 'export --file model.json', typesOnly: true },
   { line: 'import model.json --dry-run', typesOnly: true },
   { line: 'members remove n1 --dry-run', typesOnly: true },
@@ -66,14 +62,14 @@ const script: readonly Step[] = [
   { line: 'status', typesOnly: true },
   { line: 'members', typesOnly: true },
   { line: 'routers', typesOnly: true },
-  { line: 'diff -f typed.yaml', typesOnly: true, since: '0.3.0' },
-  { line: 'apply -f typed.yaml --applyset ports --dry-run', typesOnly: true, since: '0.3.0' },
-  { line: 'apply -f typed.yaml --applyset ports --yes', typesOnly: true, since: '0.3.0' },
-  { line: 'diff -f typed.yaml --applyset ports --prune', typesOnly: true, since: '0.3.0' },
-  { line: 'model update config port --set data.port=70000', since: '0.3.0' },
-  { line: 'model get config port', since: '0.3.0' },
+  { line: 'diff -f typed.yaml', typesOnly: true },
+  { line: 'apply -f typed.yaml --applyset ports --dry-run', typesOnly: true },
+  { line: 'apply -f typed.yaml --applyset ports --yes', typesOnly: true },
+  { line: 'diff -f typed.yaml --applyset ports --prune', typesOnly: true },
+  { line: 'model update config port --set data.port=70000' },
+  { line: 'model get config port' },
   { line: 'context add other --cluster other', typesOnly: true },
-  { line: 'model get policy p --config quiet.yaml --timeout 1s', brokenIn: '0.2.0' },
+  { line: 'model get policy p --config quiet.yaml --timeout 1s' },
 ];
 
 export interface Answer {
@@ -107,17 +103,16 @@ export function processOf(main: string): Run {
 }
 
 /**
- * Runs the steps that `release` supports. `main` is the program for the controller, and `run` runs a command of the
+ * Runs the script. `main` is the program for the controller, and `run` runs a command of the
  * same build.
  */
-export async function replay(release: string, main: string, run: Run): Promise<readonly Answer[]> {
+export async function replay(main: string, run: Run): Promise<readonly Answer[]> {
   const cluster = await startCluster({ name: 'default', controllers: 1, launch: { main } });
   const cwd = temporaryDirectory('replay');
   for (const [name, text] of Object.entries(files)) writeFileSync(path.join(cwd, name), text);
   const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_AS: 'olga', XDG_CONFIG_HOME: cwd };
   const answers: Answer[] = [];
-  for (const { line, typesOnly, since = '0', brokenIn } of script) {
-    if (brokenIn === release || since.localeCompare(release, 'en', { numeric: true }) > 0) continue;
+  for (const { line, typesOnly } of script) {
     const { code, stdout, stderr } = await run([...line.split(' '), '--json'], { cwd, env });
     const json = [...documentsIn(stdout), ...documentsIn(stderr)].map((each) => reduced(each, typesOnly !== true));
     answers.push({ line, code, json });

@@ -1,4 +1,4 @@
-/** A generated file that a release reads as its author meant it gives the same values today. */
+/** A generated file that the latest release reads as its author meant it gives the same values today. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -12,25 +12,13 @@ import { seededRandom } from '../../support/random.js';
 import { testSeed } from '../../support/seed.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { releaseRefused } from '../hosts/packages.js';
-import { commits, compileRelease, type Release } from './sources.js';
+import { commits, compileRelease, latestRelease as release } from './sources.js';
 import { type Fields, remarks, Typist, tightRemarks } from './typed-files.js';
 
 const files = 1_500;
 
-/** The modules below `console/` that read settings and entities. */
-const readers: Readonly<Record<Release, readonly [string, string]>> = {
-  '0.1.0': ['config/file', 'state/entity-document'],
-  '0.2.0': ['cli/config/file', 'state/words/entity-document'],
-  '0.3.0': ['cli/config/file', 'presentation/entity-document'],
-  '0.4.0': ['cli/config/file', 'model-files/entity-document'],
-  '0.5.0': ['cli/config/file', 'model-files/formats/entity-document'],
-  '0.6.0': ['cli/config/file', 'model-files/formats/entity-document'],
-  '0.7.0': ['cli/config/file', 'model-files/formats/entity-document'],
-  '0.8.0': ['cli/config/file', 'model-files/formats/entity-document'],
-  '0.9.0': ['cli/config/file', 'model-files/formats/entity-document'],
-  '0.10.0': ['cli/config/file', 'model-files/formats/entity-document'],
-  '0.11.0': ['cli/config/file', 'model-files/formats/entity-document'],
-};
+/** The modules below `console/` of the release that read settings and entities. */
+const readers = ['cli/config/file', 'model-files/formats/entity-document'];
 
 const keys = [
   'cluster',
@@ -90,28 +78,25 @@ function compare(
   t.deepEqual(broken.sort((one, other) => one.length - other.length).slice(0, 5), []);
 }
 
-for (const release of Object.keys(commits) as Release[])
-  (releaseRefused(commits[release]) === null ? test.serial : test.skip)(
-    `files that release ${release} reads correctly give the same values`,
-    async (t) => {
-      t.timeout(300_000);
-      const folder = await compileRelease(release, 'messaging,console');
-      const [config, entities] = await Promise.all(
-        readers[release].map((name) => import(pathToFileURL(path.join(folder, 'dist/console', `${name}.js`)).href)),
-      );
-      const typist = new Typist(seededRandom(testSeed()), [...remarks, ...tightRemarks]);
-      const settings = (fields = typist.settings()) => [typist.type(fields), settingsOf(fields)] as const;
-      compare(t, () => settings(), settingsBy(config.loadConfigFile), settingsBy(loadConfigFile));
-      // Before 0.3.0, `name: Room #12` silently lost its end. A comment of that form cannot be told from it, and is refused.
-      const author = release < '0.3.0' ? new Typist(seededRandom(testSeed()), remarks) : typist;
-      // The byte order mark and carriage returns are removed when a file is read, before these functions see it.
-      const entity = (fields = author.entity(release >= '0.3.0')) =>
-        [author.type(fields).replaceAll(/[\r\uFEFF]/g, ''), [fields]] as const;
-      compare(
-        t,
-        () => entity(),
-        (text) => fieldsOf(entities.parseDocuments(text, 'f.yaml')),
-        (text) => fieldsOf(readEntityFile(text, 'f.yaml', undefined).documents),
-      );
-    },
-  );
+(releaseRefused(commits[release]) === null ? test.serial : test.skip)(
+  `files that release ${release} reads correctly give the same values`,
+  async (t) => {
+    t.timeout(300_000);
+    const folder = await compileRelease(release, 'messaging,console');
+    const [config, entities] = await Promise.all(
+      readers.map((name) => import(pathToFileURL(path.join(folder, 'dist/console', `${name}.js`)).href)),
+    );
+    const typist = new Typist(seededRandom(testSeed()), [...remarks, ...tightRemarks]);
+    const settings = (fields = typist.settings()) => [typist.type(fields), settingsOf(fields)] as const;
+    compare(t, () => settings(), settingsBy(config.loadConfigFile), settingsBy(loadConfigFile));
+    // The byte order mark and carriage returns are removed when a file is read, before these functions see it.
+    const entity = (fields = typist.entity(true)) =>
+      [typist.type(fields).replaceAll(/[\r\uFEFF]/g, ''), [fields]] as const;
+    compare(
+      t,
+      () => entity(),
+      (text) => fieldsOf(entities.parseDocuments(text, 'f.yaml')),
+      (text) => fieldsOf(readEntityFile(text, 'f.yaml', undefined).documents),
+    );
+  },
+);

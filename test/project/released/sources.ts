@@ -18,8 +18,12 @@ export const commits = {
   '0.9.0': '7f264920',
   '0.10.0': 'a26d95e1',
   '0.11.0': '1d371389',
+  '0.12.0': '72465bbc',
 } as const;
 export type Release = keyof typeof commits;
+
+/** The only release whose programs and scripts must keep working. */
+export const latestRelease = '0.12.0' satisfies Release;
 
 /** Compiles a release into `dist` of a temporary folder, with this checkout's libraries and tools. Returns the folder. */
 export async function compileRelease(release: Release, folders = 'messaging,node,console,test'): Promise<string> {

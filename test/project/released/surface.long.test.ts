@@ -1,4 +1,4 @@
-/** Compares this build with the names, flags and fields of every release (`surface.json`). */
+/** Compares this build with the names, flags and fields of the latest release (`surface.json`). */
 import path from 'node:path';
 import test from 'ava';
 import { checkoutRoot } from '../../support/checkout.js';

@@ -1,22 +1,22 @@
 #!/usr/bin/env node
-// Checks that a checkout still has the public surface of each kept release. Needs only Node, but the checkout must be
+// Checks that a checkout still has the public surface of the latest release. Needs only Node, but the checkout must be
 // built (npm run setup).
-//   node surface.mjs CHECKOUT                  prints each item of a */surface.json that is gone or changed, and then
-//                                              exits with 1. Additions are allowed.
-//   node surface.mjs CHECKOUT --write VERSION  saves the surface of a new release as VERSION/surface.json, unless that
-//                                              file exists.
+//   node surface.mjs CHECKOUT                  prints each item of */surface.json that is gone or changed, and then
+//                                              exits with 1. Additions are allowed, and so are the lines of removed.txt.
+//   node surface.mjs CHECKOUT --write VERSION  if that passes, saves the surface of a new release as
+//                                              VERSION/surface.json, in place of the earlier one.
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const [checkout, option, commit] = process.argv.slice(2);
+const [checkout, option, version] = process.argv.slice(2);
 const folder = path.dirname(fileURLToPath(import.meta.url));
 const inside = (...parts) => path.join(path.resolve(checkout), ...parts);
 if (
   checkout === undefined ||
   !existsSync(inside('dist/packed/quorate.js')) ||
-  (option !== undefined && (option !== '--write' || commit === undefined))
+  (option !== undefined && (option !== '--write' || version === undefined))
 ) {
   console.error('usage: surface.mjs CHECKOUT [--write VERSION], where CHECKOUT is a built checkout (npm run setup)');
   process.exit(2);
@@ -51,7 +51,7 @@ function commands() {
   return found;
 }
 
-/** The package that an import really names: `"nats-2": "npm:nats@2.29.3"` is `nats`. */
+/** The package that an import really names: `"nats": "npm:@nats-io/transport-node@3.5.0"` is `@nats-io/transport-node`. */
 function packageOf(name) {
   const { dependencies } = JSON.parse(readFileSync(inside('package.json'), 'utf8'));
   return /^npm:(.+)@[^@]+$/.exec(dependencies[name] ?? '')?.[1] ?? name;
@@ -216,84 +216,41 @@ function surface() {
 }
 
 /**
- * Differences that were tested with both versions, and break nothing. Each entry specifies the new form, so that a
- * further change is detected. A difference that breaks a program or a script does not belong here.
- */
-const explained = [
-  // The releases word this default differently. The behaviour is that of 0.3.0, which open.sh tests.
-  {
-    where: 'commands › COMMON OPTIONS › --context NAME',
-    holds: (_was, is) => is === 'default: the one in use, unless a config file sets it aside; env: QUORATE_CONTEXT',
-  },
-  // The default image follows the releases of nats-server, and is not a promise.
-  { where: 'commands › deploy plan › --nats-image IMAGE', holds: (_was, is) => is.startsWith('default: ') },
-  // Optional fields were added at the end of a Raft message. The old fields keep their positions, and old code
-  // compiles.
-  { where: 'exports › raftLayouts', holds: (was, is) => is.startsWith(`${was.slice(0, -'];'.length)}, `) },
-  // The same JSON. Release 0.11.0 also omits `before` for a new field, and `after` for a removed one; only the description was wrong.
-  ...['before', 'after'].map((key) => ({
-    where: `json › quorate model diff: fields[].${key}`,
-    holds: (was, is) => was === 'any' && is === 'any, may be left out',
-  })),
-  // Event types were added, and all old ones remain.
-  {
-    where: 'exports › clusterEventTypes',
-    holds: (was, is) => was.match(/'[^']+'/g).every((type) => is.includes(type)),
-  },
-  // The same JSON; a marked context also has `label` and `color`, which are strings too.
-  {
-    where: 'json › quorate context list: contexts',
-    holds: (was, is) => was === 'map of map of string or list of string' && is === 'map of object',
-  },
-  {
-    where: 'json › quorate context add: context',
-    holds: (was, is) => was === 'map of string or list of string' && is === 'object',
-  },
-];
-const isExplained = (where, was, is) => explained.some((each) => each.where === where && each.holds(was, is));
-
-/**
  * Yields what `after` lacks of `before`. Texts are compared part by part, so that a new alternative is not a change.
  */
 function* gone(before, after, where) {
   if (after === undefined) yield `gone     ${where}`;
   else if (Array.isArray(before)) {
-    for (const line of before)
-      if (!after.some((each) => each === line || isExplained(where, line, each)))
-        yield `changed  ${where}: no longer has  ${line}`;
+    for (const line of before) if (!after.includes(line)) yield `changed  ${where}: no longer has  ${line}`;
   } else if (typeof before === 'object') {
     for (const [key, value] of Object.entries(before)) yield* gone(value, after[key], `${where} › ${key}`);
   } else if (
     !before.split(', ').every((part) => after.split(', ').includes(part)) ||
     (/left out/.test(after) && !/left out/.test(before))
   ) {
-    if (!isExplained(where, before, after))
-      yield `changed  ${where}: was  ${before || '(nothing)'}  is  ${after || '(nothing)'}`;
+    yield `changed  ${where}: was  ${before || '(nothing)'}  is  ${after || '(nothing)'}`;
   }
 }
 
+const removedFile = path.join(folder, 'removed.txt');
+const fileOf = (name) => path.join(folder, name, 'surface.json');
+const release = readdirSync(folder).find((name) => existsSync(fileOf(name)));
 const now = surface();
-if (option === '--write') {
-  mkdirSync(path.join(folder, commit), { recursive: true });
-  writeFileSync(
-    path.join(folder, commit, 'surface.json'),
-    `${JSON.stringify({ ...now, schemas: schemas(false) }, null, 1)}\n`,
-    { flag: 'wx' },
-  );
+const kept = Object.entries(JSON.parse(readFileSync(fileOf(release), 'utf8')));
+const found = new Set(
+  kept.flatMap(([part, before]) => [...gone(before, now[part], part)]).map((line) => line.trimEnd()),
+);
+const intended = new Set(readFileSync(removedFile, 'utf8').match(/^[^#\n].*/gm));
+const unintended = [...found].filter((line) => !intended.has(line));
+const outdated = [...intended].filter((line) => !found.has(line));
+
+// Standard output has only the differences, in the form that removed.txt takes.
+for (const line of unintended) console.log(line);
+for (const line of outdated) console.error(`removed.txt has a line that is no difference: ${line}`);
+if (unintended.length + outdated.length > 0) process.exitCode = 1;
+else if (option === '--write') {
+  mkdirSync(path.join(folder, version), { recursive: true });
+  writeFileSync(fileOf(version), `${JSON.stringify({ ...now, schemas: schemas(false) }, null, 1)}\n`, { flag: 'wx' });
+  rmSync(fileOf(release));
+  writeFileSync(removedFile, `# The intended differences from ${version}, as surface.mjs prints them.\n`);
 }
-const releases = readdirSync(folder, { withFileTypes: true })
-  .filter((each) => each.isDirectory())
-  .map(({ name }) => name);
-if (releases.length === 0) throw new Error(`no release is kept in ${folder}`);
-const results = releases.map((release) => {
-  const kept = Object.entries(JSON.parse(readFileSync(path.join(folder, release, 'surface.json'), 'utf8')));
-  return { release, kept, found: kept.flatMap(([part, before]) => [...gone(before, now[part], part)]) };
-});
-for (const { release, kept, found } of results)
-  if (found.length === 0)
-    console.log(
-      `${release}  everything is there: ${kept.map(([part, all]) => `${Object.keys(all).length} ${part}`).join(', ')}`,
-    );
-const lost = results.flatMap(({ release, found }) => found.map((line) => `${release}  ${line}`));
-for (const line of lost) console.log(line);
-process.exitCode = lost.length > 0 ? 1 : 0;
