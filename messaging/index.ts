@@ -4,7 +4,7 @@
  * received. The exception is the result inside an API response, which the API client trusts unless it is a status.
  * Nothing here depends on how a controller works.
  *
- * This file lists the names that are meant for users, as docs/reference/library.md does. The others are in internal.ts.
+ * This file lists the names that are meant for users, as docs/reference/library.md does.
  */
 
 export { type ApiClient, type ApiClientOptions, createApiClient, type RequestOptions } from './clients/api/client.js';
@@ -28,7 +28,6 @@ export {
   type TypedModelView,
   typedModel,
 } from './clients/router/index.js';
-export * from './internal.js';
 export { type ConnectionOptions, type NatsConnection as Connection, openConnection } from './nats/connection.js';
 export { type ErrorCode, isRetryable, QuorateError } from './wire/errors.js';
 export { isKnownEntity, type KnownEntity, type KnownKind } from './wire/kinds/known-entity.js';

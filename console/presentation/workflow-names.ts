@@ -1,8 +1,9 @@
 /**
  * Builds the title of an operation from its parameters, so that workflows that a later version adds also get a title.
  */
-import type { ParametersView } from '../../messaging/index.js';
+
 import { ownValue } from '../../messaging/rules/model/patch.js';
+import type { ParametersView } from '../../messaging/wire/schemas/operations.js';
 import { harmless } from './text.js';
 
 /** Verbs for the workflows whose name alone does not describe the action. */

@@ -1,7 +1,8 @@
 /** Compares what an operator has confirmed with the present, for the requests for which the leader does not. */
 import type { ApiClient } from '../../messaging/clients/api/client.js';
-import type { ApiParams, UndoPlan } from '../../messaging/index.js';
 import { refuseChanged } from '../../messaging/rules/operations/confirmed-plan.js';
+import type { ApiParams } from '../../messaging/wire/schemas/api.js';
+import type { UndoPlan } from '../../messaging/wire/schemas/changes.js';
 import { countsText, undoWarnings } from '../presentation/past-changes.js';
 
 /**

@@ -2,7 +2,7 @@
 import type { ApiClient } from '../clients/api/client.js';
 import type { RouterOptions } from '../clients/router/options.js';
 import type { EntityDraft } from '../wire/schemas/model.js';
-import type { Rollout } from '../wire/schemas/rollout.js';
+import type { ReportSummary } from '../wire/schemas/rollout.js';
 
 export interface ClusterOptions {
   /** Number of voters, named n1, n2 and so on; 1 to 9. Default: 3, or 1 with `standalone`. */
@@ -36,7 +36,7 @@ export interface Cluster {
    * newest change. Returns the routers' reports, including all current rejections. If it times out, the error names the
    * condition that was not met.
    */
-  settled(options?: SettleOptions): Promise<Rollout>;
+  settled(options?: SettleOptions): Promise<ReportSummary>;
   /** Ends the leader with SIGKILL, and returns its id. It does not wait for the election. */
   killLeader(): Promise<string>;
   /** Starts a controller again on its directory, after stopping it if it still runs. */

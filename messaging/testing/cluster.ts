@@ -8,7 +8,7 @@ import { validate } from '../wire/errors.js';
 import { identifierSchema } from '../wire/identifiers.js';
 import { uploadChunkBytes } from '../wire/schemas/api.js';
 import type { EntityDraft } from '../wire/schemas/model.js';
-import type { Rollout } from '../wire/schemas/rollout.js';
+import type { ReportSummary } from '../wire/schemas/rollout.js';
 import type { Cluster, SettleOptions } from './cluster-api.js';
 import { agreeTimeoutMs, type ClusterProcesses } from './cluster-processes.js';
 import { createWhenReady } from './create-entities.js';
@@ -47,7 +47,7 @@ export class LocalCluster implements Cluster {
     return { cluster: this.name, id, servers: this.servers, dataDirectory: join(this.#directory, 'routers', id) };
   }
 
-  async settled({ except = [], timeoutMs = agreeTimeoutMs }: SettleOptions = {}): Promise<Rollout> {
+  async settled({ except = [], timeoutMs = agreeTimeoutMs }: SettleOptions = {}): Promise<ReportSummary> {
     const awaited = [...this.#routers].filter((id) => !except.includes(id));
     // First wait until a leader answers a request. Statuses are published once a second, so the last ones may still
     // name a leader that was killed.

@@ -290,23 +290,6 @@ export function decodeRaftMessage(
   return { protocol, clusterId, incarnation, logTimeline, message: message as unknown as RaftWireMessage };
 }
 
-// -------------------------------------------------------------------------------------------------- entries, also on disk
-
-/** Encodes a change of membership for storage. */
-export function encodeConfChange(change: WireConfChange): Uint8Array {
-  return encoder.encode(packConfChange(change));
-}
-
-/** Decodes a stored membership change. Returns undefined if the bytes are not one. */
-export function decodeConfChange(bytes: Uint8Array): WireConfChange | undefined {
-  try {
-    const change = unpackConfChange(decoder.decode(bytes));
-    return change === malformed ? undefined : change;
-  } catch {
-    return undefined;
-  }
-}
-
 // ------------------------------------------------------------------------------------------------------------- the fields
 
 const malformed = Symbol('malformed');

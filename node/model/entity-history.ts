@@ -2,8 +2,9 @@
  * Reads the history of entities from the journal: the values that a change replaced, and the changes made by one
  * command. The journal is bounded (`journalIndexesMax`), so the oldest changes of an entity may be missing.
  */
-import type { Entity } from '../../messaging/index.js';
+
 import { type Content, patched } from '../../messaging/rules/model/patch.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { ChangeRow } from './store.js';
 
 export function contentOf({ name, tags, spec }: Entity): Content {

@@ -2,7 +2,7 @@
  * Stores the records of operations. Records are written by compare-and-set, only one operation may run at a time, and
  * the number of records is bounded.
  */
-import type { Operation } from '../../messaging/index.js';
+import type { Operation } from '../../messaging/wire/schemas/operations.js';
 import type { OperationPutCommand } from './commands.js';
 import { byCodeUnit, type ModelStore } from './store.js';
 

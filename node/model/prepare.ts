@@ -4,10 +4,11 @@
  * exist) are checked when the command is applied (`apply.ts`), because only then are all earlier changes known.
  */
 
-import type { ApiParsedParams, Entity, EntityPatch } from '../../messaging/index.js';
 import { checkLabels, checkPatchedLabels, defaultId } from '../../messaging/rules/model/labels.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { kindNamed } from '../../messaging/wire/kinds/index.js';
+import type { ApiParsedParams } from '../../messaging/wire/schemas/api.js';
+import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
 import type { CreateCommand, DeleteCommand, ImportCommand, Stamp, UpdateCommand } from './commands.js';
 
 /**

@@ -3,7 +3,9 @@
  * are kept, a new timeline begins, and all other members are removed. An operation that was running is marked as
  * failed.
  */
-import type { Operation, Position, Timeline } from '../../messaging/index.js';
+
+import type { Position, Timeline } from '../../messaging/wire/position.js';
+import type { Operation } from '../../messaging/wire/schemas/operations.js';
 import { initialConfiguration, membersOf, type NodeId, withGeneration } from '../raft/index.js';
 import { invariant } from './invariant.js';
 import { expiredRows } from './journal.js';

@@ -7,7 +7,7 @@
  * This file contains only the decisions, as pure functions. The storage layer replaces the data, outside of any batch
  * (`node/member/restore-switch.ts` and `standalone.ts`).
  */
-import type { Operation } from '../../messaging/index.js';
+import type { Operation } from '../../messaging/wire/schemas/operations.js';
 import type { Entry } from '../raft/index.js';
 import { decodeCommand, type RestoreCommand, restoreMark } from './commands.js';
 import { isUnderWay } from './operations.js';

@@ -10,15 +10,18 @@
  * order.
  */
 
-import type { Entity, EntityPatch, IndexType, Member, Operation, Position, Timeline } from '../../messaging/index.js';
 import type { ModelLookup } from '../../messaging/rules/model/rules.js';
 import type { HistoryMark } from '../../messaging/wire/history-mark.js';
 import type { EntityReference } from '../../messaging/wire/kinds/kind.js';
+import type { IndexType, Position, Timeline } from '../../messaging/wire/position.js';
 import type { HostRegister } from '../../messaging/wire/schemas/hosts.js';
 import type { KeyEntry } from '../../messaging/wire/schemas/keys.js';
+import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
+import type { Operation } from '../../messaging/wire/schemas/operations.js';
 import type { PolicyChange, RolloutPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
 import type { EntityDifference } from '../../messaging/wire/schemas/router.js';
 import type { RolloutPlan, StagedRollout } from '../../messaging/wire/schemas/stages.js';
+import type { Member } from '../../messaging/wire/schemas/status.js';
 import type { Configuration } from '../raft/index.js';
 
 /** The position of the model, and data that belongs to no entity. Written once for each batch. */

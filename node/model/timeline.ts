@@ -2,7 +2,7 @@
  * Begins timelines in a model. All code that starts a new history must use these functions, and begin its timeline only
  * once. Otherwise two histories would use the same indexes, and routers would ignore new changes as already seen.
  */
-import type { IndexType, Timeline } from '../../messaging/index.js';
+import type { IndexType, Timeline } from '../../messaging/wire/position.js';
 import type { Configuration } from '../raft/index.js';
 import { invariant } from './invariant.js';
 import { inheritedJournal } from './journal.js';

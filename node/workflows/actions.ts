@@ -6,17 +6,12 @@
  * An action that fails rejects with a `QuorateError`. Proposals (`proposeConfChange`, `putOperation`) reject with
  * `timeout` or `leadership-lost` if the outcome is unknown; the engine then checks whether the change took effect.
  */
-import type {
-  IndexType,
-  KeyReport,
-  Member,
-  ModelComparison,
-  NodeStatus,
-  Operation,
-  Position,
-  ProgressView,
-  VersionRange,
-} from '../../messaging/index.js';
+
+import type { ModelComparison } from '../../messaging/rules/model/comparison.js';
+import type { IndexType, Position } from '../../messaging/wire/position.js';
+import type { VersionRange } from '../../messaging/wire/protocol.js';
+import type { KeyReport, Operation } from '../../messaging/wire/schemas/operations.js';
+import type { Member, NodeStatus, ProgressView } from '../../messaging/wire/schemas/status.js';
 import type { OperationRecord, RaisedGate } from '../model/index.js';
 import type { ConfChange, Configuration } from '../raft/index.js';
 import type { FactGatherer, RestoreAnswer } from './facts.js';

@@ -5,7 +5,7 @@ import type {
   OperationView,
   WorkflowName,
   WorkflowParameters,
-} from '../../messaging/index.js';
+} from '../../messaging/wire/schemas/operations.js';
 import { adopt } from './adopt.js';
 import type { ParametersOf, Workflow } from './definition.js';
 import { judgeCancel } from './engine/control.js';

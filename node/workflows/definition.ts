@@ -1,6 +1,6 @@
 /** The definition of a workflow as data, and the context that its steps receive. */
 
-import type { Impact, OperationParameters, OperationPlan } from '../../messaging/index.js';
+import type { Impact, OperationParameters, OperationPlan } from '../../messaging/wire/schemas/operations.js';
 import type { Actions } from './actions.js';
 import type { Check } from './checks/index.js';
 import type { RecheckName } from './checks/rechecks.js';

@@ -4,23 +4,15 @@
  */
 
 import type * as z from 'zod';
-import type {
-  IndexType,
-  Member,
-  NodeState,
-  NodeStatus,
-  Operation,
-  Position,
-  ProgressView,
-  VersionRange,
-  WorkflowParameters,
-} from '../../messaging/index.js';
 import { remedyAmong } from '../../messaging/rules/health/advise/two-clusters.js';
 import { placeAmong } from '../../messaging/rules/health/judge/places.js';
 import { type Inability, inabilitiesInWords, inabilityForChange } from '../../messaging/rules/health/judge/voters.js';
 import type { AffectedRouters } from '../../messaging/rules/rollout-policy/allowance.js';
+import type { IndexType, Position } from '../../messaging/wire/position.js';
+import type { VersionRange } from '../../messaging/wire/protocol.js';
 import type { Place } from '../../messaging/wire/schemas/hosts.js';
-import type { OperationPlan } from '../../messaging/wire/schemas/operations.js';
+import type { Operation, OperationPlan, WorkflowParameters } from '../../messaging/wire/schemas/operations.js';
+import type { Member, NodeState, NodeStatus, ProgressView } from '../../messaging/wire/schemas/status.js';
 import type { restoreAnswerSchema } from '../member/transport/peer-messages.js';
 import type { RaisedGate } from '../model/index.js';
 import { type Configuration, isVoter, membersOf, votersOf } from '../raft/index.js';

@@ -1,9 +1,9 @@
 /** The effect of an operation in numbers: the failures that the cluster tolerates before and after it, and its losses. */
 
 import { createHash } from 'node:crypto';
-import type { Impact } from '../../messaging/index.js';
 import { lostRoutesAmong, spareVotersOver } from '../../messaging/rules/health/judge/routes.js';
 import { impactOf } from '../../messaging/rules/operations/impact.js';
+import type { Impact } from '../../messaging/wire/schemas/operations.js';
 import { membersOf, votersOf } from '../raft/index.js';
 import { type Facts, isHealthy, isMemberNow, statusesNow } from './facts.js';
 

@@ -3,9 +3,9 @@
  * removed again, and the operation records the reason.
  */
 
-import type { OperationParameters } from '../../messaging/index.js';
 import { gatesBeyond } from '../../messaging/rules/health/advise/joining.js';
 import { formatCount } from '../../messaging/util/words.js';
+import type { OperationParameters } from '../../messaging/wire/schemas/operations.js';
 import { membersOf } from '../raft/index.js';
 import { candidate, cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';

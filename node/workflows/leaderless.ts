@@ -5,7 +5,7 @@
  * operation, so all steps are already done when the record can be read. The new leader only has to verify that it is
  * the leader and the only voter.
  */
-import type { Beginning, Finding, Operation } from '../../messaging/index.js';
+import type { Beginning, Finding, Operation } from '../../messaging/wire/schemas/operations.js';
 import type { ParametersOf, Step, Verification, Workflow } from './definition.js';
 import type { Requester } from './engine/control.js';
 import { newOperation } from './engine/record.js';

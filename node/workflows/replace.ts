@@ -2,7 +2,7 @@
  * Replacement of one member by another, in one change of membership. The new member is a learner first and catches up, so
  * that there are never fewer voters than before. This also works if the old member is dead or damaged.
  */
-import type { OperationParameters } from '../../messaging/index.js';
+import type { OperationParameters } from '../../messaging/wire/schemas/operations.js';
 import { isVoter, membersOf } from '../raft/index.js';
 import { candidate, cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';

@@ -4,12 +4,11 @@
  * process. While it is under way, no other operation begins, and no feature gate is raised.
  */
 
-import type { WorkflowParameters } from '../../messaging/index.js';
 import { placeAmong } from '../../messaging/rules/health/judge/places.js';
 import { howTo } from '../../messaging/rules/health/word/remedies.js';
 import { formatCount } from '../../messaging/util/words.js';
 import { isReservation } from '../../messaging/wire/identifiers.js';
-import type { OperationParameters } from '../../messaging/wire/schemas/operations.js';
+import type { OperationParameters, WorkflowParameters } from '../../messaging/wire/schemas/operations.js';
 import { reservationLeaseMs } from '../../messaging/wire/schemas/reservation.js';
 import { cluster, member } from './checks/index.js';
 import { Cancelled, type ParametersOf, type Step, type Verification, type Work, type Workflow } from './definition.js';

@@ -4,9 +4,10 @@
  * as a separate process.
  */
 
-import type { QuorateEvent, RouterView } from '../../messaging/index.js';
 import { openConnection } from '../../messaging/nats/connection.js';
+import type { QuorateEvent } from '../../messaging/wire/schemas/events.js';
 import { eventSubjectType } from '../../messaging/wire/schemas/events.js';
+import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
 import {
   changeEvent,

@@ -16,7 +16,8 @@
  * the machine's load before the measurement.
  */
 import { loadavg } from 'node:os';
-import type { EntityDraft, OperationView } from '../../messaging/index.js';
+import type { EntityDraft } from '../../messaging/index.js';
+import type { OperationView } from '../../messaging/wire/schemas/operations.js';
 import { olderBuildOf } from '../project/released/older-build.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { CountedLoad, differences, inJournal, servingNode } from '../support/counted-load.js';

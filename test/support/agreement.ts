@@ -5,9 +5,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { factsOf } from '../../console/session/cluster-view.js';
 import { takeStatus } from '../../console/tui/state/data/store.js';
-import type { NodeStatus } from '../../messaging/index.js';
 import { type Health, judgeHealth } from '../../messaging/rules/health/judge/judge.js';
 import { silentAfterMs } from '../../messaging/rules/health/judge/limits.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { freshState } from '../ui/console/fixtures.js';
 
 /** Returns the parts of the health that are compared. Durations are omitted, because only the console can know them. */

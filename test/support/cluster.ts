@@ -1,6 +1,6 @@
 /** Extends the test cluster of `quorate/testing` with helpers that only the project's own end-to-end tests need. */
 import { isDeepStrictEqual } from 'node:util';
-import type { ApiClient, ApiParams, Entity, ModelChange, OperationView } from '../../messaging/index.js';
+import type { ApiClient, ApiParams, Entity } from '../../messaging/index.js';
 import { type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
 import {
   agreeTimeoutMs,
@@ -14,6 +14,8 @@ import {
 import type { Launch, LaunchOptions, TestProcess } from '../../messaging/testing/managed-process.js';
 import { featureGateNames } from '../../messaging/wire/feature-gates.js';
 import { kinds } from '../../messaging/wire/kinds/index.js';
+import type { ModelChange } from '../../messaging/wire/schemas/model.js';
+import type { OperationView } from '../../messaging/wire/schemas/operations.js';
 import { type NatsServer, startNatsServer } from './nats.js';
 import { quorateMain } from './process.js';
 

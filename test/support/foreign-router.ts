@@ -2,7 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { endpointFileName, writeEndpointFile } from '../../messaging/clients/router/disk/endpoint-file.js';
-import { connectRouter, type EndpointList, type NodeStatus, type RouterClient } from '../../messaging/index.js';
+import { connectRouter, type EndpointList, type RouterClient } from '../../messaging/index.js';
+import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import type { TestCluster } from './cluster.js';
 import { temporaryDirectory } from './temporary-directory.js';
 

@@ -1,6 +1,7 @@
 /** Configs of 60 KB, and their changes. Each has its own copy of the text, as if it had come from the network. */
-import type { Entity, ModelChange, RouterChange } from '../../messaging/index.js';
+import type { Entity, RouterChange } from '../../messaging/index.js';
 import type { EntityChangeEvent } from '../../messaging/wire/schemas/events.js';
+import type { ModelChange } from '../../messaging/wire/schemas/model.js';
 import { changeEvent } from '../../node/server/publish/events.js';
 
 export function largeConfig(id: string, version: number): Entity {

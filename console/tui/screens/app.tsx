@@ -5,7 +5,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import type { ApiClient } from '../../../messaging/index.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';

@@ -1,20 +1,15 @@
 /** Inputs and outputs of the console's reducer, as data: `reduce` takes messages and returns effects. */
 
-import type {
-  ApiParams,
-  ApiResult,
-  ApiVerb,
-  NodeStatus,
-  OperationView,
-  QuorateEvent,
-  UndoPlan,
-  WireError,
-} from '../../../messaging/index.js';
 import type { LoginRefusal } from '../../../messaging/rules/health/judge/members.js';
 import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
-import type { Beginning, ConfirmedPlan } from '../../../messaging/wire/schemas/operations.js';
+import type { WireError } from '../../../messaging/wire/errors.js';
+import type { ApiParams, ApiResult, ApiVerb } from '../../../messaging/wire/schemas/api.js';
+import type { UndoPlan } from '../../../messaging/wire/schemas/changes.js';
+import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
+import type { Beginning, ConfirmedPlan, OperationView } from '../../../messaging/wire/schemas/operations.js';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { FoundAccess } from '../../presentation/access.js';
 import type { Series } from '../../rollout/plan/plan-parts.js';
 import type { EntityWrite, PreparedEdit, Reach, StagedEdit } from '../../write/dialogs.js';

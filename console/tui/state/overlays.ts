@@ -1,10 +1,11 @@
 /** The state of everything that covers a screen: help, palette, menus, and the dialogs that change something. */
 
-import type { Entity, ParametersView, WireError } from '../../../messaging/index.js';
 import type { PlanChange, ShownPlan } from '../../../messaging/rules/operations/confirmed-plan.js';
 import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
+import type { WireError } from '../../../messaging/wire/errors.js';
 import type { ApiResult, SnapshotView } from '../../../messaging/wire/schemas/api.js';
-import type { OperationParameters } from '../../../messaging/wire/schemas/operations.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { OperationParameters, ParametersView } from '../../../messaging/wire/schemas/operations.js';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import type { EntityDocument } from '../../model-files/formats/entity-document.js';

@@ -1,21 +1,19 @@
 /** The whole state of the console, as one immutable value. Only `reduce` changes it; the screens are functions of it. */
 
-import type {
-  Entity,
-  OperationView,
-  PastChange,
-  Position,
-  RouterView,
-  SnapshotView,
-  WireError,
-} from '../../../messaging/index.js';
 import type { ClusterFacts, Connection, HeardStatus } from '../../../messaging/rules/health/judge/members.js';
 import type { Incident } from '../../../messaging/rules/history/incidents.js';
 import type { KeyState } from '../../../messaging/rules/registers/key-register.js';
 import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
+import type { WireError } from '../../../messaging/wire/errors.js';
+import type { Position } from '../../../messaging/wire/position.js';
+import type { SnapshotView } from '../../../messaging/wire/schemas/api.js';
+import type { PastChange } from '../../../messaging/wire/schemas/changes.js';
 import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { OperationView } from '../../../messaging/wire/schemas/operations.js';
 import type { Rejections, ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import type { RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
 import type { RolloutView } from '../../../messaging/wire/schemas/stages.js';
 import type { FoundAccess } from '../../presentation/access.js';

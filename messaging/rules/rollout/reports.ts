@@ -12,7 +12,6 @@ import type {
   LostRouter,
   Program,
   ReportSummary,
-  Rollout,
   UnhealthyRouters,
 } from '../../wire/schemas/rollout.js';
 import type { RouterView } from '../../wire/schemas/router.js';
@@ -102,7 +101,7 @@ export function healthReasonOf(applied: RouterView['applied']): string {
 const namedMax = 3;
 
 /** `97 applied, 1 rejected (edge-7: port 8443 is in use), 2 offline (edge-8, edge-9)` */
-export function rolloutText({ counts, rejections, pending, offline }: Rollout): string {
+export function rolloutText({ counts, rejections, pending, offline }: ReportSummary): string {
   return outcomeText({ counts, rejections, pending, offline });
 }
 

@@ -233,8 +233,6 @@ export const rolloutSchema = z.object({
   listed: z.array(z.string()).optional(),
 });
 export type ReportSummary = z.infer<typeof rolloutSchema>;
-/** @deprecated Use {@link ReportSummary}. A rollout in stages is a `StagedRollout`. */
-export type Rollout = z.infer<typeof rolloutSchema>;
 
 export const rolloutParamsSchema = z.object({
   /** Asks for the ids of all routers that are online, or that the change does not concern. */

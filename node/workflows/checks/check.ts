@@ -3,11 +3,11 @@
  * facts to a finding.
  */
 
-import type { Finding, Impact, WorkflowParameters } from '../../../messaging/index.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { gateRemedy } from '../../../messaging/wire/errors.js';
 import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
+import type { Finding, Impact, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
 import type { Facts } from '../facts.js';
 
 export interface Check {

@@ -1,6 +1,7 @@
 /** Checks that run before a controller's key is revoked or rotated. */
-import type { OperationParameters } from '../../../messaging/index.js';
+
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import type { OperationParameters } from '../../../messaging/wire/schemas/operations.js';
 import { isVoter } from '../../raft/index.js';
 import { unableVoters, unhealthyVoters } from '../facts.js';
 import { blaming, type Check, fail, gateCheck, ok, quorumInWords } from './check.js';

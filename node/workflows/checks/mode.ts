@@ -1,7 +1,9 @@
 /** Checks that run before a migration from a standalone controller to a cluster, and before a rollback. */
-import type { IndexType, OperationParameters, WorkflowParameters } from '../../../messaging/index.js';
+
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { listed, plural, someNames } from '../../../messaging/util/words.js';
+import type { IndexType } from '../../../messaging/wire/position.js';
+import type { OperationParameters, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
 import { type Facts, type ModeFacts, rivalRemedy, statusFreshMs } from '../facts.js';
 import { bytes, type Check, fail, gateCheck, joinCommand, milliseconds, ok, warn } from './check.js';
 

@@ -1,6 +1,12 @@
 /** Pure functions that create and update an operation's record. */
 
-import type { Finding, Operation, OperationParameters, StepRecord, WireError } from '../../../messaging/index.js';
+import type { WireError } from '../../../messaging/wire/errors.js';
+import type {
+  Finding,
+  Operation,
+  OperationParameters,
+  StepRecord,
+} from '../../../messaging/wire/schemas/operations.js';
 import type { Workflow } from '../definition.js';
 
 export type Phase = 'steps' | 'verifications';

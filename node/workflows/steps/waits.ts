@@ -1,7 +1,7 @@
 /** Helpers for steps that wait or propose changes. They wait while there is progress (`progress.ts`), and report it. */
 
-import type { Member } from '../../../messaging/index.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { Member } from '../../../messaging/wire/schemas/status.js';
 import type { ConfChange, MembershipChange } from '../../raft/index.js';
 import type { Work } from '../definition.js';
 import { type Progress, ProgressWatch } from './progress.js';

@@ -1,6 +1,7 @@
 /** The rows of `npm run bench fleet` for Quorate: three controllers, one nats-server, and real router clients. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EntityDraft, OperationView } from '../../../messaging/index.js';
+import type { EntityDraft } from '../../../messaging/index.js';
+import type { OperationView } from '../../../messaging/wire/schemas/operations.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { CountedLoad, differences } from '../../support/counted-load.js';

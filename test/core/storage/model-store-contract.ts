@@ -1,6 +1,7 @@
 /** Contract tests for `ModelStore`, which run against the SQLite and the in-memory implementation. */
 import type { TestFn } from 'ava';
-import type { Entity, Member } from '../../../messaging/index.js';
+import type { Entity } from '../../../messaging/index.js';
+import type { Member } from '../../../messaging/wire/schemas/status.js';
 import { modelHash } from '../../../node/model/hash.js';
 import type { ChangeRow, ModelMeta, ModelStore, RefusalRow } from '../../../node/model/store.js';
 

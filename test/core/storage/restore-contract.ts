@@ -1,6 +1,6 @@
 /** Contract tests for a restore, which run against the file-based and the in-memory storage. */
 import type { SerialFn } from 'ava';
-import type { Operation } from '../../../messaging/index.js';
+import type { Operation } from '../../../messaging/wire/schemas/operations.js';
 import { modelHash } from '../../../node/model/hash.js';
 import type { ModelMeta } from '../../../node/model/store.js';
 import { beginTimeline } from '../../../node/model/timeline.js';

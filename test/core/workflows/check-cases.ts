@@ -1,12 +1,8 @@
 /** The facts that make each check pass, warn and fail. */
-import type {
-  Finding,
-  IndexType,
-  NodeStatus,
-  Operation,
-  ProgressView,
-  WorkflowParameters,
-} from '../../../messaging/index.js';
+
+import type { IndexType } from '../../../messaging/wire/position.js';
+import type { Finding, Operation, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
+import type { NodeStatus, ProgressView } from '../../../messaging/wire/schemas/status.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import {
   evaluate,

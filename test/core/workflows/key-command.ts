@@ -1,7 +1,7 @@
 /**
  * Simulates, in virtual time, the reports that the leader receives from the command that revokes a controller's key.
  */
-import type { KeyReport } from '../../../messaging/index.js';
+import type { KeyReport } from '../../../messaging/wire/schemas/operations.js';
 import type { World } from './world.js';
 
 export const refusedEverywhere: KeyReport = { state: 'refused', sentence: 'tested on 3 servers' };

@@ -3,8 +3,8 @@
  * completely or not at all.
  */
 import test, { type ExecutionContext } from 'ava';
-import type { Operation, WorkflowParameters } from '../../../messaging/index.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Operation, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
 import { sampled } from '../../support/sample.js';
 import { startKeyCommand } from './key-command.js';
 import { type Kill, World } from './world.js';

@@ -4,16 +4,11 @@
  * the leader before or after any of its actions.
  */
 
-import type {
-  IndexType,
-  Member,
-  NodeState,
-  NodeStatus,
-  Operation,
-  VersionRange,
-  WorkflowParameters,
-} from '../../../messaging/index.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { IndexType } from '../../../messaging/wire/position.js';
+import type { VersionRange } from '../../../messaging/wire/protocol.js';
+import type { Operation, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
+import type { Member, NodeState, NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import {
   applyBatch,
   encodeCommand,

@@ -1,6 +1,6 @@
 /** Tests that the checker of chaos rounds detects each kind of violation, so that a passing round is meaningful. */
 import test from 'ava';
-import type { ModelChange } from '../../../messaging/index.js';
+import type { ModelChange } from '../../../messaging/wire/schemas/model.js';
 import type { EntityOperation } from '../simulator/entity-history.js';
 import type { Acknowledged } from './clients.js';
 import { type Evidence, judge } from './judge.js';

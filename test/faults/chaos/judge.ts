@@ -1,7 +1,7 @@
 /**
  * Checks the clients' history and the members' journals after the faults have ended. Pure: needs no cluster or clock.
  */
-import type { ModelChange } from '../../../messaging/index.js';
+import type { ModelChange } from '../../../messaging/wire/schemas/model.js';
 import { checkEntityHistory, describeHistory } from '../simulator/entity-history.js';
 import type { Acknowledged, History } from './clients.js';
 

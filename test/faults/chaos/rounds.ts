@@ -5,8 +5,9 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
-import type { ModelChange, Position } from '../../../messaging/index.js';
+import type { Position } from '../../../messaging/index.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
+import type { ModelChange } from '../../../messaging/wire/schemas/model.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { tailOf } from '../../support/process.js';
 import { type Random, seededRandom } from '../../support/random.js';

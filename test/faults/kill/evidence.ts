@@ -1,8 +1,9 @@
 /** Gathers and checks the evidence after a round: journals, models, directories, backups. */
 import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
-import type { ModelChange, Position } from '../../../messaging/index.js';
+import type { Position } from '../../../messaging/index.js';
 import { compareModels } from '../../../messaging/rules/model/comparison.js';
+import type { ModelChange } from '../../../messaging/wire/schemas/model.js';
 import { examineDirectory } from '../../../node/storage/directory/doctor.js';
 import type { TestCluster } from '../../support/cluster.js';
 import type { History } from '../chaos/clients.js';

@@ -3,7 +3,8 @@
  * meaningful.
  */
 import test from 'ava';
-import type { Entity, ModelChange, Position } from '../../../messaging/index.js';
+import type { Entity, Position } from '../../../messaging/index.js';
+import type { ModelChange } from '../../../messaging/wire/schemas/model.js';
 import type { Acknowledged } from '../chaos/clients.js';
 import type { EntityOperation } from '../simulator/entity-history.js';
 import { judgeRestored, type RestoredEvidence } from './restored.js';

@@ -4,7 +4,8 @@
  * must equal the file plus that journal.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { Entity, ModelChange, Position } from '../../../messaging/index.js';
+import type { Entity, Position } from '../../../messaging/index.js';
+import type { ModelChange } from '../../../messaging/wire/schemas/model.js';
 import { openReadOnly } from '../../../node/storage/database.js';
 import { readerOf } from '../../../node/storage/model/model-store.js';
 import { type Acknowledged, entityKind, type History } from '../chaos/clients.js';

@@ -8,7 +8,8 @@
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { OperationView, Position } from '../../../messaging/index.js';
+import type { Position } from '../../../messaging/index.js';
+import type { OperationView } from '../../../messaging/wire/schemas/operations.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import { SmallDisk } from '../../support/small-disk.js';

@@ -5,8 +5,8 @@
  * refusal names must make them members.
  */
 import { createApiClient } from '../../../messaging/clients/api/client.js';
-import type { NodeStatus } from '../../../messaging/index.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { callQuorate } from '../../support/cli.js';
 import type { NatsServer } from '../../support/nats.js';
 import { type RunningProcess, startQuorate, tailOf } from '../../support/process.js';

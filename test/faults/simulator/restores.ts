@@ -3,7 +3,7 @@
  * voters. A committed entry then replaces the model with it, on all members or on none. The production workflow
  * (checks, pausing writes, records) is reduced to the entries that the state machine needs.
  */
-import type { Operation } from '../../../messaging/index.js';
+import type { Operation } from '../../../messaging/wire/schemas/operations.js';
 import {
   type Command,
   encodeCommand,

@@ -3,7 +3,7 @@
  * from the workflow definitions, so a new step is covered automatically, and a new workflow does not compile without a
  * scenario.
  */
-import type { KeyParameters, WorkflowName } from '../../../messaging/index.js';
+import type { KeyParameters, WorkflowName } from '../../../messaging/wire/schemas/operations.js';
 import { recoverSteps } from '../../../node/storage/index.js';
 import { workflows } from '../../../node/workflows/index.js';
 

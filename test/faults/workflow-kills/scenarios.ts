@@ -1,7 +1,7 @@
 /** The scenario of each workflow: its command line, its target, and the checks of the cluster's state afterwards. */
 import { isDeepStrictEqual } from 'node:util';
-import type { OperationView } from '../../../messaging/index.js';
 import { supportedVersions } from '../../../messaging/wire/protocol.js';
+import type { OperationView } from '../../../messaging/wire/schemas/operations.js';
 import type { Launch } from '../../support/cluster.js';
 import { hasAlarm, startForeignRouter } from '../../support/foreign-router.js';
 import { eventually } from '../../support/wait.js';

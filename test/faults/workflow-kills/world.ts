@@ -1,6 +1,7 @@
 /** A cluster of real processes on which workflows are run repeatedly, with a client that writes continuously. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiParams, ApiResult, OperationView } from '../../../messaging/index.js';
+import type { ApiParams, ApiResult } from '../../../messaging/index.js';
+import type { OperationView } from '../../../messaging/wire/schemas/operations.js';
 import { type ClusterOptions, startCluster, type TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 

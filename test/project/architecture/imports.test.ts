@@ -111,7 +111,7 @@ const allowed: readonly (readonly [file: string, source: string])[] = [
     "// import { z } from 'zod';\n/* import fs from 'node:fs'; */\nconst text = '// not a comment';",
   ],
   ['node/server/api/index.ts', "import { Member } from '../../member/member.js';"],
-  ['console/tui/screens/app.tsx', "import { subjectsOf } from '../../../messaging/index.js';"],
+  ['console/tui/screens/app.tsx', "import { subjectsOf } from '../../../messaging/wire/subjects.js';"],
   ['console/cli/commands/controller/node.ts', "const { startNode } = await import('../../../../node/main.js');"],
   ['test/e2e/kill.test.ts', "import { Core } from '../../node/raft/index.js';"],
 ];

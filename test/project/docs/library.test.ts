@@ -6,16 +6,12 @@ import { checkoutRoot } from '../../support/checkout.js';
 
 const read = (file: string): string => readFileSync(path.join(checkoutRoot, file), 'utf8');
 
-test('the reference of the library names exactly the exports that are not internal', (t) => {
+test('the reference of the library names exactly its exports', (t) => {
   const cells = read('docs/reference/library.md').match(/^\| `[^|]+/gm) ?? [];
   const lists = read('messaging/index.ts').match(/(?<=^export (?:type )?\{)[^}]+/gm) ?? [];
   t.true(cells.length > 0);
+  t.notRegex(read('messaging/index.ts'), /^export \*/m);
   t.deepEqual(cells.join().match(/\w+/g)?.sort(), `${lists.join()},`.match(/\w+(?=\s*,)/g)?.sort());
-});
-
-test('all other exports are marked as internal in the declarations', (t) => {
-  t.deepEqual(read('messaging/index.ts').match(/^export \*.*/gm), ["export * from './internal.js';"]);
-  t.notRegex(read('dist/messaging/internal.d.ts'), /(?<!@internal \*\/\n)^export/m);
 });
 
 test('isKnownEntity accepts the known kinds, or only the given kind', (t) => {

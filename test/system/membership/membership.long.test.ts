@@ -1,6 +1,6 @@
 /** The membership workflows on real processes under load. None reports success before its effect has been verified. */
 import test from 'ava';
-import type { OperationView } from '../../../messaging/index.js';
+import type { OperationView } from '../../../messaging/wire/schemas/operations.js';
 import { startCluster, startOperation } from '../../support/cluster.js';
 import { startLoad } from '../../support/load.js';
 import { scenario } from '../../support/shared-setup.js';

@@ -5,7 +5,6 @@ import ava, { type ExecutionContext } from 'ava';
 import {
   type ApiClient,
   type ConnectionOptions,
-  connectNats,
   connectRouter,
   createApiClient,
   openConnection,
@@ -13,6 +12,7 @@ import {
 } from '../../../messaging/index.js';
 import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { type Permissions, permissionsOf } from '../../../messaging/nats/credentials/permissions.js';
+import { connectNats } from '../../../messaging/nats/legacy-v2-connection.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';

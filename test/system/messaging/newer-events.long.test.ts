@@ -2,8 +2,8 @@
 import test from 'ava';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { connectRouter } from '../../../messaging/clients/router/client.js';
-import type { EntityChangeEvent, QuorateEvent } from '../../../messaging/index.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
+import type { EntityChangeEvent, QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { startNatsServer } from '../../support/nats.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

@@ -5,8 +5,11 @@
  */
 import test, { type ExecutionContext } from 'ava';
 import { connectRouter } from '../../../messaging/clients/router/client.js';
-import type { NodeStatus, OperationView, QuorateError, RouterView } from '../../../messaging/index.js';
+import type { QuorateError } from '../../../messaging/index.js';
 import { readIncidents } from '../../../messaging/rules/history/read.js';
+import type { OperationView } from '../../../messaging/wire/schemas/operations.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { firstDisagreement } from '../../support/agreement.js';
 import { callQuorate } from '../../support/cli.js';

@@ -2,7 +2,7 @@
  * A standalone controller has the same API, events, status and routers as a cluster, and loses no acknowledged write.
  */
 import test from 'ava';
-import type { QuorateEvent } from '../../../messaging/index.js';
+import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { creationsIn, startLoad } from '../../support/load.js';

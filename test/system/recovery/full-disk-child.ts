@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import type { NodeStatus } from '../../../messaging/index.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { inspectDirectory } from '../../../node/storage/index.js';
 import { callQuorate } from '../../support/cli.js';
 import { type ClusterOptions, startCluster, type TestCluster } from '../../support/cluster.js';

@@ -3,7 +3,7 @@
  */
 import { cpSync, rmSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
-import type { NodeStatus } from '../../../messaging/index.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { quorateOn } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';

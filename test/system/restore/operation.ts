@@ -1,5 +1,5 @@
 /** Builds the record of a restore operation, at the step in which the state machine accepts the restore entry. */
-import type { Operation } from '../../../messaging/index.js';
+import type { Operation } from '../../../messaging/wire/schemas/operations.js';
 
 const impact = { voters: 3, healthyVoters: 3, quorum: 2, failuresSurvived: 1 };
 

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
-import type { Operation, OperationPlan } from '../../../messaging/index.js';
+import type { Operation, OperationPlan } from '../../../messaging/wire/schemas/operations.js';
 import { callQuorate, callWorkflow } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

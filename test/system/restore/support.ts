@@ -1,9 +1,10 @@
 /** Helpers for the restore tests. */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import type { ApiClient, OperationView, WorkflowParameters } from '../../../messaging/index.js';
+import type { ApiClient } from '../../../messaging/index.js';
 import { compareModels } from '../../../messaging/rules/model/comparison.js';
 import { uploadChunkBytesMax } from '../../../messaging/wire/schemas/api.js';
+import type { OperationView, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
 import type { TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 

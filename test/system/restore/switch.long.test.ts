@@ -5,8 +5,8 @@
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import type { Operation } from '../../../messaging/index.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Operation } from '../../../messaging/wire/schemas/operations.js';
 import { type Command, modelHash } from '../../../node/model/index.js';
 import { openStorage, type SnapshotFile } from '../../../node/storage/index.js';
 import { create, leaderOf, propose, startMember, type TestMember } from '../../core/member/members.js';

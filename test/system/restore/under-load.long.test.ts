@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { connectRouter } from '../../../messaging/clients/router/client.js';
-import type { QuorateEvent } from '../../../messaging/index.js';
+import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import { byCodeUnit } from '../../../node/model/index.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
 import { startCluster, startOperation } from '../../support/cluster.js';

@@ -1,8 +1,8 @@
 /** Rollouts and `--wait` with routers whose keepalives are five minutes apart. */
 import test, { type ExecutionContext } from 'ava';
-import { connectRouter, type Heartbeat, type RouterClient } from '../../../messaging/index.js';
+import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
-import type { RouterDirect } from '../../../messaging/wire/schemas/router.js';
+import type { Heartbeat, RouterDirect } from '../../../messaging/wire/schemas/router.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';

@@ -1,7 +1,8 @@
 /** Real controllers and three router clients that share the config `web`. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connectRouter, formatPosition } from '../../../messaging/index.js';
+import { connectRouter } from '../../../messaging/index.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
 import { quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { formatPosition } from '../../../messaging/index.js';
 import { startCluster } from '../../../messaging/testing/index.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
 
 /** Prints the versions that its handler receives. It dies of the tag `fatal`, and stops cleanly at the tag `last`. */
 const program = `

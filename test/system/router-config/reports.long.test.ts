@@ -6,11 +6,11 @@ import {
   type ApplyHandler,
   connectRouter,
   type EntityPatch,
-  formatPosition,
   type Position,
   QuorateError,
   type RouterOptions,
 } from '../../../messaging/index.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';

@@ -23,11 +23,12 @@ import {
   resume,
   type SyncOutcome,
 } from '../../../messaging/clients/router/sync/follow.js';
-import type { Entity, ModelChange } from '../../../messaging/index.js';
+import type { Entity } from '../../../messaging/index.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { selectionOf, selects } from '../../../messaging/wire/kinds/selection.js';
 import { RunningSum } from '../../../messaging/wire/model/entity-sum.js';
 import { comparable, type Position, relateTimelines } from '../../../messaging/wire/position.js';
+import type { ModelChange } from '../../../messaging/wire/schemas/model.js';
 import { type SyncRequest, syncReplySchema } from '../../../messaging/wire/schemas/router.js';
 import { SharedChanges } from '../../../node/server/routers/sync/shared-changes.js';
 import { SharedDifference } from '../../../node/server/routers/sync/shared-difference.js';

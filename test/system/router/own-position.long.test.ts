@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { RouterModel } from '../../../messaging/clients/router/model-view.js';
-import { connectRouter, hasReached } from '../../../messaging/index.js';
+import { connectRouter } from '../../../messaging/index.js';
+import { hasReached } from '../../../messaging/rules/rollout/reports.js';
 import { startCluster } from '../../../messaging/testing/index.js';
 import { clusterFor, inSync, liveRouter } from './support/watched.js';
 

@@ -1,7 +1,7 @@
 /** Events of real controllers have one publisher, include every change, and use the names of OpenZiti's events. */
 import test from 'ava';
-import type { QuorateEvent } from '../../../messaging/index.js';
 import { formatPosition } from '../../../messaging/wire/position.js';
+import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import { startCluster } from '../../support/cluster.js';
 import { startLoad } from '../../support/load.js';
 import { eventually } from '../../support/wait.js';

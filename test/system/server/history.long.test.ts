@@ -1,7 +1,7 @@
 /** The history of events survives kills, restarts and changes of leader. */
 import test from 'ava';
-import type { QuorateEvent } from '../../../messaging/index.js';
 import { readHistory, readIncidents } from '../../../messaging/rules/history/read.js';
+import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import { startCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 

@@ -4,7 +4,7 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import type { NodeStatus } from '../../../messaging/index.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { startTogether } from '../../faults/kill/starts.js';
 import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';

@@ -1,8 +1,8 @@
 /** Two clusters with the same name never merge: the later one is refused, or stands aside. Real processes. */
 import test from 'ava';
-import type { Alarm } from '../../../messaging/index.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { featureGateNames } from '../../../messaging/wire/feature-gates.js';
+import type { Alarm } from '../../../messaging/wire/schemas/status.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';

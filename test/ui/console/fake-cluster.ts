@@ -1,7 +1,10 @@
 /** A fake API client whose messages and answers the caller supplies. Used to test the shell, and to preview screens. */
 
-import type { ApiClient, NodeStatus, Operation, QuorateEvent } from '../../../messaging/index.js';
+import type { ApiClient } from '../../../messaging/index.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
+import type { Operation } from '../../../messaging/wire/schemas/operations.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 
 export interface FakeCluster {
   readonly client: ApiClient;

@@ -4,8 +4,9 @@ import { changeOf } from '../../../console/tui/state/actions/change.js';
 import type { Answer, Message, RequestVerb } from '../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { initialState, type State } from '../../../console/tui/state/state.js';
-import type { PastChange, Position, UndoPlan } from '../../../messaging/index.js';
+import type { Position } from '../../../messaging/index.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { PastChange, UndoPlan } from '../../../messaging/wire/schemas/changes.js';
 import {
   type AlertEvent,
   alertEventSchema,

@@ -4,8 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runConsole } from '../../../console/tui/screens/app.js';
-import type { Operation } from '../../../messaging/index.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Operation } from '../../../messaging/wire/schemas/operations.js';
 import { fakeCluster } from './fake-cluster.js';
 import {
   at,

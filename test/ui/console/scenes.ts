@@ -4,9 +4,11 @@ import { changeOf } from '../../../console/tui/state/actions/change.js';
 import { dialogOf } from '../../../console/tui/state/actions/workflow.js';
 import { preparingOf } from '../../../console/tui/state/data/snapshots.js';
 import type { State } from '../../../console/tui/state/state.js';
-import type { Operation, OperationPlan, SnapshotView, UndoPlan } from '../../../messaging/index.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { SnapshotView } from '../../../messaging/wire/schemas/api.js';
+import type { UndoPlan } from '../../../messaging/wire/schemas/changes.js';
 import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
+import type { Operation, OperationPlan } from '../../../messaging/wire/schemas/operations.js';
 import {
   answerOf,
   at,

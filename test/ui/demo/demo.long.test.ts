@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import type { NodeStatus } from '../../../messaging/index.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { endWithUs, isAlive } from '../../support/children.js';
 import { callQuorate } from '../../support/cli.js';
 import { quorateMain, type RunningProcess, runQuorate, startQuorate } from '../../support/process.js';

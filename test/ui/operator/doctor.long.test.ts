@@ -4,7 +4,7 @@ import { closeSync, mkdirSync, openSync, readdirSync, rmSync, statSync, writeFil
 import { join } from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
-import type { Finding } from '../../../messaging/index.js';
+import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { lockDirectory, openStorage } from '../../../node/storage/index.js';
 import { entriesFrom } from '../../core/storage/raft-store-contract.js';
 import { begin, write } from '../../core/storage/storage-contract.js';

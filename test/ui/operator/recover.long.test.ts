@@ -2,7 +2,7 @@
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import Database from 'better-sqlite3';
-import type { QuorateEvent } from '../../../messaging/index.js';
+import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import { type Operation, type OperationView, operationSchema } from '../../../messaging/wire/schemas/operations.js';
 import { callQuorate, quorateOn } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';

@@ -6,7 +6,7 @@ import { copyFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
-import type { QuorateEvent } from '../../../messaging/index.js';
+import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import { SqliteModelStore } from '../../../node/storage/model/model-store.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
 import { callQuorate, quorateOn } from '../../support/cli.js';

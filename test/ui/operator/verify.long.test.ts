@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
-import type { ClusterEvent } from '../../../messaging/index.js';
+import type { ClusterEvent } from '../../../messaging/wire/schemas/events.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { startLoad } from '../../support/load.js';

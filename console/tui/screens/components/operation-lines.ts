@@ -1,6 +1,7 @@
 /** Lays out plans and operations for the screens. The texts come from presentation/operation.ts. */
-import type { Finding, Impact, OperationView, StepRecord } from '../../../../messaging/index.js';
+
 import { volatile } from '../../../../messaging/util/phrase.js';
+import type { Finding, Impact, OperationView, StepRecord } from '../../../../messaging/wire/schemas/operations.js';
 import { capital, plural } from '../../../presentation/format.js';
 import { impactRows, shownFindings, shownStep, trailOf, verdictOf } from '../../../presentation/operation.js';
 import { fitted } from '../../../presentation/text.js';

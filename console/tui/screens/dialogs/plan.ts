@@ -2,9 +2,10 @@
  * Lays out the plan of a workflow so that its first screen has the refusal or the effect, the loss, and what to do. The rest
  * follows below, and is counted.
  */
-import type { Finding, OperationPlan } from '../../../../messaging/index.js';
+
 import { volatile } from '../../../../messaging/util/phrase.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
+import type { Finding, OperationPlan } from '../../../../messaging/wire/schemas/operations.js';
 import { formatAge, formatTime, listed, plural } from '../../../presentation/format.js';
 import {
   laterWritesTexts,

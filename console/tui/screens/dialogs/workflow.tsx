@@ -1,7 +1,7 @@
-import type { OperationView } from '../../../../messaging/index.js';
 import { isCancellable, joinerOf } from '../../../../messaging/rules/health/advise/operator-wait.js';
 import { nextWorkflowOf } from '../../../../messaging/rules/health/advise/repair-plan.js';
 import { volatile } from '../../../../messaging/util/phrase.js';
+import type { OperationView } from '../../../../messaging/wire/schemas/operations.js';
 import { isResumable } from '../../../../messaging/wire/schemas/operations.js';
 import { outdatedHeading } from '../../../presentation/confirmation.js';
 import { capital, formatAge, formatDuration, plural } from '../../../presentation/format.js';

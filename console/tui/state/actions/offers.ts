@@ -4,7 +4,6 @@
  * may run.
  */
 
-import type { WorkflowParameters } from '../../../../messaging/index.js';
 import { type RepairStep, repairPlan, repairStepOf } from '../../../../messaging/rules/health/advise/repair-plan.js';
 import {
   isFresh,
@@ -16,7 +15,7 @@ import {
 import { followerAmong } from '../../../../messaging/rules/health/judge/without-leader.js';
 import { behindLostRoute } from '../../../../messaging/rules/health/word/route-reasons.js';
 import { viewOfRecovery } from '../../../../messaging/rules/operations/recovery.js';
-import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
+import type { OperationParameters, WorkflowParameters } from '../../../../messaging/wire/schemas/operations.js';
 import { accessText, mayOnlyRead } from '../../../presentation/access.js';
 import { successorAmong } from '../../../presentation/recovery.js';
 import type { Command } from '../commands/command.js';

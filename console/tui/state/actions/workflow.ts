@@ -5,9 +5,12 @@
  */
 
 import { isUncertainAfter } from '../../../../messaging/clients/api/may-be-done.js';
-import type { OperationView, ParametersView } from '../../../../messaging/index.js';
 import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/rules/operations/confirmed-plan.js';
-import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
+import type {
+  OperationParameters,
+  OperationView,
+  ParametersView,
+} from '../../../../messaging/wire/schemas/operations.js';
 import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { keyFor, keysIn } from '../../key-bindings.js';
 import { takeOperation } from '../data/operations.js';

@@ -2,7 +2,7 @@
  * The operations of the cluster. Updates are received as they are published, and the list is also polled, because a
  * message may be lost.
  */
-import type { OperationView } from '../../../../messaging/index.js';
+import type { OperationView } from '../../../../messaging/wire/schemas/operations.js';
 import { operationsMax, operationsPollMs } from '../limits.js';
 import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';

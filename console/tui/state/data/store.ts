@@ -1,9 +1,10 @@
 /** Stores the statuses and events that the cluster reports in the state. Every collection has a size limit. */
 
-import type { NodeStatus, QuorateEvent } from '../../../../messaging/index.js';
 import { ageOf, heard, isOvertaken } from '../../../../messaging/rules/health/judge/members.js';
 import { readingsOf } from '../../../../messaging/rules/health/judge/readings.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
+import type { QuorateEvent } from '../../../../messaging/wire/schemas/events.js';
+import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { type EventRow, eventRowOf } from '../../../presentation/event-row.js';
 import { eventsMax, nodesMax, silentAfterMs } from '../limits.js';
 import type { EventData, NodeRecord, RouterData, State } from '../state.js';

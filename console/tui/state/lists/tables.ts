@@ -3,12 +3,15 @@
  * screen shows.
  */
 
-import type { Entity, OperationView, PastChange, RouterView } from '../../../../messaging/index.js';
 import { type HostRow, hostsOf } from '../../../../messaging/rules/health/judge/hosts.js';
 import { keepersOf, type MemberRow, membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import type { Incident } from '../../../../messaging/rules/history/incidents.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
+import type { PastChange } from '../../../../messaging/wire/schemas/changes.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import type { OperationView } from '../../../../messaging/wire/schemas/operations.js';
+import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { backupColumns, backupState } from '../../../presentation/columns/backups.js';
 import { changeColumns } from '../../../presentation/columns/changes.js';
 import { type Column, pickColumns } from '../../../presentation/columns/column.js';

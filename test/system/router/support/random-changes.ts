@@ -1,5 +1,5 @@
 /** Random changes that move entities into the parts of routers and out of them. References may name missing entities. */
-import type { ModelChange } from '../../../../messaging/index.js';
+import type { ModelChange } from '../../../../messaging/wire/schemas/model.js';
 import type { Random } from '../../../support/random.js';
 import type { ModelSource } from './source.js';
 

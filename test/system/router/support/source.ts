@@ -1,6 +1,8 @@
 /** The source against which routers are tested: a model in memory with its history, and controllers that may lag. */
-import type { Entity, IndexType, ModelChange, Position, Timeline } from '../../../../messaging/index.js';
+import type { Entity, Position } from '../../../../messaging/index.js';
+import type { IndexType, Timeline } from '../../../../messaging/wire/position.js';
 import type { Content } from '../../../../messaging/wire/schemas/changes.js';
+import type { ModelChange } from '../../../../messaging/wire/schemas/model.js';
 import type { EntityDifference } from '../../../../messaging/wire/schemas/router.js';
 import type { TransitionRecord } from '../../../../node/model/store.js';
 import type { RouterModelReader } from '../../../../node/server/routers/index.js';

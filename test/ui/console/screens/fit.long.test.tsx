@@ -11,7 +11,8 @@ import type { Answer, Effect, Message, Request } from '../../../../console/tui/s
 import { reduceAll } from '../../../../console/tui/state/reduce.js';
 import type { State } from '../../../../console/tui/state/state.js';
 import { colorDepths, themeNames } from '../../../../console/tui/theme.js';
-import type { NodeStatus, WireError } from '../../../../messaging/index.js';
+import type { WireError } from '../../../../messaging/wire/errors.js';
+import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { scenario } from '../../../support/shared-setup.js';
 import {
   alertEvent,

@@ -1,8 +1,8 @@
 /** The checks before a controller loses its key. */
 import test from 'ava';
 import { keyLossFindings } from '../../../../console/auth/controller-checks.js';
-import type { NodeStatus } from '../../../../messaging/index.js';
 import { worseFindings } from '../../../../messaging/rules/operations/confirmed-plan.js';
+import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { statusOf } from '../../../ui/console/fixtures.js';
 
 const voters = ['n1', 'n2', 'n3'].map((id) => statusOf(id));

@@ -1,8 +1,8 @@
 /** `quorate bootstrap` and the controllers agree on who begins an empty cluster on hosts that replace lost ones. */
 import test from 'ava';
 import { chooseFounders } from '../../../../console/operations/founders.js';
-import type { NodeStatus } from '../../../../messaging/index.js';
 import type { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { namedFounders } from '../../../../node/server/start/bootstrap-expect.js';
 import { nodeStatus } from '../../../core/workflows/world.js';
 

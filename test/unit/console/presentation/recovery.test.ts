@@ -1,8 +1,9 @@
 /** Tests how to decide whether the quorum is lost, and which survivor to recover. */
 import test from 'ava';
 import { mayBeLost } from '../../../../console/presentation/recovery.js';
-import type { NodeState, NodeStatus, Timeline } from '../../../../messaging/index.js';
 import { viewOfRecovery } from '../../../../messaging/rules/operations/recovery.js';
+import type { Timeline } from '../../../../messaging/wire/position.js';
+import type { NodeState, NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { missingView } from '../../../../node/server/routers/presence/router-views.js';
 import { nodeStatus } from '../../../core/workflows/world.js';
 

@@ -1,18 +1,13 @@
 import { encode } from '@msgpack/msgpack';
 import test from 'ava';
-import {
-  decodeConfChange,
-  decodeRaftMessage,
-  encodeConfChange,
-  encodeRaftMessage,
-  type RaftWireMessage,
-} from '../../../../messaging/wire/raft-codec.js';
+import { decodeRaftMessage, encodeRaftMessage, type RaftWireMessage } from '../../../../messaging/wire/raft-codec.js';
 
 const logTimeline = { id: 't', epoch: 2 };
 const protocol = { min: 1, max: 2 };
 const who = { from: 'n1', to: 'n2' } as const;
 const change = {
   changes: [
+    { type: 'addLearner', id: 'again', readmit: true },
     { type: 'addVoter', id: 'n4' },
     { type: 'remove', id: 'n1' },
   ],
@@ -168,10 +163,4 @@ test('fields that a newer version has added at the end are ignored', (t) => {
   t.like(decodeRaftMessage(encode([1, 1, 2, 'c', 1, null, 3, 5, true, 4, 3, 'new', 7]), 'a', 'b'), {
     message: { type: 'voteReply', granted: true },
   });
-});
-
-test('a membership change is unchanged by encoding and decoding, and invalid bytes decode to undefined', (t) => {
-  t.deepEqual(decodeConfChange(encodeConfChange(change)), change);
-  t.is(decodeConfChange(new Uint8Array([1, 2, 3])), undefined);
-  t.is(decodeConfChange(new Uint8Array()), undefined);
 });

@@ -3,7 +3,8 @@
  * continue.
  */
 import test from 'ava';
-import type { Entity, VersionRange } from '../../../../messaging/index.js';
+import type { Entity } from '../../../../messaging/index.js';
+import type { VersionRange } from '../../../../messaging/wire/protocol.js';
 import { type Command, UnappliableEntry } from '../../../../node/model/index.js';
 import { create, leaderOf, propose, startMember, type TestMember } from '../../../core/member/members.js';
 import { startNatsServer } from '../../../support/nats.js';

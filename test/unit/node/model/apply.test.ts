@@ -1,5 +1,6 @@
 import test from 'ava';
-import type { Member, Operation } from '../../../../messaging/index.js';
+import type { Operation } from '../../../../messaging/wire/schemas/operations.js';
+import type { Member } from '../../../../messaging/wire/schemas/status.js';
 import {
   applyBatch,
   encodeCommand,

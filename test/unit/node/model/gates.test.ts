@@ -4,8 +4,10 @@
  */
 
 import test from 'ava';
-import type { Member, Operation, VersionRange } from '../../../../messaging/index.js';
 import { featureGateNames } from '../../../../messaging/wire/feature-gates.js';
+import type { VersionRange } from '../../../../messaging/wire/protocol.js';
+import type { Operation } from '../../../../messaging/wire/schemas/operations.js';
+import type { Member } from '../../../../messaging/wire/schemas/status.js';
 import { applyBatch, type Command, GateCache, modelHash, UnappliableEntry } from '../../../../node/model/index.js';
 import { gatesToRaise } from '../../../../node/server/leader/gate-keeper.js';
 import { begun, Model, normal } from '../../../core/model/support.js';

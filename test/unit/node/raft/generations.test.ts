@@ -1,12 +1,6 @@
 /** When an id is readmitted after a removal, its old and its new directory count as two different members. */
 import test from 'ava';
-import {
-  decodeConfChange,
-  decodeRaftMessage,
-  encodeConfChange,
-  encodeRaftMessage,
-  type RaftWireMessage,
-} from '../../../../messaging/wire/raft-codec.js';
+import { decodeRaftMessage, encodeRaftMessage, type RaftWireMessage } from '../../../../messaging/wire/raft-codec.js';
 import {
   applyConfChange,
   type Configuration,
@@ -148,9 +142,4 @@ test('generations survive encoding, and an older protocol version drops messages
   t.like(carry({ toGeneration: 1 }, 5), { message: { generation: 0, toGeneration: 1, pasts } });
   t.like(carry({ toGeneration: 1 }, 4), { message: undefined, isRefused: false });
   t.like(carry({ generation: 1 }, 4), { message: { type: 'heartbeat' } });
-});
-
-test('the readmit flag of a membership change survives encoding and decoding', (t) => {
-  const change = { changes: [{ type: 'addLearner', id: 'c', readmit: true }], transition: 'auto' } as const;
-  t.deepEqual(decodeConfChange(encodeConfChange(change)), change);
 });

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import type { HistoryKind } from '../../../../messaging/index.js';
+import type { HistoryKind } from '../../../../messaging/wire/history-kinds.js';
 import { type HistoryRow, HistoryStore } from '../../../../node/storage/index.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 

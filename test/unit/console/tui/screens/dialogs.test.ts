@@ -2,7 +2,8 @@
 import test from 'ava';
 import { beginWorkflow } from '../../../../../console/tui/state/actions/workflow.js';
 import { consoleRemedy } from '../../../../../console/tui/state/remedies.js';
-import type { OperationPlan, ProgressView, WorkflowParameters } from '../../../../../messaging/index.js';
+import type { OperationPlan, WorkflowParameters } from '../../../../../messaging/wire/schemas/operations.js';
+import type { ProgressView } from '../../../../../messaging/wire/schemas/status.js';
 import { planFrom } from '../../../../../node/workflows/engine/plan.js';
 import { recorded } from '../../../../../node/workflows/engine/record.js';
 import { all, healthy, join, remove, whole } from '../../../../core/workflows/check-cases.js';

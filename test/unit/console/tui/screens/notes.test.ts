@@ -1,6 +1,6 @@
 /** Notes that ask the operator to act are shown in full. */
 import test from 'ava';
-import type { SnapshotView } from '../../../../../messaging/index.js';
+import type { SnapshotView } from '../../../../../messaging/wire/schemas/api.js';
 import {
   answerOf,
   at,

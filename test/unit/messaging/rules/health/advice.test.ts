@@ -2,10 +2,10 @@ import test from 'ava';
 import { factsOf } from '../../../../../console/session/cluster-view.js';
 import { quickFixesOf } from '../../../../../console/tui/state/actions/quick-fixes.js';
 import { takeStatus } from '../../../../../console/tui/state/data/store.js';
-import type { NodeStatus } from '../../../../../messaging/index.js';
 import { remedyAmong } from '../../../../../messaging/rules/health/advise/two-clusters.js';
 import { judgeHealth } from '../../../../../messaging/rules/health/judge/judge.js';
 import { entityCountsOf, heard } from '../../../../../messaging/rules/health/judge/members.js';
+import type { NodeStatus } from '../../../../../messaging/wire/schemas/status.js';
 import { blankStatus, freshState, type NodeOptions, statusOf } from '../../../../ui/console/fixtures.js';
 
 const storing = (service: number) => ({ storage: { raftBytes: 0, modelBytes: 0, entities: { service } } });

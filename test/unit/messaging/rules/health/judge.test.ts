@@ -2,12 +2,12 @@ import test from 'ava';
 import { memberRole, memberState } from '../../../../../console/presentation/columns/members.js';
 import type { Message } from '../../../../../console/tui/state/messages.js';
 import type { State } from '../../../../../console/tui/state/state.js';
-import type { NodeStatus, ProgressView } from '../../../../../messaging/index.js';
 import { judgeHealth } from '../../../../../messaging/rules/health/judge/judge.js';
 import { lagOf, membersOf } from '../../../../../messaging/rules/health/judge/members.js';
 import { insecurityOf } from '../../../../../messaging/rules/health/word/insecurity.js';
 import { featureGateNames } from '../../../../../messaging/wire/feature-gates.js';
 import { supportedVersions } from '../../../../../messaging/wire/protocol.js';
+import type { NodeStatus, ProgressView } from '../../../../../messaging/wire/schemas/status.js';
 import { firstDisagreement } from '../../../../support/agreement.js';
 import {
   blankStatus,

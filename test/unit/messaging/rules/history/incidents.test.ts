@@ -1,12 +1,12 @@
 /** How events become incidents: their grouping, duration and cause. */
 import test from 'ava';
-import type { AlertEvent, ClusterEvent, QuorateEvent } from '../../../../../messaging/index.js';
 import {
   type Incident,
   incidentsOf,
   isOutage,
   writesDuring,
 } from '../../../../../messaging/rules/history/incidents.js';
+import type { AlertEvent, ClusterEvent, QuorateEvent } from '../../../../../messaging/wire/schemas/events.js';
 
 const began = Date.parse('2026-12-20T10:00:00Z');
 let count = 0;

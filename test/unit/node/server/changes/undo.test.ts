@@ -1,9 +1,10 @@
 /** An undo consists of ordinary changes: their content, their order, and their conflicts. */
 import test from 'ava';
 import * as fc from 'fast-check';
-import type { ApiParsedParams, Entity } from '../../../../../messaging/index.js';
+import type { Entity } from '../../../../../messaging/index.js';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
 import { nthRequestId, revertIdOf } from '../../../../../messaging/wire/identifiers.js';
+import type { ApiParsedParams } from '../../../../../messaging/wire/schemas/api.js';
 import {
   type Command,
   type EntityCommand,

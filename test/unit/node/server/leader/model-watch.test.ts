@@ -1,6 +1,6 @@
 /** When the leader compares the members' models, and how long a difference is remembered. */
 import test from 'ava';
-import type { NodeStatus } from '../../../../../messaging/index.js';
+import type { NodeStatus } from '../../../../../messaging/wire/schemas/status.js';
 import { type Clock, systemClock } from '../../../../../node/member/clock.js';
 import { initialConfiguration } from '../../../../../node/raft/index.js';
 import type { Context } from '../../../../../node/server/context/index.js';

@@ -4,8 +4,8 @@
  * controllers reach each other.
  */
 import test from 'ava';
-import type { NodeStatus } from '../../../../../messaging/index.js';
 import type { NatsConnection } from '../../../../../messaging/nats/connection.js';
+import type { NodeStatus } from '../../../../../messaging/wire/schemas/status.js';
 import type { Clock } from '../../../../../node/member/clock.js';
 import type { ModelMeta } from '../../../../../node/model/index.js';
 import { answerPeer, type PeerDeps } from '../../../../../node/server/api/peers.js';

@@ -1,7 +1,7 @@
 /** Only one of two clusters with the same name answers, and both choose the same one. */
 import test from 'ava';
-import type { NodeStatus } from '../../../../../messaging/index.js';
 import { outranks, type Standing, standingOf } from '../../../../../messaging/rules/health/advise/two-clusters.js';
+import type { NodeStatus } from '../../../../../messaging/wire/schemas/status.js';
 import { RivalClusters } from '../../../../../node/server/watch/rival-clusters.js';
 import { nodeStatus } from '../../../../core/workflows/world.js';
 import { clockAt, fakeContext } from '../../../../support/context.js';

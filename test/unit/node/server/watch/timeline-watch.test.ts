@@ -1,6 +1,7 @@
 /** A controller's reaction to the timelines that other controllers report. */
 import test from 'ava';
-import type { NodeStatus, Timeline } from '../../../../../messaging/index.js';
+import type { Timeline } from '../../../../../messaging/wire/position.js';
+import type { NodeStatus } from '../../../../../messaging/wire/schemas/status.js';
 import { initialConfiguration } from '../../../../../node/raft/index.js';
 import { TimelineWatch } from '../../../../../node/server/watch/timelines.js';
 import { metaAt } from '../../../../core/storage/model-store-contract.js';

@@ -1,8 +1,8 @@
 /** Runs each row of `guards.ts` through the engine, in every workflow that must have it. */
 import test from 'ava';
-import type { Operation, OperationParameters } from '../../../../../messaging/index.js';
 import { mayShareRestart } from '../../../../../messaging/rules/health/advise/operator-wait.js';
 import { reservationPrefixes } from '../../../../../messaging/wire/identifiers.js';
+import type { Operation, OperationParameters } from '../../../../../messaging/wire/schemas/operations.js';
 import { initialConfiguration } from '../../../../../node/raft/index.js';
 import { type RecheckName, rechecks } from '../../../../../node/workflows/checks/rechecks.js';
 import { newOperation, withStep } from '../../../../../node/workflows/engine/record.js';

@@ -2,7 +2,9 @@
  * Every recheck and verification, with the states in which it must fail. The tables do not compile without a row for a
  * new one.
  */
-import type { NodeStatus, OperationParameters } from '../../../../../messaging/index.js';
+
+import type { OperationParameters } from '../../../../../messaging/wire/schemas/operations.js';
+import type { NodeStatus } from '../../../../../messaging/wire/schemas/status.js';
 import { initialConfiguration } from '../../../../../node/raft/index.js';
 import type { RecheckName } from '../../../../../node/workflows/checks/rechecks.js';
 import type { VerificationName, Work } from '../../../../../node/workflows/definition.js';

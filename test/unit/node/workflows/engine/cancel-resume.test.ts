@@ -1,9 +1,9 @@
 /** Cancelling an operation at each step, and resuming one that failed. */
 
 import test, { type ExecutionContext } from 'ava';
-import type { Operation, WorkflowParameters } from '../../../../../messaging/index.js';
 import { attemptOf } from '../../../../../messaging/rules/operations/attempts.js';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
+import type { Operation, WorkflowParameters } from '../../../../../messaging/wire/schemas/operations.js';
 import { byCodeUnit } from '../../../../../node/model/index.js';
 import { type Configuration, membersOf } from '../../../../../node/raft/index.js';
 import { stepsOf } from '../../../../../node/workflows/engine/record.js';

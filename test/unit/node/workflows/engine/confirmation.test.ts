@@ -1,6 +1,5 @@
 /** A confirmation covers only the plan that was shown. */
 import test from 'ava';
-import type { Finding } from '../../../../../messaging/index.js';
 import {
   confirmedOf,
   planChangeOf,
@@ -10,6 +9,7 @@ import {
 } from '../../../../../messaging/rules/operations/confirmed-plan.js';
 import { fromLeader, withVariant } from '../../../../../messaging/rules/operations/finding.js';
 import { toQuorateError } from '../../../../../messaging/wire/errors.js';
+import type { Finding } from '../../../../../messaging/wire/schemas/operations.js';
 import { inWords, workflows } from '../../../../../node/workflows/all.js';
 import { judgeCancel } from '../../../../../node/workflows/engine/control.js';
 import { planFrom } from '../../../../../node/workflows/engine/plan.js';

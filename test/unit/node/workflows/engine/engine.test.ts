@@ -1,6 +1,6 @@
 /** Tests in virtual time how operations end, and what they report. */
 import test from 'ava';
-import type { Operation, WorkflowParameters } from '../../../../../messaging/index.js';
+import type { Operation, WorkflowParameters } from '../../../../../messaging/wire/schemas/operations.js';
 import { membersOf } from '../../../../../node/raft/index.js';
 import type { Work } from '../../../../../node/workflows/definition.js';
 import { handOver, transferAttemptMs } from '../../../../../node/workflows/steps/leadership.js';

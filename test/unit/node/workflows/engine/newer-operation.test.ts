@@ -3,7 +3,7 @@
  * forever.
  */
 import test from 'ava';
-import type { Operation, WorkflowName, WorkflowParameters } from '../../../../../messaging/index.js';
+import type { Operation, WorkflowName, WorkflowParameters } from '../../../../../messaging/wire/schemas/operations.js';
 import { likeliestToKnow } from '../../../../../node/workflows/engine/hand-on.js';
 import { newOperation } from '../../../../../node/workflows/engine/record.js';
 import { inWords, type Step, type Workflow, workflows } from '../../../../../node/workflows/index.js';

@@ -1,6 +1,6 @@
 /** A request whose answer was lost finds its operation, whatever the leader has filled in. */
 import test from 'ava';
-import type { WorkflowParameters } from '../../../../../messaging/index.js';
+import type { WorkflowParameters } from '../../../../../messaging/wire/schemas/operations.js';
 import { workflows } from '../../../../../node/workflows/all.js';
 import { planFrom } from '../../../../../node/workflows/engine/plan.js';
 import { isRetryOf } from '../../../../../node/workflows/engine/retry.js';

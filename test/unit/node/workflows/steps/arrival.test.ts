@@ -3,7 +3,7 @@
  * their progress.
  */
 import test from 'ava';
-import type { Operation, WorkflowParameters } from '../../../../../messaging/index.js';
+import type { Operation, WorkflowParameters } from '../../../../../messaging/wire/schemas/operations.js';
 import { newOperation } from '../../../../../node/workflows/engine/record.js';
 import { workflows } from '../../../../../node/workflows/index.js';
 import { arrivedPollMs, arrivedStillMaxMs } from '../../../../../node/workflows/steps/mode.js';

@@ -1,6 +1,6 @@
 /** Tests the workflows that revoke or rotate a controller's key, in which the operator's command performs one step. */
 import test from 'ava';
-import { isResumable } from '../../../../../messaging/index.js';
+import { isResumable } from '../../../../../messaging/wire/schemas/operations.js';
 import { commandSilenceMaxMs, revocationMaxMs } from '../../../../../node/workflows/steps/keys.js';
 import { startKeyCommand } from '../../../../core/workflows/key-command.js';
 import { World } from '../../../../core/workflows/world.js';

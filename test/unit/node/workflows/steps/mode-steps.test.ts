@@ -3,7 +3,8 @@
  * whole workflows.
  */
 import test from 'ava';
-import type { IndexType, Operation, WorkflowParameters } from '../../../../../messaging/index.js';
+import type { IndexType } from '../../../../../messaging/wire/position.js';
+import type { Operation, WorkflowParameters } from '../../../../../messaging/wire/schemas/operations.js';
 import { newOperation } from '../../../../../node/workflows/engine/record.js';
 import type { Facts } from '../../../../../node/workflows/facts.js';
 import { workflows } from '../../../../../node/workflows/index.js';

@@ -14,8 +14,8 @@ import { marksMax } from '../../../../../../console/tui/state/limits.js';
 import { selectedRow } from '../../../../../../console/tui/state/lists/rows.js';
 import { reduceAll } from '../../../../../../console/tui/state/reduce.js';
 import { placeOf } from '../../../../../../console/tui/state/state.js';
-import type { Operation } from '../../../../../../messaging/index.js';
 import { QuorateError } from '../../../../../../messaging/wire/errors.js';
+import type { Operation } from '../../../../../../messaging/wire/schemas/operations.js';
 import { workflowParametersSchema } from '../../../../../../messaging/wire/schemas/operations.js';
 import {
   cutOffState,

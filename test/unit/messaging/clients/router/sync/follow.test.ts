@@ -17,7 +17,9 @@ import {
   resume,
   type SyncOutcome,
 } from '../../../../../../messaging/clients/router/sync/follow.js';
-import type { Entity, ModelChange, Position, Timeline } from '../../../../../../messaging/index.js';
+import type { Entity, Position } from '../../../../../../messaging/index.js';
+import type { Timeline } from '../../../../../../messaging/wire/position.js';
+import type { ModelChange } from '../../../../../../messaging/wire/schemas/model.js';
 import { largeConfig } from '../../../../../support/large-configs.js';
 
 const first: Timeline = { id: 'first', epoch: 1 };

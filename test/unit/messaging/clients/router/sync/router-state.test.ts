@@ -12,9 +12,10 @@ import {
   type RouterState,
   reduce,
 } from '../../../../../../messaging/clients/router/sync/router-state.js';
-import type { EndpointList, HelloReply } from '../../../../../../messaging/index.js';
+import type { EndpointList } from '../../../../../../messaging/index.js';
 import { QuorateError } from '../../../../../../messaging/wire/errors.js';
 import { protocolVersion } from '../../../../../../messaging/wire/protocol.js';
+import type { HelloReply } from '../../../../../../messaging/wire/schemas/router.js';
 import { checkEndpoints } from '../../../../../../node/server/routers/verification/mark-check.js';
 
 const list: EndpointList = {

@@ -1,6 +1,6 @@
 /** A controller finds out about routers that it may have missed, and forgets deleted ones. On injected time. */
 import test from 'ava';
-import type { Heartbeat } from '../../../../../../messaging/index.js';
+import type { Heartbeat } from '../../../../../../messaging/wire/schemas/router.js';
 import { Keepalives } from '../../../../../../node/server/routers/presence/keepalives.js';
 import type { KnownRouter } from '../../../../../../node/server/routers/presence/known.js';
 import { Presence } from '../../../../../../node/server/routers/presence/presence.js';

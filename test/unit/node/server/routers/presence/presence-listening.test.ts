@@ -3,8 +3,8 @@
  * service's connection and clock, and fires timers before it delivers pending messages, as happens in a busy process.
  */
 import test from 'ava';
-import type { Heartbeat } from '../../../../../../messaging/index.js';
 import type { Msg, NatsConnection } from '../../../../../../messaging/nats/connection.js';
+import type { Heartbeat } from '../../../../../../messaging/wire/schemas/router.js';
 import { subjectsOf } from '../../../../../../messaging/wire/subjects.js';
 import { RouterService, type RouterServiceEvent, serviceLimits } from '../../../../../../node/server/routers/index.js';
 

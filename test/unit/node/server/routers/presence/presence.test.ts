@@ -1,7 +1,8 @@
 /** The presence of routers: which changes are published, by which member, and when none may be. */
 import test from 'ava';
-import type { Heartbeat, HelloRequest, Position } from '../../../../../../messaging/index.js';
+import type { Position } from '../../../../../../messaging/index.js';
 import { QuorateError } from '../../../../../../messaging/wire/errors.js';
+import type { Heartbeat, HelloRequest } from '../../../../../../messaging/wire/schemas/router.js';
 import { Presence } from '../../../../../../node/server/routers/presence/presence.js';
 import type { Standing } from '../../../../../../node/server/routers/presence/router-record.js';
 

@@ -1,6 +1,7 @@
 /** Tests a controller's record of when a router was lost or stuck. */
 import test from 'ava';
-import type { Heartbeat, Position } from '../../../../../../messaging/index.js';
+import type { Position } from '../../../../../../messaging/index.js';
+import type { Heartbeat } from '../../../../../../messaging/wire/schemas/router.js';
 import { Presence } from '../../../../../../node/server/routers/presence/presence.js';
 
 const at = (index: number): Position => ({ timeline: { id: 't', epoch: 1 }, indexType: 'raft', index });

@@ -3,10 +3,10 @@
  */
 import test from 'ava';
 import { contains, partOf } from '../../../../../../messaging/clients/router/sync/part.js';
-import type { RouterView } from '../../../../../../messaging/index.js';
 import { QuorateError } from '../../../../../../messaging/wire/errors.js';
 import { entitiesSha256 } from '../../../../../../messaging/wire/model/entity-hash.js';
 import { RunningSum } from '../../../../../../messaging/wire/model/entity-sum.js';
+import type { RouterView } from '../../../../../../messaging/wire/schemas/router.js';
 import { RouterArrival } from '../../../../../../node/server/routers/index.js';
 import { copyModel } from '../../../../../../node/server/routers/sync/model-copy.js';
 import type { ContentsReport } from '../../../../../../node/server/routers/verification/expected-contents.js';
