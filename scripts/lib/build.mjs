@@ -1,13 +1,11 @@
 // Compiles and packs the program into dist/ if a source was added, changed or removed since the last build.
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ownNode } from './packages.mjs';
 import { fail, root, run, step } from './say.mjs';
 
 const sourceFolders = ['messaging', 'node', 'console', 'test'];
-/** JavaScript with its own declarations, which the compiler does not copy. */
-const copiedFolder = 'messaging/nats/legacy-v2-values';
 const stamp = path.join(root, 'dist', '.built');
 
 function filesBelow(folder) {
@@ -31,7 +29,7 @@ function fingerprint() {
   ].map((file) => path.join(root, file));
   const sources = sourceFolders
     .flatMap((folder) => filesBelow(path.join(root, folder)))
-    .filter((file) => /\.(tsx?|js)$/.test(file));
+    .filter((file) => /\.tsx?$/.test(file));
   for (const file of [...configuration, ...sources, ...filesBelow(path.join(root, 'deploy', 'ssh'))].sort(
     (one, other) => (one < other ? -1 : 1),
   )) {
@@ -73,7 +71,6 @@ export function compileAndPack(project) {
   const compiler = path.join(root, 'node_modules/typescript/bin/tsc');
   const compiled = run(process.execPath, [compiler, '--project', path.join(root, project)]);
   if (!compiled.ok) fail(`the build failed:\n${compiled.output}`);
-  cpSync(path.join(root, copiedFolder), path.join(root, 'dist', copiedFolder), { recursive: true });
   // The first set-up may run on Node 20, but packing loads the commands, which need the checkout's Node.
   const packed = run(existsSync(ownNode) ? ownNode : process.execPath, [path.join(root, 'scripts/lib/pack.mjs')]);
   if (!packed.ok) fail(`packing failed:\n${packed.output}`);

@@ -8,7 +8,6 @@ import type { z } from 'zod';
 import { asRequestError } from '../../nats/connection.js';
 import { inboxOfKey } from '../../nats/credentials/private-inbox.js';
 import { isInboxRefused } from '../../nats/failure.js';
-import type { Msg, NatsConnection } from '../../nats/legacy-v2-connection.js';
 import { collectAnswers, requestAnswer } from '../../nats/requests/request.js';
 import { backoffMs } from '../../util/backoff.js';
 import { tryOr } from '../../util/try-or.js';
@@ -34,7 +33,7 @@ import { leaderWatchOf } from './leader-watch.js';
 import { asUncertain, isUncertainAfter, mayBeDone } from './may-be-done.js';
 
 export interface ApiClientOptions {
-  readonly connection: NatsConnection;
+  readonly connection: ForeignConnection;
   readonly cluster: string;
   /** Name of the operator or client. It is a token of the request's subject, so NATS permissions can enforce it. */
   readonly from: string;
@@ -159,13 +158,7 @@ function attemptTimeoutOf(verb: ApiVerb, unanswered: number): number {
  */
 const readOnce = { jitless: true };
 
-export function createApiClient(options: ApiClientOptions): ApiClient;
-export function createApiClient(
-  options: Omit<ApiClientOptions, 'connection'> & { readonly connection: ForeignConnection },
-): ApiClient;
-export function createApiClient(
-  options: Omit<ApiClientOptions, 'connection'> & { readonly connection: ForeignConnection },
-): ApiClient {
+export function createApiClient(options: ApiClientOptions): ApiClient {
   const { connection, cluster, from } = options;
   const subjects = subjectsOf(cluster);
   const leader = leaderWatchOf(connection, cluster);
@@ -371,8 +364,6 @@ function targetOf(verb: ApiVerb): string {
 }
 
 /** Parses the message as JSON. Returns undefined, which no schema accepts, if it is not valid JSON. */
-export function parseJson(message: Msg): unknown;
-export function parseJson(message: ForeignMessage): unknown;
 export function parseJson(message: ForeignMessage): unknown {
   return tryOr(() => message.json(), undefined);
 }

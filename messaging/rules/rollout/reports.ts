@@ -7,13 +7,7 @@ import { formatCount, listed, someNames } from '../../util/words.js';
 import { canonicalJson } from '../../wire/model/entity-hash.js';
 import { comparable, type Position } from '../../wire/position.js';
 import type { Content } from '../../wire/schemas/changes.js';
-import type {
-  Applied,
-  LostRouter,
-  Program,
-  ReportSummary,
-  UnhealthyRouters,
-} from '../../wire/schemas/rollout.js';
+import type { Applied, LostRouter, Program, ReportSummary, UnhealthyRouters } from '../../wire/schemas/rollout.js';
 import type { RouterView } from '../../wire/schemas/router.js';
 
 /**

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import ava, { type ExecutionContext } from 'ava';
+import { connect } from 'nats';
 import {
   type ApiClient,
   type ConnectionOptions,
@@ -10,9 +11,9 @@ import {
   openConnection,
   type QuorateError,
 } from '../../../messaging/index.js';
+import { toNatsOptions } from '../../../messaging/nats/connection.js';
 import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { type Permissions, permissionsOf } from '../../../messaging/nats/credentials/permissions.js';
-import { connectNats } from '../../../messaging/nats/legacy-v2-connection.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
@@ -27,10 +28,13 @@ test.beforeEach((t) => t.timeout(180_000));
 
 const create = (api: ApiClient, id: string) => api.request('model.create', { kind: 'service', id, name: id });
 
+/** A connection that a program has opened with the NATS library itself. */
+const connectDirectly = (options: ConnectionOptions) => connect(toNatsOptions(options));
+
 async function clientOf(
   t: ExecutionContext,
   options: Omit<ConnectionOptions, 'name'>,
-  open: typeof openConnection | typeof connectNats = openConnection,
+  open: typeof openConnection | typeof connectDirectly = openConnection,
   cluster = 'test',
 ): Promise<ApiClient> {
   const connection = await open({ ...options, name: 'script' });
@@ -100,7 +104,7 @@ test('a write that NATS does not deliver is refused for certain', async (t) => {
 for (const [id, open, inbox] of [
   ['private', openConnection, undefined],
   ['given', openConnection, 'wrong'],
-  ['legacy', connectNats, undefined],
+  ['foreign', connectDirectly, undefined],
 ] as const)
   test(`after a refused ${id} inbox, a write may be done`, async (t) => {
     const { cluster, key } = await withKeys();
@@ -149,7 +153,7 @@ for (const [id, limits] of Object.entries({ working: {}, full: { max_msgs: 1, di
   test(`clients, controllers and routers skip the acknowledgements of a ${id} stream`, async (t) => {
     const cluster = await recorded(t, 'quorate.>', limits);
     const servers = [cluster.natsUrl];
-    for (const open of [openConnection, connectNats]) {
+    for (const open of [openConnection, connectDirectly]) {
       const api = await clientOf(t, { servers }, open);
       await create(api, `${id}-${open.name}`);
       await api.collectStatus(300);

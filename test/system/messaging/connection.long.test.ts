@@ -5,7 +5,6 @@ import test from 'ava';
 import { nkeys } from 'nats';
 import { type ConnectionOptions, openConnection } from '../../../messaging/nats/connection.js';
 import { lacksOf } from '../../../messaging/nats/credentials/security.js';
-import { connectNats } from '../../../messaging/nats/legacy-v2-connection.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { startNatsServer } from '../../support/nats.js';
@@ -15,23 +14,16 @@ import { createAccount } from './accounts.js';
 const certificates = path.join(checkoutRoot, 'test', 'system', 'messaging', 'certificates');
 const certificate = (name: string): string => path.join(certificates, name);
 
-/**
- * The servers wait a minute for a login, because the tests beside it can block this process for seconds.
- * The deprecated connection takes the same options, so each case is tried with both.
- */
+/** The servers wait a minute for a login, because the tests beside it can block this process for seconds. */
 async function outcomeOf(options: Omit<ConnectionOptions, 'name'>): Promise<string> {
-  const outcomes = new Set<string>();
-  for (const connect of [openConnection, connectNats]) {
-    try {
-      const connection = await connect({ name: 'test', connectTimeoutMs: 20_000, ...options });
-      await connection.rtt();
-      await connection.close();
-      outcomes.add('connected');
-    } catch (error) {
-      outcomes.add(error instanceof QuorateError ? error.code : String(error));
-    }
+  try {
+    const connection = await openConnection({ name: 'test', connectTimeoutMs: 20_000, ...options });
+    await connection.rtt();
+    await connection.close();
+    return 'connected';
+  } catch (error) {
+    return error instanceof QuorateError ? error.code : String(error);
   }
-  return [...outcomes].join(' and ');
 }
 
 test('a client connects with a user and a password, and is refused with a wrong or missing password', async (t) => {
@@ -55,19 +47,6 @@ test('a client connects with a token, and is refused with a wrong token', async 
   t.is(await outcomeOf({ servers: [url], token: 't0ken' }), 'connected');
   t.is(await outcomeOf({ servers: [url], token: 'other' }), 'nats-refused');
   t.is(await outcomeOf({ servers: [url], token: 'other', waitForServer: true }), 'nats-refused');
-});
-
-test('the connection API of release 0.1.0 still supports services and JetStream', async (t) => {
-  const { url } = await startNatsServer({ config: `jetstream { store_dir: "${temporaryDirectory('streams')}" }` });
-  const connection = await connectNats({ servers: [url], name: 'test' });
-  const patient = { timeout: 30_000 };
-  const service = await connection.services.add({ name: 'echo', version: '1.0.0' });
-  service.addEndpoint('echo', (_error, message) => void message.respond(message.data));
-  t.is((await connection.request('echo', 'hello', patient)).string(), 'hello');
-  const manager = await connection.jetstreamManager(patient);
-  await manager.streams.add({ name: 'orders', subjects: ['orders'] });
-  t.like(await connection.jetstream(patient).publish('orders', 'one'), { stream: 'orders', seq: 1 });
-  await connection.close();
 });
 
 test('a client connects with an NKey seed file, and fails with an unknown key or a missing file', async (t) => {
