@@ -3,7 +3,7 @@
  * (`gate.raise`) raises the gate for the whole cluster, and the gate is never lowered. From then on, a controller that
  * does not understand the gate can neither join nor start.
  */
-import type { VersionRange } from './protocol.js';
+import { peerVersionMin, type VersionRange } from './protocol.js';
 
 interface GateEntry {
   /** The protocol version that introduced the gate. */
@@ -131,6 +131,17 @@ export const featureGates = {
 export type FeatureGate = keyof typeof featureGates;
 
 export const featureGateNames = Object.keys(featureGates) as readonly FeatureGate[];
+
+/**
+ * The gates that every supported member understands. The leader accepts no change until all of them are raised, so only
+ * the state machine asks for a single one.
+ */
+export const baselineGates = featureGateNames.filter((gate) => featureGates[gate].since <= peerVersionMin);
+
+/** Whether the `raised` gates include the whole baseline. */
+export function hasBaseline(raised: readonly string[]): boolean {
+  return baselineGates.every((gate) => raised.includes(gate));
+}
 
 export function isFeatureGate(name: string): name is FeatureGate {
   return Object.hasOwn(featureGates, name);

@@ -12,6 +12,14 @@ export const protocolVersion = 1;
 /** The versions that this build understands. */
 export const supportedVersions: VersionRange = { min: 1, max: 14 };
 
+/**
+ * The oldest protocol version of the controllers with which a member replicates, and to which a command talks. It is
+ * not `supportedVersions.min`, because routers of every version are served, and most messages carry version 1.
+ */
+export const peerVersionMin = 14;
+/** The first release that speaks {@link peerVersionMin}. */
+export const peerReleaseMin = '0.12.0';
+
 export const versionRangeSchema = z
   .object({ min: z.int().min(1), max: z.int().min(1) })
   .refine((range) => range.min <= range.max, { error: 'min is greater than max' });
