@@ -58,8 +58,6 @@ export interface ArgumentText
   extends Pick<SettingText, 'describe' | 'required' | 'repeatable' | 'choices' | 'completes'> {
   /** Name of the argument in help, e.g. `ID`. */
   readonly placeholder: string;
-  /** Replaces the generated word in the usage line, which must stay the same once it is released. */
-  readonly usage?: string;
 }
 
 export interface Described {

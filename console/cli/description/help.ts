@@ -73,7 +73,7 @@ export function childrenOf<C extends Described>(command: Described, commands: re
 export function usageLines(command: Described, commands: readonly Described[]): readonly string[] {
   const line = commandLine(command.path);
   const words = Object.values(command.args).map((each) => {
-    const name = each.usage ?? (each.repeatable === true ? `${each.placeholder}...` : each.placeholder);
+    const name = each.repeatable === true ? `${each.placeholder}...` : each.placeholder;
     return each.required === true ? name : `[${name}]`;
   });
   const lines = command.isGroup === true ? [] : [[line, ...words, '[options]'].join(' ')];

@@ -83,7 +83,6 @@ export const deployRemoveCommand = defineFolderCommand({
       placeholder: 'ID',
       required: true,
       repeatable: true,
-      usage: 'ID',
       completes: 'controller',
       describe: 'Id of the controller on that host. Several may be given',
       schema: nodeIdSchema.array(),

@@ -108,7 +108,6 @@ export const importCommand = defineCommand({
       placeholder: 'FILE',
       required: true,
       repeatable: true,
-      usage: 'FILE',
       completes: 'file',
       describe: 'A snapshot, JSON, YAML or CSV; - is standard input. Several saved models of routers may be given',
       schema: anyText.array(),
