@@ -3,8 +3,9 @@
  * use several encodings. UTF-8 and files with a byte order mark are decoded; any other encoding is refused, because a wrong guess
  * would silently change names.
  */
-import { isUtf8 } from 'node:buffer';
 import { statSync } from 'node:fs';
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
+import { tryOr } from '../util/try-or.js';
 import { type ErrorCode, QuorateError } from '../wire/errors.js';
 import { mayBeSecret, readBytes } from './source.js';
 
@@ -53,8 +54,9 @@ export function readTextFile(path: string, options: TextFileOptions = {}): strin
 export function decodeText(bytes: Buffer, where: string, options: TextFileOptions = {}): string {
   const { code = 'invalid-config', bytesMax = bytesMaxDefault } = options;
   refuseLarge(bytes.length, where, { code, bytesMax });
-  const text = textOf(bytes);
-  if (typeof text !== 'string') throw new QuorateError(code, `${where} ${text.problem}`, { remedy: saveAgain });
+  const decoder = new TextDecoder(getBOMEncoding(bytes) ?? 'utf-8', { fatal: true });
+  const text = tryOr(() => decoder.decode(bytes), null);
+  if (text === null) throw new QuorateError(code, `${where} is not valid ${decoder.encoding.toUpperCase()}`, saveAgain);
   return text.includes('\r') ? text.replaceAll(/\r\n?/g, '\n') : text;
 }
 
@@ -87,46 +89,6 @@ function refuseLarge(
   throw new QuorateError(code, `${where} is larger than the limit of ${Math.ceil(bytesMax / 1024 / 1024)} MiB`, {
     remedy: 'Check that it is the right file. You can split a model into several files.',
   });
-}
-
-function textOf(bytes: Buffer): string | { readonly problem: string } {
-  const begins = (...mark: readonly number[]): boolean => mark.every((byte, at) => bytes[at] === byte);
-  if (begins(0xff, 0xfe, 0, 0) || begins(0, 0, 0xfe, 0xff))
-    return { problem: 'is saved as UTF-32, which is not supported' };
-  if (begins(0xff, 0xfe)) return decoded(bytes, 'utf-16le');
-  if (begins(0xfe, 0xff)) return decoded(bytes, 'utf-16be');
-  if (begins(0x50, 0x4b, 3, 4)) return { problem: 'is a workbook or an archive, not a text file' };
-  if (bytes.includes(0))
-    return {
-      problem: 'is not a text file, or is UTF-16 without a byte order mark: it contains characters with the code 0',
-    };
-  if (isUtf8(bytes)) return bytes.toString('utf8', begins(0xef, 0xbb, 0xbf) ? 3 : 0);
-  const { line, byte } = firstForeign(bytes);
-  const shown = byte.toString(16).toUpperCase().padStart(2, '0');
-  return {
-    problem: `is not saved as UTF-8: line ${line} contains the byte ${shown}, which older encodings such as Windows-1252 use`,
-  };
-}
-
-function decoded(bytes: Buffer, encoding: string): string | { readonly problem: string } {
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    return { problem: `is marked as ${encoding.slice(0, 6).toUpperCase()}, but is damaged or incomplete` };
-  }
-}
-
-/** Finds the first byte that is not valid UTF-8. */
-function firstForeign(bytes: Buffer): { readonly line: number; readonly byte: number } {
-  for (let from = 0, line = 1; ; line += 1) {
-    const end = bytes.indexOf(0x0a, from);
-    const whole = bytes.subarray(from, end < 0 ? bytes.length : end);
-    if (end < 0 || !isUtf8(whole)) {
-      const [understood = ''] = new TextDecoder().decode(whole).split('\ufffd');
-      return { line, byte: whole[Buffer.byteLength(understood)] ?? 0 };
-    }
-    from = end + 1;
-  }
 }
 
 /** The reason why a file could not be opened, for operators. */

@@ -4,6 +4,7 @@
 import { truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
+import * as fc from 'fast-check';
 import { collectStream, decodeText, readTextFile } from '../../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
@@ -31,14 +32,27 @@ test('UTF-8 with or without a BOM, UTF-16 in both byte orders, and all line endi
   for (const [how, bytes] of Object.entries(saved)) t.is(decodeText(bytes, 'the file'), text, how);
 });
 
-test('a file in an unsupported encoding is refused, with the reason and advice on how to save it', (t) => {
-  t.regex(
-    refusal(Buffer.from('name: x\nsite: Zürich\n', 'latin1')),
-    /^the file is not saved as UTF-8: line 2 contains the byte FC, .*Windows-1252.* \| Save it again as UTF-8/,
-  );
-  t.regex(refusal(Buffer.from(text, 'utf16le')), /UTF-16 without a byte order mark.*Save it again as UTF-8/);
-  t.regex(refusal(utf16.subarray(0, utf16.length - 1)), /is marked as UTF-16, but is damaged or incomplete/);
-  t.regex(refusal(Buffer.from('PK\u0003\u0004\u0000\u0000')), /is a workbook or an archive.*"CSV UTF-8"/);
+test('any text is read back from each encoding, and keeps a second byte order mark', (t) => {
+  const texts = fc.string({ unit: 'binary' }).map((each) => each.replaceAll('\r', ''));
+  const isReadBack = fc.property(fc.constantFrom('', '\ufeff'), texts, (mark, rest) => {
+    const marked = `\ufeff${mark}${rest}`;
+    const saved = [Buffer.from(marked), Buffer.from(marked, 'utf16le'), Buffer.from(marked, 'utf16le').swap16()];
+    return saved.every((bytes) => decodeText(bytes, 'the file') === mark + rest);
+  });
+  t.notThrows(() => fc.assert(isReadBack, { seed: 1 }));
+});
+
+test('invalid bytes are refused, with the name of the file and advice on how to save it', (t) => {
+  const invalid = [
+    ['UTF-8', Buffer.from('site: Zürich\n', 'latin1')],
+    ['UTF-8', Buffer.from(text, 'utf16le')],
+    ['UTF-8', Buffer.from('\ufeff東').subarray(0, -1)],
+    ['UTF-16LE', utf16.subarray(0, -1)],
+    ['UTF-16LE', Buffer.from('\ufeff\ud800a', 'utf16le')],
+    ['UTF-16BE', Buffer.from('\ufeffa\udc00', 'utf16le').swap16()],
+  ] as const;
+  for (const [encoding, bytes] of invalid)
+    t.regex(refusal(bytes), new RegExp(`^the file is not valid ${encoding} \\| Save it again as UTF-8`));
 });
 
 test('a file over the limit is refused before it is read', (t) => {
