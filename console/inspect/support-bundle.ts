@@ -7,6 +7,7 @@ import { basename, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
+import { createTar } from 'nanotar';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { type Destination, destinationOf, writeBinary } from '../../messaging/files/destination.js';
 import { withRegularFile } from '../../messaging/files/given-file.js';
@@ -26,7 +27,6 @@ import { clockStamp, formatBytes, plural } from '../presentation/format.js';
 import { readCluster } from '../session/cluster-view.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import type { CommandContext } from '../terminal/context.js';
-import { type ArchivedFile, tarOf } from './tar.js';
 
 /** Maximum number of bytes to include from each log. A longer log is cut to its end. */
 const logBytesMax = 8 * 1_024 * 1_024;
@@ -76,7 +76,7 @@ async function writing<Result>(path: string, work: () => Result | Promise<Result
 }
 
 class Bundle {
-  readonly #files: ArchivedFile[] = [];
+  readonly #files: { name: string; data: Buffer }[] = [];
   readonly #missing: { name: string; error: { code: string; message: string } }[] = [];
 
   addJson(name: string, value: unknown): void {
@@ -88,7 +88,7 @@ class Bundle {
   }
 
   add(name: string, text: string): void {
-    this.#files.push({ name: `quorate-support/${name}`, content: Buffer.from(withoutSecrets(text), 'utf8') });
+    this.#files.push({ name: `quorate-support/${name}`, data: Buffer.from(withoutSecrets(text), 'utf8') });
   }
 
   /** Records why a part is missing, because that helps with the diagnosis too. */
@@ -99,7 +99,9 @@ class Bundle {
 
   async write(path: string, destination: Destination) {
     if (this.#missing.length > 0) this.addJson('missing.json', this.#missing);
-    const packed = await promisify(gzip)(tarOf(this.#files, Date.now()));
+    const archive = createTar(this.#files, { attrs: { mode: '600', uid: 0, gid: 0 } });
+    // Two empty blocks end an archive. The library's padding may be shorter, and tar then warns.
+    const packed = await promisify(gzip)(Buffer.concat([archive, Buffer.alloc(1_024)]));
     if (destination.type === 'file')
       await writeFile(destination.path, packed, { flag: 'wx', mode: 0o600 }).catch(
         async (error: NodeJS.ErrnoException) => {
@@ -108,7 +110,7 @@ class Bundle {
         },
       );
     else await writeBinary(destination, () => [packed]);
-    const files = this.#files.map(({ name, content }) => ({ name, sizeBytes: content.length }));
+    const files = this.#files.map(({ name, data }) => ({ name, sizeBytes: data.length }));
     return { path, sizeBytes: packed.length, files, missing: this.#missing };
   }
 }

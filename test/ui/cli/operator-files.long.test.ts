@@ -11,7 +11,6 @@ import { withContext } from '../../../console/cli/config/target.js';
 import { renderMan } from '../../../console/cli/description/man.js';
 import { firstPlan } from '../../../console/deploy/plan.js';
 import { withoutSecrets } from '../../../console/inspect/support-bundle.js';
-import { tarOf } from '../../../console/inspect/tar.js';
 import { parseYaml } from '../../../console/model-files/yaml/typed-yaml.js';
 import { chooseContext, readContexts } from '../../../console/session/contexts.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -130,25 +129,6 @@ test('a contexts file with invalid YAML or another structure is refused', (t) =>
   }
 });
 
-test('tar can extract an archive written by tarOf', (t) => {
-  const directory = temporaryDirectory('tar');
-  const file = path.join(directory, 'a.tar');
-  const content = Buffer.from('x'.repeat(1_300));
-  writeFileSync(
-    file,
-    tarOf(
-      [
-        { name: 'a/one.txt', content },
-        { name: 'a/empty', content: Buffer.alloc(0) },
-      ],
-      Date.now(),
-    ),
-  );
-  execFileSync('tar', ['-xf', file, '-C', directory]);
-  t.deepEqual(readFileSync(path.join(directory, 'a/one.txt')), content);
-  t.is(readFileSync(path.join(directory, 'a/empty')).length, 0);
-});
-
 test('text that looks like a credential is redacted', (t) => {
   const seed = 'SUAIBDPBAUTWCWBKIO6XHQNINK5FWJW4OHLXC3HQ2KFE4PEJUA44CNHTC4';
   const text = `nats://ann:s3cret@host token=s3cret {"password":"s3cret"} ${seed} eyJ0eXAi.eyJqdGki.c2lnbg`;
@@ -206,10 +186,13 @@ test.serial(
       ['nats'],
     );
     t.is(statSync(made.path).mode & 0o777, 0o600);
-    const text = gunzipSync(readFileSync(made.path)).toString('utf8');
+    const listing = spawnSync('tar', ['-tvzf', made.path], { encoding: 'utf8' });
+    t.like(listing, { status: 0, stderr: '' });
+    t.regex(listing.stdout, /^(-rw------- .* quorate-support\/\S+\n)+$/);
+    const text = execFileSync('tar', ['-xOzf', made.path], { encoding: 'utf8' });
     t.notRegex(text, /s3cret/);
     t.regex(text, /connected to/);
-    const configuration = /\{[^{}]*"nats"[\s\S]*?\n\}/.exec(text.slice(text.indexOf('configuration.json')))?.[0] ?? '';
+    const configuration = execFileSync('tar', ['-xOzf', made.path, 'quorate-support/configuration.json']).toString();
     t.like(JSON.parse(configuration), { password: '***', token: null });
     t.is(
       (await run('support-bundle', '--nats', nowhere, '--timeout', '200ms', '-o', 'b.tar.gz')).code,
