@@ -1,5 +1,7 @@
 /** Suggests the nearest valid word: "Did you mean ...". */
 
+import damerauLevenshtein from 'damerau-levenshtein';
+
 /** Maximum edit distance of a suggestion. The distance is also limited to a third of the word's length. */
 const slipsMax = 3;
 
@@ -19,24 +21,10 @@ export function nearest(given: string, words: readonly string[]): string | undef
 }
 
 /**
- * Counts the insertions, deletions, substitutions and swaps of adjacent characters that turn `a` into `b` (optimal
- * string alignment distance).
+ * Counts the insertions, deletions, substitutions and swaps of adjacent characters that turn `a` into `b`. Counts above
+ * `slipsMax` are not exact.
  */
 export function editDistance(a: string, b: string): number {
-  let beforeLast: number[] = [];
-  let last = Array.from({ length: b.length + 1 }, (_, column) => column);
-  for (let row = 1; row <= a.length; row += 1) {
-    const current = [row];
-    for (let column = 1; column <= b.length; column += 1) {
-      const substitution = (last[column - 1] ?? 0) + (a[row - 1] === b[column - 1] ? 0 : 1);
-      let cost = Math.min((last[column] ?? 0) + 1, (current[column - 1] ?? 0) + 1, substitution);
-      if (row > 1 && column > 1 && a[row - 1] === b[column - 2] && a[row - 2] === b[column - 1]) {
-        cost = Math.min(cost, (beforeLast[column - 2] ?? 0) + 1);
-      }
-      current.push(cost);
-    }
-    beforeLast = last;
-    last = current;
-  }
-  return last[b.length] ?? 0;
+  // The library needs memory for the square of the longer length, and a key in a file can be very long.
+  return Math.abs(a.length - b.length) > slipsMax ? Infinity : damerauLevenshtein(a, b).steps;
 }

@@ -62,6 +62,8 @@ test('text from controllers cannot move the cursor', (t) => {
 test('the nearest word is suggested for a typo, and none if no word is similar', (t) => {
   t.is(nearest('statsu', ['status', 'snapshot']), 'status');
   t.is(nearest('xyzzy', ['status', 'snapshot']), undefined);
+  t.is(nearest('lsit', ['init', 'list']), 'list');
+  t.is(nearest('x'.repeat(1_000_000), ['status']), undefined);
   t.is(editDistance('ab', 'ba'), 1);
   t.is(editDistance('kitten', 'sitting'), 3);
 });
