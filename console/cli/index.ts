@@ -12,7 +12,7 @@ import { catalogue, type Entry } from './catalogue.js';
 import { loaders, root as rootCommand } from './commands/table.js';
 import { aimOf } from './config/aim.js';
 import { outputSettings } from './config/common.js';
-import { resolveSettings } from './config/resolve.js';
+import { resolveSettings, type Sources } from './config/resolve.js';
 import { asksControllers, sourcesOf } from './config/sources.js';
 import { chooseTarget, targetOf } from './config/target.js';
 import { type Completion, completeWords, type Question } from './description/completion.js';
@@ -103,8 +103,9 @@ async function runCommand(line: ParsedLine<Entry>, out: Output, args: readonly s
     signalled === undefined || command.runsUntilStopped === true ? undefined : exitOnSignal[signalled];
   const warnOfKept = (sentence: string): void => out.warn(sentence);
   keptFiles.on('kept', warnOfKept);
+  let sources: Sources | undefined;
   try {
-    const sources = await sourcesOf(command, flags, env, {
+    sources = await sourcesOf(command, flags, env, {
       knownKeys,
       choose: (rivals, name) =>
         command.changes?.(words, flags) === true
@@ -112,9 +113,6 @@ async function runCommand(line: ParsedLine<Entry>, out: Output, args: readonly s
           : Promise.resolve('file'),
     });
     for (const warning of sources.file?.warnings ?? []) out.warn(warning);
-    // The output of a daemon is its log, which may be JSON.
-    if (sources.ignored !== undefined && command.runsUntilStopped !== true)
-      out.warn(`ignoring ${sources.ignored.join(', ')}: probably meant for another NATS server`);
     const target = asksControllers(command) ? targetOf(sources) : null;
     // A controller prints only its log.
     if (command.path[0] !== 'node') {
@@ -126,9 +124,12 @@ async function runCommand(line: ParsedLine<Entry>, out: Output, args: readonly s
     const code =
       command.runsUntilStopped === true ? await working : await Promise.race([working, tooSlowToStop(stop.signal)]);
     return interrupted() ?? code ?? 0;
-  } catch (error) {
+  } catch (thrown) {
     const code = interrupted();
     if (code !== undefined) return code;
+    const error = sources?.fallback?.size
+      ? (await import('./config/variable-errors.js')).withVariablesNamed(thrown, sources)
+      : thrown;
     if (env['POD_NAME'] === undefined) throw error;
     throw (await import('../deploy/pod-errors.js')).withPodRemedy(error, env, command.path[0] === 'node');
   } finally {

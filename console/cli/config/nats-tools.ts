@@ -71,6 +71,13 @@ export function withRecordedContext(sources: Sources): Sources {
   return sources.file?.natsContext === undefined ? sources : withNatsTools(sources, true);
 }
 
+/** The variables of the NATS tools that supply a setting of the connection. */
+export function variablesInUse(sources: Sources): readonly string[] {
+  return [address, ...credentials, ...tls].flatMap(({ setting, variable }) =>
+    variable !== undefined && sourceOf(setting, sources)?.label === variable ? [variable] : [],
+  );
+}
+
 /**
  * Repeats a choice of servers by NATS_URL or NATS_CONTEXT, which may have been set for one command only. Options
  * cannot carry a password or a token, so with one of those the variable itself is repeated.

@@ -18,8 +18,6 @@ export interface Sources {
   readonly fallback?: ReadonlyMap<string, Given>;
   /** The context of the nats CLI that has supplied the servers. */
   readonly natsContext?: string | undefined;
-  /** Variables of the NATS tools that are set, but turned out to be meant for other servers. */
-  readonly ignored?: readonly string[];
 }
 
 export interface Given {

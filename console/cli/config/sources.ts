@@ -36,15 +36,8 @@ export async function sourcesOf(
   const own = { flags, env, file: file ?? load(hostFileFor(command, { flags, env, file })) };
   const sources = isClient ? withHostClient(command, own) : own;
   if (command.settings['credsFile'] !== connectionSettings.credsFile) return sources;
-  const all = await withFittingNatsTools(sources, isClient);
+  const all = withNatsTools(sources, isClient);
   return isClient ? await withNameOfCreds(all) : all;
-}
-
-async function withFittingNatsTools(own: Sources, isClient: boolean): Promise<Sources> {
-  const all = withNatsTools(own, isClient);
-  if ((all.fallback?.size ?? 0) === 0 || sourceOf(connectionSettings.nats, own) === undefined) return all;
-  const { withoutForeignVariables } = await import('./foreign-variables.js');
-  return withoutForeignVariables(own, all);
 }
 
 /**

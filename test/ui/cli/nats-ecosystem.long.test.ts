@@ -8,11 +8,9 @@ import path from 'node:path';
 import test from 'ava';
 import * as z from 'zod';
 import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificate.js';
-import { statusCommand } from '../../../console/cli/commands/cluster/status.js';
 import { connectionSettings } from '../../../console/cli/config/common.js';
 import { withNatsTools } from '../../../console/cli/config/nats-tools.js';
 import { resolveSettings, type Sources } from '../../../console/cli/config/resolve.js';
-import { sourcesOf } from '../../../console/cli/config/sources.js';
 import { withContext } from '../../../console/cli/config/target.js';
 import { serverListsOf } from '../../../messaging/clients/router/connection/servers.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
@@ -135,26 +133,30 @@ async function startController(connection: readonly string[], mode = '--standalo
   });
 }
 
-test.serial('with --nats, the NATS variables apply unless only a login without them succeeds', async (t) => {
+test.serial('with --nats, the NATS variables apply, and an error of the connection names them', async (t) => {
   const stranger = written('stranger.pem', makeAuthority('other', Date.now()).certificate);
-  const plain = await startNatsServer();
-  const users = 'users: [{ user: bob, password: secret }, { user: guest, password: guest }]';
-  const secure = await startNatsServer({ config: `tls { ${tls} }\nauthorization { ${users} }\nno_auth_user: guest` });
-  const ignored = async (flags: Sources['flags'], env: NodeJS.ProcessEnv) =>
-    (await sourcesOf(statusCommand, flags, { XDG_CONFIG_HOME: folder, ...env })).ignored;
-  const foreign = { NATS_CA: stranger, NATS_CREDS: '/missing.creds', NATS_USER: 'bob' };
-  for (const [name, value] of Object.entries(foreign))
-    t.deepEqual(await ignored({ nats: plain.url }, { [name]: value }), [name]);
-  const bob = { NATS_USER: 'bob', NATS_PASSWORD: 'secret' };
-  t.is(await ignored({ nats: secure.url }, { NATS_CA: trusting[1] }), undefined, 'it is needed');
-  t.is(await ignored({ nats: secure.url, 'tls-ca': trusting[1] }, bob), undefined, 'both logins would succeed');
-  t.is(await ignored({ nats: secure.url }, { NATS_CA: stranger }), undefined, 'both logins fail');
-  t.is(await ignored({}, { NATS_URL: plain.url, NATS_CA: stranger }), undefined, 'it belongs to NATS_URL');
+  const { url } = await startNatsServer({ config: `tls { ${tls} }\nauthorization { user: bob, password: secret }` });
+  const own = { NATS_CA: trusting[1], NATS_USER: 'bob', NATS_PASSWORD: 'secret' };
+  const run = (env: NodeJS.ProcessEnv, ...args: string[]) =>
+    callQuorate([...args, '--nats', url, '--timeout', '2s'], { env: { ...own, ...env } });
+  const failures = [
+    [{ NATS_CA: stranger }, 'NATS_USER, NATS_PASSWORD and NATS_CA'],
+    [{ NATS_CA: '/missing.pem' }, 'NATS_USER, NATS_PASSWORD and NATS_CA'],
+    [{ NATS_PASSWORD: 'hunter2' }, 'NATS_USER, NATS_PASSWORD and NATS_CA'],
+    [{ NATS_TOKEN: 'hunter2' }, 'NATS_USER, NATS_PASSWORD, NATS_TOKEN and NATS_CA'],
+    [{ NATS_USER: '', NATS_PASSWORD: '', NATS_CREDS: '/missing.creds' }, 'NATS_CREDS and NATS_CA'],
+  ] as const;
+  for (const [env, names] of failures) {
+    const { code, stderr } = await run(env, 'model', 'list');
+    t.not(code, 0);
+    t.true(stderr.includes(`uses ${names} from the environment`), stderr);
+    t.false(stderr.includes('hunter2'));
+  }
 
-  await startController(['--nats', plain.url]);
-  const { code, stderr } = await callQuorate(['model', 'list', '--nats', plain.url], { env: { NATS_CA: stranger } });
-  t.is(code, 0);
-  t.regex(stderr, /^warning: ignoring NATS_CA/);
+  await startController(['--nats', url, ...trusting, '--user', 'bob', '--password-file', written('bob', 'secret')]);
+  t.like(await run({}, 'model', 'list'), { code: 0, stderr: '' });
+  t.like(await run({ NATS_CA: stranger }, 'model', 'list', ...trusting), { code: 0, stderr: '' });
+  t.notRegex((await run({}, 'apply', '-f', written('broken.yaml', 'a: ['))).stderr, /NATS_/);
 });
 
 test.serial('a snapshot of a standalone controller needs no --node', async (t) => {
