@@ -40,8 +40,6 @@ const transientChecks = [
   'quorum-without-it',
   'target-healthy',
   'target-caught-up',
-  'restore-understood',
-  'rollback-understood',
 ];
 
 /** Whether the error refuses an operation, and `check` is the first check that failed. */
@@ -87,8 +85,7 @@ export class ClusterProcesses {
       return;
     }
     const isAlone = controllers === 1 && this.options.founding !== true;
-    // `launch.main` may be the first release, which can form a cluster only by joining controllers one by one.
-    const joined = this.options.joined === true || this.options.launch?.main !== undefined || isAlone;
+    const joined = this.options.joined === true || isAlone;
     if (joined) return this.#joinOneByOne(ids);
     await this.startFounders(ids);
     await this.untilMembers(ids);

@@ -20,6 +20,14 @@ export const peerVersionMin = 14;
 /** The first release that speaks {@link peerVersionMin}. */
 export const peerReleaseMin = '0.12.0';
 
+/**
+ * The range that a member offers to other members. A process that {@link protocolMaxVariable} limits to an earlier
+ * version offers only that one.
+ */
+export function peerVersions({ min, max }: VersionRange): VersionRange {
+  return { min: Math.max(min, Math.min(peerVersionMin, max)), max };
+}
+
 export const versionRangeSchema = z
   .object({ min: z.int().min(1), max: z.int().min(1) })
   .refine((range) => range.min <= range.max, { error: 'min is greater than max' });

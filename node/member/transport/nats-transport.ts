@@ -7,7 +7,7 @@ import type { Msg, NatsConnection, Subscription } from '../../../messaging/nats/
 import { answerOk, answerRefused, requestPeer } from '../../../messaging/nats/requests/peer-request.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Timeline } from '../../../messaging/wire/position.js';
-import { supportedVersions, type VersionRange } from '../../../messaging/wire/protocol.js';
+import { peerVersions, supportedVersions, type VersionRange } from '../../../messaging/wire/protocol.js';
 import {
   decodeRaftMessage,
   encodeRaftMessage,
@@ -45,6 +45,7 @@ const pendingBytesMax = 16 * 1024 * 1024;
 
 export class NatsTransport implements Transport {
   readonly #options: NatsTransportOptions;
+  readonly #protocol: VersionRange;
   readonly #subjects;
   readonly #subscriptions: Subscription[] = [];
   readonly #lanes: Readonly<Record<Lane, NatsConnection>>;
@@ -62,6 +63,7 @@ export class NatsTransport implements Transport {
 
   constructor(options: NatsTransportOptions) {
     this.#options = options;
+    this.#protocol = peerVersions(options.protocol ?? supportedVersions);
     this.#subjects = subjectsOf(options.cluster);
     this.#lanes = { control: options.control, bulk: options.bulk };
     this.#backlogs = { control: new Backlog(options.control), bulk: new Backlog(options.bulk) };
@@ -89,9 +91,9 @@ export class NatsTransport implements Transport {
    * reused.
    */
   #encode(clusterId: string, message: Message): Uint8Array {
-    const { incarnation, logTimeline, protocol = supportedVersions } = this.#options;
+    const { incarnation, logTimeline } = this.#options;
     const envelope = {
-      protocol,
+      protocol: this.#protocol,
       clusterId,
       incarnation: incarnation(),
       logTimeline: logTimeline(),
@@ -163,8 +165,8 @@ export class NatsTransport implements Transport {
     const from = subjectToken(message.subject, 2);
     // A sender publishes an empty message to test its permissions, so count it separately from undecodable messages.
     if (message.data.length === 0) return this.#drop('trial');
-    const { nodeId, protocol, onOtherVersion } = this.#options;
-    const decoded = decodeRaftMessage(message.data, from, nodeId, protocol);
+    const { nodeId, onOtherVersion } = this.#options;
+    const decoded = decodeRaftMessage(message.data, from, nodeId, this.#protocol);
     if (decoded === 'undecodable') return this.#drop(decoded);
     const clusterId = this.#options.clusterId();
     if (clusterId === null || decoded.clusterId !== clusterId) return this.#drop('other-cluster');

@@ -17,7 +17,7 @@ export const probeSchema = z.object({
   version: z.string(),
   protocol: versionRangeSchema,
   addresses: z.array(z.string()),
-  /** The unusable addresses that it was told to advertise. An older controller leaves them in `addresses`. */
+  /** The unusable addresses that it was told to advertise. */
   notAdvertised: z.array(z.string()).optional(),
   diskFreeBytes: z.number(),
   /** Median duration of a few small synced writes on the probed controller. */

@@ -5,7 +5,13 @@
  */
 
 import { boundedCache } from '../../../messaging/util/caches.js';
-import { agreeVersion, type VersionRange } from '../../../messaging/wire/protocol.js';
+import {
+  agreeVersion,
+  peerReleaseMin,
+  peerVersionMin,
+  peerVersions,
+  type VersionRange,
+} from '../../../messaging/wire/protocol.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Context } from '../context/index.js';
 
@@ -30,14 +36,18 @@ export class VersionWatch {
    * version.
    */
   refused(node: string, theirs: VersionRange): void {
-    const { alarms, clock, protocol: ours, nodeId } = this.#context;
+    const { alarms, clock, nodeId, version } = this.#context;
+    const ours = peerVersions(this.#context.protocol);
     this.#refusedAtMs.set(node, clock.monotonicMs());
-    const [older, version] = theirs.max < ours.min ? [node, ours.min] : [nodeId, theirs.min];
+    const [older, needed] = theirs.max < ours.min ? [node, ours.min] : [nodeId, theirs.min];
     alarms.raise(`unsupported-version.${node}`, {
       code: 'unsupported-version',
       severity: 'error',
       message: `${node} supports protocol versions ${inWords(theirs)}, and ${nodeId} supports ${inWords(ours)}: they have no version in common, so messages from ${node} are ignored`,
-      remedy: `Install a version on ${older} that understands protocol version ${version}; if there are versions in between, install each of them on all members first.`,
+      remedy:
+        theirs.max < peerVersionMin
+          ? `If ${node} is the last member of a release before ${peerReleaseMin}, install ${version} on it. Otherwise, stop no other member: install ${peerReleaseMin} on ${nodeId}, and then on the others, one at a time.`
+          : `Install a version on ${older} that understands protocol version ${needed}; if there are versions in between, install each of them on all members first.`,
     });
   }
 
@@ -46,7 +56,7 @@ export class VersionWatch {
     this.#forgetSilent();
     if (node === this.#context.nodeId) return;
     const isOurs = clusterId !== null && clusterId === this.#context.state.clusterId() && state === 'member';
-    if (isOurs && agreeVersion(this.#context.protocol, protocol) === null) this.refused(node, protocol);
+    if (isOurs && agreeVersion(peerVersions(this.#context.protocol), protocol) === null) this.refused(node, protocol);
     else this.#understood(node);
   }
 

@@ -3,16 +3,14 @@
  * names the `dist` folder of the older build. Each start of a controller then picks a build at random, so members are
  * upgraded and downgraded at any moment.
  */
-import { existsSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { peerVersions, supportedVersions } from '../../../messaging/wire/protocol.js';
 import { decodeRaftMessage, encodeRaftMessage, type RaftWireMessage } from '../../../messaging/wire/raft-codec.js';
 import { Member } from '../../../node/member/member.js';
 import { SnapshotFetcher, SnapshotServer } from '../../../node/member/snapshot-transfer.js';
-import type { Message, RequiredLogEnd } from '../../../node/raft/types.js';
-import type { PersistBatch, RaftStore } from '../../../node/storage/types.js';
-import type { Plan } from './plan.js';
+import type { Message } from '../../../node/raft/types.js';
 
 export interface Build {
   readonly name: 'this' | 'older';
@@ -37,9 +35,7 @@ export const olderBuild: Build | undefined = folder === undefined ? undefined : 
 
 async function load(dist: string): Promise<Build> {
   const urlOf = (file: string): string => pathToFileURL(path.join(path.resolve(dist), file)).href;
-  // Releases before 0.7.0 have no folder `wire`.
-  const wire = existsSync(path.join(dist, 'messaging', 'wire')) ? 'messaging/wire' : 'messaging';
-  const errors = urlOf(`${wire}/errors.js`);
+  const errors = urlOf('messaging/wire/errors.js');
   // Both builds must use the same error class, because the older member handles errors that the simulated disk throws.
   registerHooks({
     resolve(specifier, context, nextResolve) {
@@ -49,10 +45,8 @@ async function load(dist: string): Promise<Build> {
         : resolved;
     },
   });
-  // Releases before 0.3.0 name this folder differently.
-  const member = existsSync(path.join(dist, 'node', 'member')) ? 'node/member' : 'node/cluster';
   const parts: readonly object[] = await Promise.all(
-    [`${wire}/raft-codec.js`, `${member}/member.js`, `${member}/snapshot-transfer.js`].map(
+    ['messaging/wire/raft-codec.js', 'node/member/member.js', 'node/member/snapshot-transfer.js'].map(
       (file) => import(urlOf(file)),
     ),
   );
@@ -66,41 +60,14 @@ async function load(dist: string): Promise<Build> {
 export function carried(message: Message, sender: Build, receiver: Build, incarnation: number): Message {
   if (sender === receiver && sender === thisBuild) return message;
   const bytes = sender.encodeRaftMessage({
-    protocol: { min: 1, max: 1 },
+    protocol: peerVersions(supportedVersions),
     clusterId: 'simulated',
     incarnation: incarnation,
     logTimeline: null,
     message: message as RaftWireMessage,
   });
-  const decoded = receiver.decodeRaftMessage(bytes, message.from, message.to, { min: 1, max: 1 });
+  const decoded = receiver.decodeRaftMessage(bytes, message.from, message.to, peerVersions(supportedVersions));
   if (decoded === 'undecodable' || !('message' in decoded))
     throw new Error(`${message.type} of the ${sender.name} build is not understood`);
   return { ...decoded.message, ...(receiver === thisBuild ? { incarnation } : {}) } as Message;
-}
-
-/** Adds the names that release 0.2.0 expects of the store. That release calls the required log end `debt`. */
-export function addOlderNames(store: RaftStore): void {
-  if ('debt' in store) return;
-  const persist = store.persist.bind(store);
-  Object.assign(store, {
-    debt: () => store.requiredLogEnd(),
-    persist: (batch: PersistBatch & { debt?: RequiredLogEnd | null }) =>
-      persist(batch.debt === undefined ? batch : { ...batch, requiredLogEnd: batch.debt }),
-  });
-}
-
-/** Faults that only this build survives. The documentation of the older build tells operators to avoid them. */
-const survivedByThisBuild: ReadonlySet<string> = new Set([
-  'set back',
-  'empty disk',
-  'hung lane',
-  'recover',
-  'rejoin',
-  'operation',
-]);
-
-export function forBothBuilds(plan: Plan): Plan {
-  return olderBuild === undefined
-    ? plan
-    : { ...plan, actions: plan.actions.filter(({ type }) => !survivedByThisBuild.has(type)) };
 }

@@ -22,7 +22,7 @@ import { dropDamagedTail, markCopyAsRecovering } from '../../../node/storage/log
 import type { BackgroundSync, Identity, Storage } from '../../../node/storage/types.js';
 import { fakeContext } from '../../support/context.js';
 import { type Random, seededRandom } from '../../support/random.js';
-import { addOlderNames, type Build, carried, olderBuild, thisBuild } from './builds.js';
+import { type Build, carried, olderBuild, thisBuild } from './builds.js';
 import { directoryOf, type Watched } from './checker.js';
 import { PowerLoss, SimulatedDisk, SimulatedStorage } from './disk.js';
 import type { Log } from './logs.js';
@@ -253,7 +253,6 @@ export class SimulatedController {
     this.build = this.#drawBuild();
     const storage = new SimulatedStorage(this.id, this.disk, world.snapshots, {
       random: this.#random,
-      isOlderBuild: this.build === olderBuild,
       now: () => this.#monotonicMs + this.clockOffsetMs + 1_000_000,
       later: (delayMs, call) => this.#later(delayMs, call),
       powerOff: () => this.#powerOff(),
@@ -264,12 +263,7 @@ export class SimulatedController {
       installed: (meta) => this.log.checker.installed(this.directory, meta),
       recovered: (meta, model, before) => world.recovered(this, meta, model, before),
       fired: (fault) => world.cover(`disk: ${fault}`),
-      doubted: (what) => {
-        world.cover(`past: ${what}`);
-        // Schedules with mixed builds roll back no disk, so no member may start recovering. A leader of the first
-        // release could not end that state.
-        if (olderBuild !== undefined) world.violate('start', `${this.id} has an intact disk, and ${what}`);
-      },
+      doubted: (what) => world.cover(`past: ${what}`),
     });
     const transport: Transport = {
       send: (message) => this.#send(message),
@@ -324,7 +318,6 @@ export class SimulatedController {
     if (process === undefined) return;
     const { number, storage, transport, clock } = process;
     if (world.plan.backgroundSyncs === true) Object.assign(storage.raft, { background: this.#backgroundOf(storage) });
-    if (this.build === olderBuild) addOlderNames(storage.raft);
     let member: Member;
     try {
       member = new this.build.Member({

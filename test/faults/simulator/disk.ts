@@ -77,8 +77,6 @@ export class PowerLoss extends Error {
 /** The disk's interface to the simulated world. */
 export interface DiskSurroundings {
   readonly random: Random;
-  /** The first release increments its incarnation by one at each start, and keeps no `pasts` record. */
-  readonly isOlderBuild?: boolean;
   /** The controller's wall clock. */
   now(): number;
   /** Runs `call` after the delay, if the process is still alive. */
@@ -354,12 +352,9 @@ class SimulatedRaftStore implements RaftStore {
     this.#surroundings = surroundings;
     this.#hardState = disk.hardState;
     this.#incarnationBefore = disk.incarnation;
-    if (surroundings.isOlderBuild) disk.incarnation += 1;
-    else {
-      disk.pasts = pastsAtStart(disk);
-      disk.incarnation = incarnationAfter(disk.incarnation, surroundings.now());
-      disk.pastsKeptBy = disk.incarnation;
-    }
+    disk.pasts = pastsAtStart(disk);
+    disk.incarnation = incarnationAfter(disk.incarnation, surroundings.now());
+    disk.pastsKeptBy = disk.incarnation;
     this.#pasts = disk.pasts;
   }
 

@@ -1,6 +1,5 @@
 /** Runs one plan: injects its faults, waits for the cluster to converge, and then runs the final checks. */
 import { byCodeUnit, modelHash } from '../../../node/model/index.js';
-import { forBothBuilds } from './builds.js';
 import { isRemovedBy, type Violation } from './checker.js';
 import type { SimulatedController } from './controller.js';
 import { type Coverage, count } from './coverage.js';
@@ -35,8 +34,7 @@ const operationsMaxMs = 200_000;
 const hashedShare = 0.1;
 const searchStepsMax = 50_000;
 
-export async function simulate(given: Plan, options: WorldOptions = {}): Promise<Outcome> {
-  const plan = forBothBuilds(given);
+export async function simulate(plan: Plan, options: WorldOptions = {}): Promise<Outcome> {
   const world = new World(plan, options);
   const faults = new Faults(world);
   world.onElected = () => faults.elected();

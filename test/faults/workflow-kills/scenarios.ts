@@ -1,9 +1,10 @@
 /** The scenario of each workflow: its command line, its target, and the checks of the cluster's state afterwards. */
 import { isDeepStrictEqual } from 'node:util';
-import { supportedVersions } from '../../../messaging/wire/protocol.js';
+import { softwareVersion } from '../../../messaging/version.js';
 import type { OperationView } from '../../../messaging/wire/schemas/operations.js';
 import type { Launch } from '../../support/cluster.js';
 import { hasAlarm, startForeignRouter } from '../../support/foreign-router.js';
+import { otherVersionLaunch } from '../../support/other-version.js';
 import { eventually } from '../../support/wait.js';
 import type { KilledWorkflow } from './cells.js';
 import { patienceMs, type World } from './world.js';
@@ -27,7 +28,7 @@ export interface Prepared {
   readonly tidy?: () => Promise<void>;
 }
 
-export const olderLaunch: Launch = { env: { QUORATE_PROTOCOL_MAX: '1' } };
+export const olderLaunch: Launch = otherVersionLaunch();
 export const newerLaunch: Launch = {};
 
 type Where = 'voter' | 'learner' | 'removed' | 'nowhere';
@@ -186,8 +187,8 @@ const upgrade: Scenario['prepare'] = async (world) => {
       await world.cluster.restart(target, newerLaunch);
     },
     problems: (ended) => {
-      const runs = world.cluster.statuses().get(target)?.protocol.max;
-      return Promise.resolve(done(ended) && runs !== supportedVersions.max ? [`it speaks up to ${runs}`] : []);
+      const runs = world.cluster.statuses().get(target)?.version;
+      return Promise.resolve(done(ended) && runs !== softwareVersion ? [`it runs ${runs}`] : []);
     },
     tidy: () => world.cluster.restart(target, olderLaunch),
   };

@@ -2,33 +2,23 @@
  * A rolling upgrade in an order that can cut routers off: first the routers, then one controller of three, then the
  * others. A router's file is emptied on purpose, and the controllers are restarted in turn.
  *
- * The older version is this build, limited to protocol version 1. To use a real older build instead, set
- * `QUORATE_TEST_OLD_BUILD` to its `dist` folder.
+ * The older controllers are this build under another version, and the older routers are limited to protocol version 1.
  */
-import { existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { endpointFileName, readEndpointFile } from '../../../messaging/clients/router/disk/endpoint-file.js';
-import { QuorateError } from '../../../messaging/wire/errors.js';
-import { supportedVersions } from '../../../messaging/wire/protocol.js';
+import { softwareVersion } from '../../../messaging/version.js';
 import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import { endpointListSchema, heartbeatSchema } from '../../../messaging/wire/schemas/router.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { type Launch, startCluster, startOperation, type TestCluster } from '../../support/cluster.js';
 import { startLoad } from '../../support/load.js';
+import { otherVersion, otherVersionLaunch } from '../../support/other-version.js';
 import { wholeLines } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';
 
-const oldBuild = process.env['QUORATE_TEST_OLD_BUILD'];
-/** The path of the program in a build. Builds without a packed program have it elsewhere. */
-const commandIn = (build: string): string => {
-  const packed = path.join(build, 'packed', 'quorate.js');
-  return existsSync(packed) ? packed : path.join(build, 'console', 'main.js');
-};
-const older: Launch = {
-  env: { QUORATE_PROTOCOL_MAX: '1' },
-  ...(oldBuild === undefined ? {} : { main: commandIn(oldBuild) }),
-};
+const olderRouter: Launch = { env: { QUORATE_PROTOCOL_MAX: '1' } };
 const newer: Launch = {};
 const ids = ['n1', 'n2', 'n3'];
 const patienceMs = 60_000;
@@ -97,21 +87,13 @@ async function routersAreServed(cluster: TestCluster, routers: readonly string[]
   }
 }
 
-/**
- * The order of restarts. With a real older build, it is the shortest sequence that contains all orders of the three.
- */
-const restarts = oldBuild === undefined ? ids : ['n1', 'n2', 'n3', 'n1', 'n2', 'n1', 'n3', 'n2', 'n1'];
-
 test('a rolling upgrade that starts with the routers leaves no router without controllers, and loses no write', async (t) => {
   t.timeout(10 * patienceMs);
-  const cluster = await startCluster({
-    controllers: 3,
-    routers: 3,
-    launch: older,
-    timing: oldBuild === undefined ? 'steady' : 'shipped',
-  });
+  const cluster = await startCluster({ controllers: 3, routers: 3, launch: otherVersionLaunch() });
+  await Promise.all(['r1', 'r2', 'r3'].map((id) => cluster.restart(id, olderRouter)));
   const witness = new Witness(cluster);
   await routersAreServed(cluster, ['r1', 'r2', 'r3']);
+  const linesBefore = linesOf(cluster, 'r3').findLastIndex(({ message }) => message === 'live');
   const load = startLoad(cluster.api, 1, { label: 'upgrade' });
   await load.progress(20);
 
@@ -130,44 +112,28 @@ test('a rolling upgrade that starts with the routers leaves no router without co
   await routersAreServed(cluster, ['r1', 'r2', 'r3']);
   const mixed = cluster.statuses();
   t.deepEqual(
-    [...mixed.values()].map(({ protocol }) => protocol.max).toSorted((a, b) => a - b),
-    [1, 1, supportedVersions.max],
-  );
-  t.true(
-    [...mixed.values()].every(({ gates }) => gates.length === 0),
-    'nothing new is used yet',
+    ids.filter((id) => mixed.get(id)?.version === softwareVersion),
+    [first],
   );
   const codes = [...mixed.values()].flatMap((status) => status.alarms.map(({ code }) => code));
   t.false(codes.includes('unsupported-version'), 'the versions hear each other');
   await cluster.stop('r2');
   writeFileSync(fileOf(cluster, 'r2'), '');
-  for (const id of restarts) {
+  for (const id of ids) {
     await cluster.restart(id);
     if (!cluster.router('r2').isRunning()) await cluster.restart('r2', newer);
     await cluster.settles(patienceMs);
   }
   await routersAreServed(cluster, ['r1', 'r2', 'r3']);
-  t.true([...cluster.statuses().values()].every(({ gates }) => gates.length === 0));
-  const refused = await t.throwsAsync(cluster.api.request('model.import', { entity: someEntity }), {
-    instanceOf: QuorateError,
-  });
-  t.true(['gate-closed', 'unsupported-version', 'unknown-verb'].includes(refused?.code ?? ''), refused?.message);
 
-  // Upgrade the other controllers, including the leader. Use the upgrade workflow if the old version has it.
-  const left = ids.filter((each) => cluster.statuses().get(each)?.protocol.max === 1);
+  // Upgrade the other controllers, including the leader.
+  const left = ids.filter((each) => cluster.statuses().get(each)?.version === otherVersion);
   for (const id of left) {
     await load.progress(10);
-    if (oldBuild === undefined) await upgradeByWorkflow(t, cluster, id);
-    else await cluster.restart(id, newer);
+    await upgradeByWorkflow(t, cluster, id);
     await cluster.settles(patienceMs);
     await routersAreServed(cluster, ['r1', 'r2', 'r3']);
   }
-  await cluster.waitUntil(
-    (all) => all.size === 3 && [...all.values()].every(({ gates }) => gates.includes('model-import')),
-    'the feature gate to be raised on all members',
-    patienceMs,
-  );
-  t.is((await cluster.api.request('model.import', { entity: someEntity })).entity.version, 7);
 
   await load.stop();
   t.deepEqual(load.failures, []);
@@ -192,7 +158,7 @@ test('a rolling upgrade that starts with the routers leaves no router without co
 
   // r3 ran throughout. It never had to search for a controller again, and received every write exactly once, in order.
   await cluster.router('r3').process?.waitForLog(`service ${load.acknowledged.at(-1)?.id} created`);
-  const lines = linesOf(cluster, 'r3');
+  const lines = linesOf(cluster, 'r3').slice(linesBefore);
   const phases = lines
     .map(({ message }) => message)
     .filter((message) => /^(disconnected|greeting|refused|syncing|live)$/.test(message));
@@ -218,22 +184,11 @@ test('a rolling upgrade that starts with the routers leaves no router without co
     'none lost',
   );
   t.log(
-    `${load.acknowledged.length} writes through ${3 + restarts.length} restarts of controllers; longest silence of r3: ${Math.round(witness.silenceMs.get('r3') ?? 0)} ms`,
+    `${load.acknowledged.length} writes through ${2 * ids.length} restarts of controllers; longest silence of r3: ${Math.round(witness.silenceMs.get('r3') ?? 0)} ms`,
   );
   await whatIsOlderStaysOut(t, cluster);
   await cluster.end();
 });
-
-const someEntity = {
-  kind: 'service',
-  id: 'imported',
-  name: 'imported',
-  version: 7,
-  createdAt: 1,
-  updatedAt: 2,
-  tags: {},
-  spec: {},
-};
 
 /** Upgrades a controller with the workflow, which says when to stop it and verifies its status after the restart. */
 async function upgradeByWorkflow(t: ExecutionContext, cluster: TestCluster, node: string): Promise<void> {

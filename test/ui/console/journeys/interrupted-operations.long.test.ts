@@ -6,10 +6,9 @@
 import test from 'ava';
 import { findTool } from '../../../support/checkout.js';
 import { type Launch, startCluster } from '../../../support/cluster.js';
+import { otherVersionLaunch } from '../../../support/other-version.js';
 import { command, confirm, consoleOn, verified, waitMs } from '../operator.js';
 
-/** This build, limited to protocol version 1 so that it acts as an older one. */
-const older: Launch = { env: { QUORATE_PROTOCOL_MAX: '1' } };
 const newer: Launch = {};
 
 if (findTool('tmux') === undefined) {
@@ -19,7 +18,12 @@ if (findTool('tmux') === undefined) {
     'the console migrates a standalone controller, and an upgrade survives the loss of its terminal and leader',
     async (t) => {
       t.timeout(240_000);
-      const cluster = await startCluster({ timing: 'shipped', standalone: true, routers: 1, launch: older });
+      const cluster = await startCluster({
+        timing: 'shipped',
+        standalone: true,
+        routers: 1,
+        launch: otherVersionLaunch(),
+      });
       const first = await consoleOn(cluster);
       await first.waitForText(/n1 .*alone/u, waitMs);
       await command(first, 'migrate n1');

@@ -22,15 +22,23 @@ function watching(protocol: { readonly min: number; readonly max: number }) {
 }
 
 test('a member without a common protocol version raises an alarm that says which version to install where', (t) => {
-  const { watch, alarms } = watching({ min: 2, max: 3 });
-  watch.refused('n2', { min: 1, max: 1 });
-  watch.refused('n2', { min: 1, max: 1 });
+  const { watch, alarms } = watching({ min: 16, max: 17 });
+  watch.refused('n2', { min: 14, max: 15 });
+  watch.refused('n2', { min: 14, max: 15 });
   t.is(alarms().length, 1);
   t.like(alarms()[0], { code: 'unsupported-version' });
-  t.regex(alarms()[0]?.message ?? '', /n2 supports protocol versions 1, and n1 supports 2 to 3/);
-  t.regex(alarms()[0]?.remedy ?? '', /on n2 .* version 2;/);
-  watch.refused('n3', { min: 7, max: 9 });
-  t.regex(alarms()[1]?.remedy ?? '', /on n1 .* version 7;/);
+  t.regex(alarms()[0]?.message ?? '', /n2 supports protocol versions 14 to 15, and n1 supports 16 to 17/);
+  t.regex(alarms()[0]?.remedy ?? '', /on n2 .* version 16;/);
+  watch.refused('n3', { min: 19, max: 19 });
+  t.regex(alarms()[1]?.remedy ?? '', /on n1 .* version 19;/);
+});
+
+test('a member below the floor raises the alarm, although its status shares versions with this one', (t) => {
+  const { says, alarms } = watching({ min: 1, max: 14 });
+  says({ min: 1, max: 13 });
+  t.regex(alarms()[0]?.remedy ?? '', /stop no other member: install 0\.12\.0 on n1/);
+  says({ min: 1, max: 14 });
+  t.deepEqual(alarms(), []);
 });
 
 test('the version alarm ends when the member returns with a compatible version, or is silent for a minute', (t) => {
