@@ -9,14 +9,12 @@
  * itself. A member that reads an unknown command must stop: if it skipped the command, its model would silently and
  * permanently diverge from the other members' models.
  *
- * Once the gate `json-commands` is raised, the array of an entity command is encoded as JSON, and its `format` is at
- * least the protocol version of that gate.
+ * Commands that contain entities are written as JSON instead. Stored logs also have entity commands in MessagePack.
  */
 
 import { Decoder, Encoder } from '@msgpack/msgpack';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { featureGates } from '../../messaging/wire/feature-gates.js';
-import { usesConfigs } from '../../messaging/wire/kinds/config.js';
 import type { Spec } from '../../messaging/wire/kinds/index.js';
 import type { Timeline } from '../../messaging/wire/position.js';
 import { supportedVersions } from '../../messaging/wire/protocol.js';
@@ -218,12 +216,6 @@ export function subjectOf(command: EntityCommand): Pick<Entity, 'kind' | 'id'> &
   return command.type === 'update' ? { kind: command.kind, id: command.id, spec: command.patch.spec } : command;
 }
 
-/** Whether the command needs the gate `typed-config`. */
-export function isAboutConfigs(command: EntityCommand): boolean {
-  const { kind, spec } = subjectOf(command);
-  return usesConfigs(kind, spec);
-}
-
 /** Thrown when this member cannot apply a committed entry. The member must stop without applying it. */
 export class UnappliableEntry extends QuorateError {
   /** `newer`: a newer version wrote the entry, so upgrade this member. `undecodable`: the entry is damaged, or there is a bug. */
@@ -241,32 +233,32 @@ const utf8 = new TextDecoder('utf-8', { fatal: true });
 /** The first byte of a JSON array; no MessagePack array begins with it. */
 const bracket = 0x5b;
 
-/** The data of the log entry that carries this command. */
-export function encodeCommand(command: Command): Uint8Array {
-  // A plan contains entities, which JSON preserves exactly. The last element holds the optional fields.
-  if (command.type === 'rollout.put') return Buffer.from(JSON.stringify([...layOut(command), {}]));
-  return encoder.encode(layOut(command));
-}
+/** The version that introduced the newest of the optional fields of an entity command. */
+const entityFormat = featureGates['undo-marks'].since;
 
 /**
- * Encodes an entity command as JSON. JSON takes half as long to decode as MessagePack, and preserves a byte order mark,
- * which MessagePack drops from long strings. Optional fields are appended as one object, and exist only in this
- * encoding.
+ * The data of the log entry that carries this command. Entities are written as JSON, which takes half as long to decode
+ * as MessagePack, and preserves a byte order mark, which MessagePack drops from long strings. In JSON, the last element
+ * holds the optional fields.
  */
-export function encodeCommandAsJson(command: EntityCommand): Uint8Array {
+export function encodeCommand(command: Command): Uint8Array {
+  switch (command.type) {
+    case 'create':
+    case 'update':
+    case 'delete':
+    case 'import':
+      return Buffer.from(JSON.stringify([...layOut(command), optionsOf(command)]));
+    case 'rollout.put':
+      return Buffer.from(JSON.stringify([...layOut(command), {}]));
+    default:
+      return encoder.encode(layOut(command));
+  }
+}
+
+function optionsOf(command: EntityCommand): object {
   const { partOf, schemaSha256, rollout, leadership, fleet, overridesPolicy, message, undoes } = command;
   const createdAt = 'createdAt' in command ? command.createdAt : undefined;
-  const fields = layOut(command);
-  const plain = partOf === undefined && createdAt === undefined ? 'json-commands' : 'lasting-journal';
-  const ofContents = rollout !== undefined ? 'staged-rollouts' : isAboutConfigs(command) ? 'typed-config' : plain;
-  const ofHistory = leadership === undefined ? ofContents : 'history-ids';
-  const ofPolicy = (fleet ?? overridesPolicy) === undefined ? ofHistory : 'rollout-policy';
-  const ofMessage = message === undefined ? ofPolicy : 'change-messages';
-  const gate = undoes === undefined ? ofMessage : 'undo-marks';
-  fields[0] = featureGates[gate].since;
-  if (gate !== 'json-commands')
-    fields.push({ partOf, createdAt, schemaSha256, rollout, leadership, fleet, overridesPolicy, message, undoes });
-  return Buffer.from(JSON.stringify(fields));
+  return { partOf, createdAt, schemaSha256, rollout, leadership, fleet, overridesPolicy, message, undoes };
 }
 
 const stampOf = ({ requestId, at, by }: Stamp) => [requestId, at, by];
@@ -274,13 +266,22 @@ const stampOf = ({ requestId, at, by }: Stamp) => [requestId, at, by];
 function layOut(command: Command): unknown[] {
   switch (command.type) {
     case 'create':
-      return [1, 'create', ...stampOf(command), command.kind, command.id, command.name, command.tags, command.spec];
+      return [
+        entityFormat,
+        'create',
+        ...stampOf(command),
+        command.kind,
+        command.id,
+        command.name,
+        command.tags,
+        command.spec,
+      ];
     case 'update':
-      return [1, 'update', ...stampOf(command), command.kind, command.id, command.version, command.patch];
+      return [entityFormat, 'update', ...stampOf(command), command.kind, command.id, command.version, command.patch];
     case 'delete':
-      return [1, 'delete', ...stampOf(command), command.kind, command.id, command.version];
+      return [entityFormat, 'delete', ...stampOf(command), command.kind, command.id, command.version];
     case 'import':
-      return [2, 'import', ...stampOf(command), command.entity];
+      return [entityFormat, 'import', ...stampOf(command), command.entity];
     case 'gate.raise':
       return [2, 'gate.raise', command.gate, command.version, command.at];
     case 'operation.put':

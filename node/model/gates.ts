@@ -7,7 +7,7 @@
  * operation is running, and a join reads the gates again after its own record is committed.
  */
 import { gatesBeyond } from '../../messaging/rules/health/advise/joining.js';
-import { type FeatureGate, isFeatureGate, understandsGate } from '../../messaging/wire/feature-gates.js';
+import { baselineGates, type FeatureGate, isFeatureGate, understandsGate } from '../../messaging/wire/feature-gates.js';
 import type { VersionRange } from '../../messaging/wire/protocol.js';
 import { type Configuration, membersOf } from '../raft/index.js';
 import { type GateRaiseCommand, UnappliableEntry } from './commands.js';
@@ -41,6 +41,7 @@ export class GateCache {
   readonly #store: Pick<ModelStore, 'meta' | 'record'>;
   /** The id of the timeline in which each gate was found raised. */
   readonly #raisedIn = new Map<FeatureGate, string | undefined>();
+  #baselineIn: string | undefined;
 
   constructor(store: Pick<ModelStore, 'meta' | 'record'>) {
     this.#store = store;
@@ -51,6 +52,14 @@ export class GateCache {
     if (timeline !== undefined && this.#raisedIn.get(gate) === timeline) return true;
     if (!isGateRaised(this.#store, gate)) return false;
     this.#raisedIn.set(gate, timeline);
+    return true;
+  }
+
+  hasBaseline(): boolean {
+    const timeline = this.#store.meta()?.position.timeline.id;
+    if (timeline !== undefined && this.#baselineIn === timeline) return true;
+    if (!baselineGates.every((gate) => this.isRaised(gate))) return false;
+    this.#baselineIn = timeline;
     return true;
   }
 }

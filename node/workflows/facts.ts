@@ -38,6 +38,8 @@ export interface Facts {
   readonly members: readonly Member[];
   /** Feature gates that are raised. */
   readonly gates: readonly RaisedGate[];
+  /** Why the cluster accepts no changes. Absent once the baseline of gates is raised. */
+  readonly baselineRefusal?: { readonly message: string; readonly remedy: string };
   /** The leader's view of replication to each other member. */
   readonly progress: readonly ProgressView[];
   /** The last status received from each controller, whether or not it is a member. */

@@ -44,6 +44,7 @@ export const migrate: Workflow<ParametersOf<'migrate'>> = {
   checks: [
     mode.isStandalone,
     cluster.noOperationRunning,
+    mode.migrationUnderstood,
     mode.modelIntact,
     mode.diskSpace,
     mode.clockRight,

@@ -35,7 +35,7 @@ function heard({ actions, target }: Work) {
   return found === undefined || found.ageMs > statusFreshMs ? undefined : found.status;
 }
 
-/** A member of an earlier release does not report its host, but the leader knows it. */
+/** The leader knows the host of a member that has never reported its own. */
 function placeOfTarget({ actions, target }: Work) {
   return placeAmong(
     [target, actions.leadership().leader ?? target].flatMap((id) => actions.status(id)?.status ?? []),
@@ -168,7 +168,7 @@ export const upgrade: Workflow<ParametersOf<'upgrade'>> = {
   settle: ({ restartOnly, ...given }, facts) => ({
     ...given,
     from: runningNow(facts, given.node),
-    ...(restartOnly === true && facts.gates.some(({ gate }) => gate === 'member-restart') ? { restartOnly } : {}),
+    ...(restartOnly === true && { restartOnly }),
   }),
   setByLeader: ['from', 'restartOnly'],
   impact: (_parameters, facts) => impactNow(facts),

@@ -2,9 +2,11 @@
 
 import { Idempotency } from '../changes/idempotency.js';
 import type { Context } from '../context/index.js';
+import type { BaselineBarrier } from '../leader/baseline-barrier.js';
 import { ReportCounter } from '../rollouts/report-counter.js';
 import type { RolloutTimer } from '../rollouts/rollout-timer.js';
 import type { StagedRollouts } from '../rollouts/staged-rollouts.js';
+import { behindBaseline } from './behind-baseline.js';
 import type { ApiHandlers } from './dispatch.js';
 import { type DiagnosisDeps, diagnosisVerbs } from './verbs/diagnosis.js';
 import { rolloutVerbs, routerVerbs } from './verbs/fleet.js';
@@ -21,7 +23,7 @@ export type HandlerDeps = ServingDeps &
   DiagnosisDeps &
   KeyDeps &
   SnapshotDeps &
-  TimelineDeps & { readonly stagedRollouts: StagedRollouts };
+  TimelineDeps & { readonly stagedRollouts: StagedRollouts; readonly barrier: BaselineBarrier };
 
 /** Number of results of long-running requests that are cached for clients that retry. */
 const resultsRememberedMax = 64;
@@ -34,7 +36,7 @@ export function createHandlers(
   const writer = createWriter(context, serving, deps.keyRegister);
   const repeats = new Idempotency(resultsRememberedMax);
   const counter = new ReportCounter(context.storage.model, () => context.clock.monotonicMs());
-  const rollouts = rolloutVerbs(context, serving, writer, counter, deps.stagedRollouts);
+  const rollouts = rolloutVerbs(context, serving, writer, counter, deps);
   const handlers: ApiHandlers = {
     ...diagnosisVerbs(context, serving, repeats, deps),
     ...readVerbs(context, serving, writer),
@@ -47,5 +49,5 @@ export function createHandlers(
     ...timelineVerbs(context, serving, repeats, deps),
     ...operationVerbs(context, serving),
   };
-  return { handlers, rolloutTimer: rollouts.rolloutTimer };
+  return { handlers: behindBaseline(handlers, deps.barrier, serving), rolloutTimer: rollouts.rolloutTimer };
 }

@@ -57,7 +57,7 @@ export type LeaderSubject = 'untested' | 'works' | 'denied';
 export interface ApiGuards {
   /** Throws if the requests of this sender must be refused. */
   admit(from: string): void;
-  /** Requests to the leader wait for this. That includes its status, in which commands look for a gate. */
+  /** Requests to the leader wait for this. That includes its status, in which commands look for the gates. */
   whenGatesRaised(): Promise<void> | undefined;
 }
 

@@ -1,20 +1,11 @@
-/** Proposes changes of entities, in an encoding that all members understand. */
+/** Proposes changes of entities. */
 
 import { jsonBytes } from '../../../messaging/util/json-size.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
-import {
-  commandIdOf,
-  type EntityCommand,
-  encodeCommand,
-  encodeCommandAsJson,
-  type GateCache,
-  isAboutConfigs,
-  type ModelStore,
-  subjectOf,
-} from '../../model/index.js';
+import { commandIdOf, type EntityCommand, encodeCommand, type ModelStore, subjectOf } from '../../model/index.js';
 import { Idempotency } from './idempotency.js';
 import { needsSchemaCheck, SchemaChecks } from './schema-checks.js';
 
@@ -22,7 +13,6 @@ import { needsSchemaCheck, SchemaChecks } from './schema-checks.js';
 export const configBytesInFlightMax = 16 * 1024 * 1024;
 
 export class EntityWrites {
-  readonly #gates: GateCache;
   readonly #model: Pick<ModelStore, 'meta' | 'get' | 'outcomeOf'>;
   readonly #leadershipId: (term: number) => string;
   readonly #withFleet: (command: EntityCommand) => EntityCommand;
@@ -31,14 +21,12 @@ export class EntityWrites {
   readonly schemas = new SchemaChecks();
 
   constructor(
-    gates: GateCache,
     model: Pick<ModelStore, 'meta' | 'get' | 'outcomeOf'>,
     leadershipId: (term: number) => string,
     withFleet = (command: EntityCommand) => command,
   ) {
     this.#withFleet = withFleet;
     this.#leadershipId = leadershipId;
-    this.#gates = gates;
     this.#model = model;
   }
 
@@ -46,11 +34,9 @@ export class EntityWrites {
    * Proposes a command. A retry that arrives while the change is in flight shares its result, and adds no log entry.
    * @param isChecked the command has already passed `schemas`, and is proposed immediately, which preserves the order
    * of the commands of an undo
-   * @throws QuorateError `invalid-request` | `gate-closed` | `invalid-entity` | `paused` | `overloaded`
+   * @throws QuorateError `invalid-request` | `invalid-entity` | `paused` | `overloaded`
    */
   propose(replica: Replica, command: EntityCommand, isChecked = false): Promise<ProposalOutcome> {
-    if (isAboutConfigs(command) && !this.#gates.isRaised('typed-config'))
-      throw new QuorateError('gate-closed', 'configs need the feature typed-config, which is not enabled yet');
     // Ignore the time, the author and the message when comparing a retry with the first request. Each attempt has its own timestamp.
     const contents = { ...command, at: 0, by: '', message: undefined, undoes: undefined };
     const { kind } = subjectOf(command);
@@ -89,30 +75,21 @@ export class EntityWrites {
   }
 
   #send(replica: Replica, command: EntityCommand): Promise<ProposalOutcome> {
-    const data = this.#encode(this.#withLeadership(replica, this.#withFleet(command)));
+    const data = encodeCommand(this.#withLeadership(replica, this.#withFleet(command)));
     return new Promise((resolve) => unlessPaused(replica, this.#model).propose(data, resolve));
   }
 
   /** Adds the id of this leadership, until a change has opened its range of the history. */
   #withLeadership(replica: Replica, command: EntityCommand): EntityCommand {
-    if (!this.#gates.isRaised('history-ids')) return command;
     const leadership = this.#leadershipId(replica.leadership().term);
     return this.#model.meta()?.history?.leadership === leadership ? command : { ...command, leadership };
-  }
-
-  #encode(command: EntityCommand): Uint8Array {
-    if (!this.#gates.isRaised('json-commands')) return encodeCommand(command);
-    if (this.#gates.isRaised('lasting-journal')) return encodeCommandAsJson(command);
-    // Omit the optional fields. Older members would ignore them, and end up with a different model.
-    return encodeCommandAsJson(Object.assign({}, command, { partOf: undefined, createdAt: undefined }));
   }
 }
 
 /** The value for `Stamp.partOf`. @throws QuorateError `invalid-request` */
 export function partOfStamp(requestId: string, partOf: string | undefined): string | undefined {
   if (partOf === undefined || commandIdOf({ requestId }) === partOf) return undefined;
-  // Accept a request id that equals `partOf`. The console of 0.2.0 sends an undo with an id such as `UUID-6`, which
-  // looks like a later part of a command but must start a command of its own.
+  // A request id may equal `partOf`: an id such as `UUID-6` looks like a later part of a command, but can start one.
   if (requestId === partOf || requestId.startsWith(`${partOf}-`)) return partOf;
   throw new QuorateError(
     'invalid-request',

@@ -24,7 +24,6 @@ import {
   contentOf,
   type EntityCommand,
   inverseOf,
-  isGateRaised,
   isInverse,
   journalBeginning,
   journalBytesMax,
@@ -86,9 +85,7 @@ export async function planUndo(
   const nets = netChanges(rows, await changeBefore(store, rows)).map(toStableData);
   const [newest] = rows;
   if (newest === undefined) throw new Error('a change that was found has gone');
-  const undoes = isGateRaised(store, 'undo-marks')
-    ? formatPosition(positionOfRow(requireMeta(store), newest.index))
-    : undefined;
+  const undoes = formatPosition(positionOfRow(requireMeta(store), newest.index));
   const undoId = stamp.rollout ?? stamp.requestId;
   const later = new LaterChanges(store, nets, undoId);
   await later.readPast();

@@ -4,7 +4,6 @@ import { absentHosts, isPushedAfter, noHosts } from '../../../messaging/rules/re
 import { tryOr } from '../../../messaging/util/try-or.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { descendsFrom, endOf } from '../../model/history.js';
-import { isGateRaised } from '../../model/index.js';
 import { storedOperations } from '../../model/operations.js';
 import type { Context } from '../context/index.js';
 import type { KeyRegister } from '../enrolment/register.js';
@@ -32,7 +31,7 @@ export class Leftovers {
     this.#hadBackups ??=
       isSuccessor &&
       storedOperations(model).some(({ findings }) => findings.some(({ check }) => check === scheduledCheck));
-    const hasRegister = config.routerSigningKeyFile !== undefined && isGateRaised(model, 'host-register');
+    const hasRegister = config.routerSigningKeyFile !== undefined;
     const hosts = hasRegister ? (model.record('hosts', this.#readAccount()) ?? noHosts) : undefined;
     const ids = members.map(({ id }) => id);
     const isDeployed = hosts !== undefined && config.place?.platform === 'systemd';

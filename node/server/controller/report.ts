@@ -17,7 +17,7 @@ import type { StagedRollouts } from '../rollouts/staged-rollouts.js';
 import type { Leftovers } from './leftovers.js';
 import type { ServiceDeps, Services } from './services.js';
 
-export interface ReportDeps extends Omit<ServiceDeps, 'restoreFiles'> {
+export interface ReportDeps extends Omit<ServiceDeps, 'restoreFiles' | 'barrier'> {
   readonly services: Services;
   readonly serverAudit: ServerAudit;
   readonly leftovers: Leftovers;

@@ -14,6 +14,7 @@ import type { ChangeRow, Outcome } from '../../model/index.js';
 import type { Leadership } from '../../raft/index.js';
 import type { ApiServer } from '../api/index.js';
 import type { Context } from '../context/index.js';
+import type { BaselineBarrier } from '../leader/baseline-barrier.js';
 import { LeaderDuties } from '../leader/duties.js';
 import { LateJoins } from '../leader/late-joins.js';
 import { LeadershipNews } from '../leader/leadership-events.js';
@@ -45,6 +46,7 @@ export interface ServiceDeps {
   readonly replica: LocalReplica;
   readonly watches: Watches;
   readonly api: ApiServer;
+  readonly barrier: BaselineBarrier;
   readonly snapshotServer: SnapshotServer;
   readonly restoreFiles: RestoreFiles;
 }
@@ -106,7 +108,7 @@ export class Services {
 
   start(): void {
     const { clock, storage, events, client } = this.#context;
-    const { watches, api } = this.#deps;
+    const { watches, api, barrier } = this.#deps;
     const { board, rivals } = watches;
     const replica = this.#deps.replica.current;
     if (replica === undefined) return;
@@ -122,8 +124,14 @@ export class Services {
     const isAdopting = () =>
       storage.model.record('operation', operations.running() ?? '')?.operation.parameters.workflow === 'adopt';
     const lateJoins = new LateJoins(this.#context, { board, operations });
-    const lostHistory = new LostHistory(this.#context, { replica, routers, mustWait, isAdopting });
-    const succession = new Succession(this.#context, { replica, routers, mustWait });
+    // An adoption settles the records of divergences before the routers have left their models.
+    const mayRecord = () => barrier.isOpen && !isAdopting();
+    const lostHistory = new LostHistory(this.#context, { replica, routers, mustWait, mayRecord });
+    const succession = new Succession(this.#context, {
+      replica,
+      routers,
+      mustWait: () => mustWait() || !barrier.isOpen,
+    });
     this.#leaderTasks = [lateJoins, lostHistory, succession];
     this.#routersSinceMs = clock.monotonicMs();
     this.#routers = this.#createRouterService(replica, lostHistory);
@@ -133,10 +141,11 @@ export class Services {
 
   #createOperations(replica: Replica, compare: OperationDeps['compare']): OperationService {
     const { nodeId, clock } = this.#context;
-    const { watches, snapshotServer, restoreFiles, replica: local } = this.#deps;
+    const { watches, barrier, snapshotServer, restoreFiles, replica: local } = this.#deps;
     return new OperationService(this.#context, {
       replica,
       board: watches.board,
+      barrier,
       snapshotServer,
       restoreFiles,
       compare,

@@ -13,6 +13,7 @@ import { KeyRegister } from '../enrolment/register.js';
 import { ServerAudit } from '../enrolment/server-audit.js';
 import { History } from '../history/index.js';
 import { RecentMetrics } from '../history/recent-metrics.js';
+import { BaselineBarrier } from '../leader/baseline-barrier.js';
 import { Probation, prioritiesOf } from '../leader/preference.js';
 import { RestoreFiles } from '../operations/restore-files.js';
 import { LocalReplica } from '../replica/local-replica.js';
@@ -61,7 +62,8 @@ export function createDeps(context: Context, { begin, pause, resume }: Lifecycle
     admit: (from) => keyRegister.refuseRevoked(from),
     whenGatesRaised: () => services.whenGatesRaised,
   });
-  const services: Services = new Services(context, { watches, replica, snapshotServer, restoreFiles, api });
+  const barrier = new BaselineBarrier(context, { board });
+  const services: Services = new Services(context, { barrier, watches, replica, snapshotServer, restoreFiles, api });
   const stagedRollouts = new StagedRollouts(context);
   const leftovers = new Leftovers(context, keyRegister);
   const reported = { watches, replica, snapshotServer, backups, api, services, stagedRollouts, serverAudit, leftovers };
@@ -83,11 +85,12 @@ export function createDeps(context: Context, { begin, pause, resume }: Lifecycle
     bootstrapper,
     recovery,
     keyRegister,
+    barrier,
   };
   log.describe(() => ({ term: replica.member?.core.term }));
   informMember(context, deps);
   const { handlers, rolloutTimer } = createHandlers(context, deps);
-  answerEnrolments(context, handlers, keyRegister);
+  answerEnrolments(context, handlers, deps);
   return { ...deps, handlers, rolloutTimer };
 }
 

@@ -10,7 +10,6 @@ import { readSigningSeed } from '../../../messaging/nats/credentials/credential-
 import { isPublicUserKey, isSignedBy, publicKeyOf } from '../../../messaging/nats/credentials/nkeys.js';
 import { ownScopeSigningSeed } from '../../../messaging/nats/credentials/own-scope.js';
 import { entryIdOf, isUnconfirmed, mergeEntries } from '../../../messaging/rules/registers/key-register.js';
-import { entriesInTags } from '../../../messaging/rules/registers/revocation.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { ignoringErrors } from '../../../messaging/util/try-or.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/wire/errors.js';
@@ -20,8 +19,8 @@ import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
 import { type EnrolmentReply, enrolmentRequestSchema, provenText } from '../../../messaging/wire/schemas/enrolment.js';
 import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/wire/subjects.js';
 import type { RequestContext } from '../../member/callers/requests.js';
-import { isGateRaised } from '../../model/index.js';
 import type { Context } from '../context/index.js';
+import type { BaselineBarrier } from '../leader/baseline-barrier.js';
 import { SenderLimits } from '../limits/senders.js';
 import { decideKey } from './decide.js';
 import type { KeyRegister } from './register.js';
@@ -30,6 +29,11 @@ import type { KeyRegister } from './register.js';
 interface ModelAccess {
   'model.get'(params: ApiParsedParams<'model.get'>, context: RequestContext): unknown;
   'model.update'(params: ApiParsedParams<'model.update'>, context: RequestContext): unknown;
+}
+
+interface EnrolmentDeps {
+  readonly keyRegister: KeyRegister;
+  readonly barrier: BaselineBarrier;
 }
 
 /** Maximum number of queued requests. Further requests are refused as `overloaded`, and the routers retry. */
@@ -42,7 +46,7 @@ const requestBytesMax = 4_096;
 const routerLimits = { perSecondMax: 2, sendersMax: 10_000 };
 
 /** Answers enrolment requests until the connection is closed. Does nothing without a signing key. */
-export function answerEnrolments(context: Context, model: ModelAccess, register: KeyRegister): void {
+export function answerEnrolments(context: Context, model: ModelAccess, deps: EnrolmentDeps): void {
   const { config, connection, subjects, state, clock } = context;
   if (config.routerSigningKeyFile === undefined) return;
   const signingKeyFile = config.routerSigningKeyFile;
@@ -53,7 +57,7 @@ export function answerEnrolments(context: Context, model: ModelAccess, register:
     // Yield to the event loop between requests.
     await new Promise<void>((resolve) => clock.after(0, resolve));
     try {
-      const issued = await issue(context, { model, register }, signingKeyFile, router, message);
+      const issued = await issue(context, model, deps, signingKeyFile, router, message);
       answer(message, { v: protocolVersion, ok: true, ...issued });
     } catch (error) {
       refuse(message, error);
@@ -75,7 +79,8 @@ export function answerEnrolments(context: Context, model: ModelAccess, register:
 
 async function issue(
   { cluster, storage, clock, log }: Context,
-  { model, register }: { readonly model: ModelAccess; readonly register: KeyRegister },
+  model: ModelAccess,
+  { keyRegister: register, barrier }: EnrolmentDeps,
   signingKeyFile: string,
   router: string,
   message: Msg,
@@ -83,7 +88,7 @@ async function issue(
   const {
     publicKey,
     proof,
-    confirms: canConfirm = false,
+    confirms = false,
     jwt: earlierJwt = '',
   } = validate(enrolmentRequestSchema, parseJson(message), 'invalid-request', 'the enrolment');
   if (proof === undefined || !isPublicUserKey(publicKey))
@@ -94,19 +99,18 @@ async function issue(
   const asked: RequestContext = { requestId: newRequestId(), from: 'registrar', origin: null };
   // Call the handler only for its read barrier. The function that it returns, which would do the read, is not used.
   await model['model.get']({ kind: 'router', id: router, stale: false }, asked);
+  const closed = barrier.refusal();
+  // A router repeats its request after this code.
+  if (closed !== undefined) throw new QuorateError('behind', closed.message, { remedy: closed.remedy });
   const entity = storage.model.get('router', router) ?? null;
-  const { isEnabled } = register;
   const stored = register.heldBy({ role: 'router', name: router });
-  // A cluster that was started from a backup has entries before it has raised its gates.
-  if (!isEnabled && stored.length > 0) throw new QuorateError('behind', 'the register of keys is not enabled yet');
   const shown = entryOfJwt(
     earlierJwt,
     Object.entries(seeds).map(([role, each]) => ({ key: publicKeyOf(each) ?? '', role })),
   );
-  const isLost = isEnabled && shown?.name === router && !stored.some((each) => each.publicKey === shown.publicKey);
+  const isLost = shown?.name === router && !stored.some((each) => each.publicKey === shown.publicKey);
   const lost = isLost ? [shown] : [];
-  const held = mergeEntries(stored, isEnabled || entity === null ? lost : entriesInTags([entity], stored));
-  const confirms = canConfirm && isGateRaised(storage.model, 'key-confirmation');
+  const held = mergeEntries(stored, lost);
   const { key, used, patch } = decideKey({ router, publicKey, by: proof.by, confirms }, held, entity, clock.now());
   // Require a signature by the new key too. Public keys are readable in the model, so a router could otherwise claim
   // the key of another identity, which would then be revoked along with the router.
@@ -116,11 +120,9 @@ async function issue(
   const speaker = key.scope === 'own' ? 'own-router' : 'router';
   const signer = { account: register.account(), seed: seeds[speaker] };
   const jwt = await signScopedUser({ name: router, publicKey, speaker, order: key }, signer);
-  if (isEnabled && used !== null) await register.record([...lost, used, key], entryIdOf(used));
+  if (used !== null) await register.record([...lost, used, key], entryIdOf(used));
   if (patch !== null)
     await model['model.update']({ kind: 'router', id: router, version: entity?.version, patch }, asked);
-  // If the gate was raised meanwhile, the tags were migrated without this key.
-  if (!isEnabled && register.isEnabled && used !== null) await register.record([used, key]);
   if (used !== null) log.info('signed the key of a router', { router, publicKey });
   if (!isUnconfirmed(key)) return { jwt };
   if (shown?.publicKey !== publicKey) return { jwt, needsConfirmation: true };

@@ -6,14 +6,13 @@ import { changedHosts, noHosts } from '../../../messaging/rules/registers/host-r
 import { accessIn, isInAccount, isValidKey } from '../../../messaging/rules/registers/key-register.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
 import type { HostRegister } from '../../../messaging/wire/schemas/hosts.js';
 import type { KeyEntry, KeyHolder } from '../../../messaging/wire/schemas/keys.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import { propose, readBarrier, refusalOf } from '../../member/callers/requests.js';
 import type { Replica } from '../../member/replica.js';
-import { type Command, isGateRaised, keyEntries } from '../../model/index.js';
+import { type Command, keyEntries } from '../../model/index.js';
 import type { Context } from '../context/index.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 
@@ -31,10 +30,6 @@ export class KeyRegister {
     this.#local = replica;
   }
 
-  get isEnabled(): boolean {
-    return isGateRaised(this.#context.storage.model, 'key-register');
-  }
-
   /** The NATS account in which this controller runs. */
   account(): string {
     const { credsFile } = this.#context.config.nats;
@@ -49,14 +44,13 @@ export class KeyRegister {
 
   async list({ holder, after, limit }: ApiParsedParams<'key.list'>): Promise<ApiResult<'key.list'>> {
     await readBarrier(this.#replica());
-    if (!this.isEnabled) throw new QuorateError('gate-closed');
     const entries = keyEntries(this.#context.storage.model, holder, { after, limit: limit + 1 });
     return { entries: entries.slice(0, limit), more: entries.length > limit };
   }
 
   /** Commits the entries. See `KeyRecordCommand` for `uses`. */
   async record(entries: readonly KeyEntry[], uses: string | null = null): Promise<ApiResult<'key.record'>> {
-    await this.#commit('key-register', { type: 'key.record', entries, uses });
+    await this.#commit({ type: 'key.record', entries, uses });
     this.#admitted.clear();
     return {};
   }
@@ -88,7 +82,6 @@ export class KeyRegister {
 
   async listHosts(): Promise<HostRegister> {
     await readBarrier(this.#replica());
-    if (!isGateRaised(this.#context.storage.model, 'host-register')) throw new QuorateError('gate-closed');
     return this.hosts();
   }
 
@@ -97,13 +90,12 @@ export class KeyRegister {
     const held = this.hosts();
     const added = { entries: changedHosts(held.entries, entries), revocationLevel };
     if (added.entries.length > 0 || revocationLevel > held.revocationLevel)
-      await this.#commit('host-register', { type: 'host.record', account: this.account(), added });
+      await this.#commit({ type: 'host.record', account: this.account(), added });
   }
 
-  async #commit(gate: FeatureGate, command: Command): Promise<void> {
+  async #commit(command: Command): Promise<void> {
     const { model } = this.#context.storage;
     const replica = this.#replica();
-    if (!isGateRaised(model, gate)) throw new QuorateError('gate-closed');
     const { outcome } = await propose(unlessPaused(replica, model), command);
     if (outcome.type === 'refused') throw refusalOf(outcome);
   }

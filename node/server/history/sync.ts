@@ -98,8 +98,7 @@ export class HistorySync {
     if (due === undefined) return;
     this.#askedAtMs.set(due, clock.monotonicMs());
     this.#asking = true;
-    // Ignore errors. A peer on an older release refuses the request, and a peer that is down does not answer. Both are
-    // asked again later.
+    // Ignore errors: a peer that does not answer is asked again later.
     this.#read(due)
       .catch(() => undefined)
       .finally(() => {

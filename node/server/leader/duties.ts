@@ -5,7 +5,6 @@
  */
 
 import { encode } from '@msgpack/msgpack';
-import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { comparable, type Position } from '../../../messaging/wire/position.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
@@ -112,7 +111,7 @@ export class LeaderDuties {
     this.#stopWatching?.();
     this.#stopWatching = undefined;
     // Clear the alarms about other controllers, which nothing else would clear. The next leader raises its own.
-    for (const { status } of this.#deps.board.all()) this.#clearAlarmsOf(status.node);
+    for (const { status } of this.#deps.board.all()) this.#context.alarms.clear(`foreign-cluster.${status.node}`);
   }
 
   close(): void {
@@ -247,7 +246,6 @@ export class LeaderDuties {
       const isMember = voters.includes(status.node) || learners.includes(status.node);
       // A joining controller is blank too, but it reports a cluster id.
       if (isMember && status.state === 'blank' && status.clusterId === null) this.#callBack(status.node, meta);
-      else alarms.clear(`lost-log.${status.node}`);
       if (isMember) this.#describe(status);
     }
   }
@@ -257,36 +255,18 @@ export class LeaderDuties {
    * acknowledgements, so it must receive the log before it votes.
    */
   #callBack(node: string, meta: ModelMeta): void {
-    const { alarms, clock, log, transport } = this.#context;
+    const { clock, log, transport } = this.#context;
     const now = clock.monotonicMs();
     if (now - (this.#calledBackAt.get(node) ?? Number.NEGATIVE_INFINITY) < callBackEveryMs) return;
     this.#calledBackAt.set(node, now);
     transport.request(node, 'member.return', encode(invitationOf(meta, node)), callBackTimeoutMs).then(
       () => log.warn('past-lost', 'a member returned without its data, and is receiving it again', { node }),
-      (error: unknown) => {
-        const { code, message } = toQuorateError(error);
-        // Only these errors prove that the member runs an older version. After any other error, a retry may succeed.
-        if (code !== 'unknown-verb' && code !== 'unsupported-version')
-          return log.warn(
-            'member-not-recalled',
-            'a member that lost its data could not be prepared to receive it again',
-            { node, error: message },
-          );
-        // Do not raise the alarm if leadership was lost in the meantime, because a former leader would never clear it.
-        if (this.#stopWatching === undefined) return;
-        alarms.raise(`lost-log.${node}`, {
-          code: 'lost-log',
-          severity: 'error',
-          message: `the member ${node} has lost its data and is blank, and its software version cannot rejoin automatically`,
-          remedy: `Upgrade it to the version of the other members; it then receives its data automatically. Otherwise remove it (quorate members remove ${shellOperands(node)}), then join it again.`,
-        });
-      },
+      (error: unknown) =>
+        log.warn('member-not-recalled', 'a member that lost its data could not be prepared to receive it again', {
+          node,
+          error: toQuorateError(error).message,
+        }),
     );
-  }
-
-  #clearAlarmsOf(node: string): void {
-    this.#context.alarms.clear(`foreign-cluster.${node}`);
-    this.#context.alarms.clear(`lost-log.${node}`);
   }
 
   /**

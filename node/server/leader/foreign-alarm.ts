@@ -25,7 +25,7 @@ export function foreignAlarm(
       code,
       severity: 'error',
       message: `${replaced}, and may still acknowledge writes that reach no router`,
-      remedy: `Stop ${node} now: controllers older than 0.4.0 do not stand aside for a successor.`,
+      remedy: `Stop ${node} now, because it has not stood aside by itself.`,
     };
   return {
     code,

@@ -3,19 +3,21 @@
  * and its record in the model. The state machine then decides whether the gate is raised (`node/model/gates.ts`).
  * Requests to the leader wait for the gates that are due, so that their outcome does not depend on timing.
  */
+import type { QuorateError } from '../../../messaging/wire/errors.js';
 import {
+  baselineGates,
   type FeatureGate,
   featureGateNames,
   featureGates,
   understandsGate,
 } from '../../../messaging/wire/feature-gates.js';
-import type { VersionRange } from '../../../messaging/wire/protocol.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import type { Replica } from '../../member/replica.js';
-import { encodeCommand, GateCache, isUnderWay } from '../../model/index.js';
-import { membersOf } from '../../raft/index.js';
+import { encodeCommand, GateCache } from '../../model/index.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
+import { baselineRefusal } from './baseline-barrier.js';
+import { type GateFacts, gatherGateFacts, heardWithinMs } from './gate-facts.js';
 
 export interface GateKeeperDeps {
   readonly replica: Replica;
@@ -24,35 +26,23 @@ export interface GateKeeperDeps {
   readonly isCurrent: () => boolean;
 }
 
-/** Statuses older than this are ignored, because the member may be restarting with another version. */
-const heardWithinMs = 5_000;
 /** Delay before another attempt after a proposal was refused or timed out. */
 const againAfterMs = 5_000;
 /** A leader that cannot commit must still answer, so requests wait for gates at most this long. */
 export const gateWaitMaxMs = 5_000;
 
-export interface GateFacts {
-  readonly raised: readonly string[];
-  /** All members of the configuration. */
-  readonly members: readonly {
-    readonly id: string;
-    /** Versions in the member's record; null if the record has none yet. */
-    readonly described: VersionRange | null;
-    /** Versions in the member's latest status; null if there is no recent status. */
-    readonly said: VersionRange | null;
-    /** True if the member may still be rolled back to its previous version. */
-    readonly isUpgradePending?: boolean;
-  }[];
-  readonly operationRunning: boolean;
-}
-
-/** The gates that are not raised and that every member understands. Pure. */
-export function gatesToRaise({ raised, members, operationRunning }: GateFacts): readonly FeatureGate[] {
-  if (operationRunning || members.length === 0) return [];
+/**
+ * The gates that are not raised and that every member understands. A silent member may return with an older version, so
+ * it holds back a new gate. It does not hold back the baseline, without which it could not replicate anyway. Pure.
+ */
+export function gatesToRaise({ raised, members, operation }: GateFacts): readonly FeatureGate[] {
+  if (operation !== undefined || members.length === 0) return [];
   if (members.some(({ isUpgradePending }) => isUpgradePending === true)) return [];
   const understoodByAll = (gate: FeatureGate): boolean =>
     members.every(({ described, said }) =>
-      [described, said].every((range) => range !== null && understandsGate(range, gate)),
+      [described, baselineGates.includes(gate) ? (said ?? described) : said].every(
+        (range) => range !== null && understandsGate(range, gate),
+      ),
     );
   return featureGateNames.filter((gate) => !raised.includes(gate) && understoodByAll(gate));
 }
@@ -63,8 +53,8 @@ export function gatesToRaise({ raised, members, operationRunning }: GateFacts): 
  */
 export function isGateDue(facts: GateFacts, isStarting: boolean): boolean {
   const members = facts.members.map((member) => {
-    const expected = member.said ?? (isStarting ? member.described : null);
-    return { ...member, described: expected, said: expected };
+    const described = member.said ?? member.described;
+    return { ...member, described, said: isStarting ? described : member.said };
   });
   return gatesToRaise({ ...facts, members }).length > 0;
 }
@@ -100,10 +90,11 @@ export class GateKeeper {
   /** Proposes all gates that can be raised, so that they need only one write to the disk. */
   look(): void {
     const nowMs = this.#context.clock.monotonicMs();
-    const raised = featureGateNames.filter((gate) => this.#gates.isRaised(gate));
-    // Gathering the facts reads the records of all operations, which delays writes.
-    const facts = raised.length === featureGateNames.length ? undefined : this.#facts(raised);
-    if (facts === undefined || !isGateDue(facts, nowMs - this.#startedAtMs < heardWithinMs)) return this.stop();
+    if (featureGateNames.every((gate) => this.#gates.isRaised(gate))) return this.stop();
+    const facts = gatherGateFacts(this.#context, this.#deps.board);
+    const isStarting = nowMs - this.#startedAtMs < heardWithinMs;
+    if (!isStarting && this.#deps.isCurrent()) this.#report(baselineRefusal(facts));
+    if (!isGateDue(facts, isStarting)) return this.#endWait();
     this.#wait ??= this.#beginWait();
     if (this.#proposals > 0 || nowMs < this.#notBeforeMs || !this.#deps.isCurrent()) return;
     const gates = gatesToRaise(facts);
@@ -111,8 +102,21 @@ export class GateKeeper {
     for (const gate of gates) this.#propose(gate);
   }
 
-  /** Lets the waiting requests continue. */
   stop(): void {
+    this.#report(undefined);
+    this.#endWait();
+  }
+
+  /** Raises an alarm for as long as a member or an operation keeps the cluster from accepting changes. */
+  #report(refusal: QuorateError | undefined): void {
+    const { alarms } = this.#context;
+    const code = 'gate-closed';
+    if (refusal?.code !== code) alarms.clear(code);
+    else alarms.raise(code, { code, severity: 'error', message: refusal.message, remedy: refusal.remedy });
+  }
+
+  /** Lets the waiting requests continue. */
+  #endWait(): void {
     this.#wait?.end();
     this.#wait = undefined;
   }
@@ -150,25 +154,5 @@ export class GateKeeper {
         if (this.#proposals === 0 && this.#deps.isCurrent()) this.look();
       },
     );
-  }
-
-  #facts(raised: readonly string[]): GateFacts {
-    const { storage, clock, nodeId, protocol, config } = this.#context;
-    const { board } = this.#deps;
-    const configuration = storage.model.meta()?.configuration;
-    const now = clock.monotonicMs();
-    const heard = new Map(
-      board.all().map(({ status, heardAtMs }) => [status.node, now - heardAtMs <= heardWithinMs ? status : null]),
-    );
-    return {
-      raised,
-      members: (configuration === undefined ? [] : membersOf(configuration)).map((id) => ({
-        id,
-        described: storage.model.record('member', id)?.protocol ?? null,
-        said: id === nodeId ? protocol : (heard.get(id)?.protocol ?? null),
-        isUpgradePending: (id === nodeId ? config.isUpgradePending?.() : heard.get(id)?.upgradePending) === true,
-      })),
-      operationRunning: storage.model.records('operation').some(({ value }) => isUnderWay(value.operation)),
-    };
   }
 }

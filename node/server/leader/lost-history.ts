@@ -42,7 +42,8 @@ export interface LostHistoryDeps {
   readonly routers: () => RouterService | undefined;
   /** Whether another cluster with this name is present, or an operation is running that may begin a timeline. */
   readonly mustWait: () => boolean;
-  readonly isAdopting: () => boolean;
+  /** Whether findings may be committed now. Routers keep reporting theirs, so none is lost by waiting. */
+  readonly mayRecord: () => boolean;
 }
 
 const reportedMax = 100_000;
@@ -118,7 +119,7 @@ export class LostHistory {
 
   async #look(routers: RouterService): Promise<void> {
     const { clock, storage } = this.#context;
-    const { replica, mustWait, isAdopting } = this.#deps;
+    const { replica, mustWait } = this.#deps;
     const leadership = this.#stopLooking;
     const hasListened = clock.monotonicMs() - this.#startedAtMs >= firstLookMs;
     const comparables = Iterator.from(routers.positions()).filter(({ id }) => !this.#beyond.has(id));
@@ -143,8 +144,7 @@ export class LostHistory {
     if (!isComparing && claims.length + objected.length === 0)
       this.#restsUntilMs = clock.monotonicMs() + Math.min(restMsMax, online * restMsPerRouter);
     if (!mustWait()) this.#reload(disputed);
-    // An adoption settles the records before the routers have left their models.
-    const mayRecord = !isAdopting() && !areWritesPaused(storage.model);
+    const mayRecord = this.#deps.mayRecord() && !areWritesPaused(storage.model);
     const open = await recordDivergences({ storage, replica }, mayRecord ? [...found, ...this.#resolved()] : []);
     if (this.#stopLooking === leadership) this.#diverged.report(open, hasListened ? objections : []);
   }

@@ -7,7 +7,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Operation } from '../../../messaging/wire/schemas/operations.js';
 import type { Replica } from '../../member/replica.js';
-import { isGateRaised } from '../../model/index.js';
 import { storedOperations } from '../../model/operations.js';
 import { type ClusterLineage, readLineage } from '../../storage/lineage.js';
 import { fileOfThisCluster } from '../../workflows/checks/restore.js';
@@ -19,7 +18,7 @@ import { clustersOf, type Objection } from '../routers/verification/objections.j
 export interface SuccessionDeps {
   readonly replica: Replica;
   readonly routers: () => Pick<RouterService, 'objections'> | undefined;
-  /** Whether another cluster with this name is present, or an operation is running that may begin a timeline itself. */
+  /** Whether another cluster of this name is present, an operation is running, or the baseline is not raised. */
   readonly mustWait: () => boolean;
 }
 
@@ -58,7 +57,7 @@ export class Succession {
     this.#isAdopting = true;
     try {
       const routers = this.#inherited();
-      if (routers.length === 0 || mustWait() || !isGateRaised(storage.model, 'router-adoption')) return;
+      if (routers.length === 0 || mustWait()) return;
       const clusterIds = [...new Set(routers.flatMap(clustersOf))];
       const epoch = routers.reduce((highest, { position }) => Math.max(highest, position.timeline.epoch), 0);
       await adoptRouters({ storage, replica }, { clusterIds, epoch, timelineId: randomUUID() });

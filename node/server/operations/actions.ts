@@ -162,6 +162,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
       configuration,
       members: storage.model.records('member').map(({ value }) => value),
       gates: raisedGates(storage.model),
+      baselineRefusal: sources.barrier.refusal(),
       progress: progressOf(status).filter(({ id }) => id !== nodeId),
       heard: board
         .all()

@@ -1,10 +1,8 @@
 /** Actions of an adoption of routers on a running leader: see `node/workflows/actions.ts`. */
 
-import { plural } from '../../../messaging/util/words.js';
-import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { propose, refusalOf } from '../../member/callers/requests.js';
 import { createTimelineUnasked } from '../../member/start/timeline.js';
-import { isGateRaised, openDivergences } from '../../model/index.js';
+import { openDivergences } from '../../model/index.js';
 import type { Actions } from '../../workflows/actions.js';
 import type { AdoptionFacts } from '../../workflows/facts.js';
 import { divergencesInWords } from './divergence-actions.js';
@@ -15,9 +13,7 @@ type Sources = Pick<WorkflowSources, 'storage' | 'replica'>;
 export function gatherAdoption({ storage, routers }: WorkflowSources): AdoptionFacts {
   return {
     entities: Object.values(storage.model.countsByKind()).reduce((sum, each) => sum + each, 0),
-    diverged:
-      divergencesInWords(openDivergences(storage.model)) ??
-      (isGateRaised(storage.model, 'history-ids') ? undefined : differingInWords(routers()?.routers() ?? [])),
+    diverged: divergencesInWords(openDivergences(storage.model)),
     routers: (routers()?.objections() ?? []).map(({ id, reason, clusterId, position, entities, succeeds }) => ({
       id,
       otherClusterId: reason === 'other-cluster' ? clusterId : null,
@@ -29,12 +25,6 @@ export function gatherAdoption({ storage, routers }: WorkflowSources): AdoptionF
   };
 }
 
-/** Before the gate `history-ids`, nothing is recorded about routers that differ. */
-function differingInWords(routers: readonly RouterView[]): string | undefined {
-  const { length } = routers.filter(({ contents }) => contents === 'differs');
-  return length === 0 ? undefined : `the model differs on ${plural(length, 'router')}`;
-}
-
 export async function adoptRouters(sources: Sources, given: Parameters<Actions['adoptRouters']>[0]): Promise<void> {
   const { storage, replica } = sources;
   await succeed(sources, given.clusterIds);
@@ -42,12 +32,7 @@ export async function adoptRouters(sources: Sources, given: Parameters<Actions['
   // Jump to a much higher epoch, because routers that are away may be on a later timeline than any that was reported.
   const timeline = createTimelineUnasked([{ id: '', epoch }], () => given.timelineId);
   if (storage.model.meta()?.position.timeline.id === timeline.id) return;
-  const { outcome } = await propose(
-    replica,
-    isGateRaised(storage.model, 'lasting-journal')
-      ? { type: 'timeline.continue', timeline, lostHistory: null }
-      : { type: 'timeline.begin', timeline },
-  );
+  const { outcome } = await propose(replica, { type: 'timeline.continue', timeline, lostHistory: null });
   if (outcome.type !== 'timeline') throw refusalOf(outcome);
 }
 
@@ -57,6 +42,5 @@ export async function adoptRouters(sources: Sources, given: Parameters<Actions['
  */
 export async function succeed(sources: Sources, clusterIds: readonly string[]): Promise<void> {
   const others = [...new Set(clusterIds)].filter((id) => id !== sources.storage.model.meta()?.clusterId);
-  if (others.length > 0 && isGateRaised(sources.storage.model, 'router-adoption'))
-    await propose(sources.replica, { type: 'cluster.succeed', clusterIds: others });
+  if (others.length > 0) await propose(sources.replica, { type: 'cluster.succeed', clusterIds: others });
 }

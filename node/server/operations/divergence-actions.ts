@@ -7,7 +7,6 @@ import {
   type Divergence,
   divergenceKey,
   divergencesMax,
-  isGateRaised,
   isOpen,
   mergeDivergence,
   openDivergences,
@@ -24,10 +23,7 @@ export function divergenceOfFile(router: string, { reason, history, file }: Kept
   return { kind: reason === 'lost' ? 'lost' : 'reloaded', ...history, routers: [router], file };
 }
 
-/**
- * Commits the findings that add something to the records, and returns all open ones. Until the gate `history-ids` is
- * raised, nothing is committed, so an alarm lasts only as long as its finding.
- */
+/** Commits the findings that add something to the records, and returns all open ones. */
 export async function recordDivergences(
   { storage, replica }: Pick<WorkflowSources, 'storage' | 'replica'>,
   found: readonly Divergence[],
@@ -40,7 +36,7 @@ export async function recordDivergences(
     const hasRoom = stored.has(key) || (openOfKind.get(value.kind)?.length ?? 0) < divergencesMax;
     return value !== stored.get(key) && hasRoom ? value : [];
   });
-  for (let at = 0; at < changed.length && isGateRaised(storage.model, 'history-ids'); at += recordsInEntryMax)
+  for (let at = 0; at < changed.length; at += recordsInEntryMax)
     await propose(replica, { type: 'divergence.put', divergences: changed.slice(at, at + recordsInEntryMax) });
   return [...merged.values()].filter(isOpen);
 }

@@ -16,7 +16,6 @@ import type {
 import type { ReservationState } from '../../../messaging/wire/schemas/reservation.js';
 import { type RequestContext, readBarrier } from '../../member/callers/requests.js';
 import type { AppliedEntry } from '../../member/replica.js';
-import { isGateRaised } from '../../model/gates.js';
 import { isUnderWay } from '../../model/index.js';
 import { checkFailed } from '../../workflows/engine/plan.js';
 import { OperationEngine, type ResumePlan, workflowOf } from '../../workflows/index.js';
@@ -135,7 +134,6 @@ export class OperationService {
   async reserveStop(id: string, from: string): Promise<ReservationState> {
     const { model } = this.#context.storage;
     await readBarrier(this.#deps.replica);
-    if (!isGateRaised(model, 'member-restart')) throw new QuorateError('gate-closed');
     const running = model.record('operation', this.running() ?? '')?.operation;
     const isShared = running !== undefined && mayShareRestart(running, from);
     const context = { requestId: id, from, origin: null };

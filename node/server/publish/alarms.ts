@@ -34,7 +34,7 @@ export const alarmCodes = [
   'id-in-use',
   'old-address',
   'bad-address',
-  'lost-log',
+  'gate-closed',
   'unsupported-version',
   'nats-max-payload',
   'nats-subscriptions',

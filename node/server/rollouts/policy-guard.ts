@@ -10,7 +10,7 @@ import {
   repetitionRefusal,
 } from '../../../messaging/rules/rollout-policy/failed-changes.js';
 import { afterWrites } from '../../../messaging/rules/rollout-policy/pending-writes.js';
-import { checkPolicy, policyText, requirePolicyGates } from '../../../messaging/rules/rollout-policy/settings.js';
+import { checkPolicy, policyText } from '../../../messaging/rules/rollout-policy/settings.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { withoutStagedData } from '../../../messaging/wire/kinds/config.js';
 import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
@@ -25,7 +25,6 @@ import {
   allowanceAt,
   configsOf,
   type EntityCommand,
-  isGateRaised,
   limitedBy,
   type ModelStore,
   mayChangeRouters,
@@ -67,12 +66,11 @@ export class PolicyGuard {
     return { current: this.#current(), changes: [...policyChanges(this.#deps.model)] };
   }
 
-  /** @throws QuorateError `gate-closed` | `usage` | `paused` */
+  /** @throws QuorateError `usage` | `paused` */
   async set(replica: Replica, policy: RolloutPolicy | null, { requestId, from }: RequestContext): Promise<PolicyView> {
     const { model, clock, events } = this.#deps;
     if (policy !== null) checkPolicy(policy);
     await readBarrier(replica);
-    requirePolicyGates(policy, (gate) => isGateRaised(model, gate));
     if (policyChanges(model).some((change) => change.requestId === requestId)) return this.view();
     const change = { requestId, at: clock.now(), by: from, policy };
     const { index } = await propose(unlessPaused(replica, model), { type: 'policy.put', change });
@@ -88,9 +86,9 @@ export class PolicyGuard {
 
   /** @throws QuorateError `not-confirmed` if the request names another cluster */
   isOverridden({ overridePolicy }: Pick<RequestContext, 'overridePolicy'>): boolean {
-    const { cluster, model } = this.#deps;
+    const { cluster } = this.#deps;
     if (overridePolicy === undefined) return false;
-    if (overridePolicy === cluster) return isGateRaised(model, 'rollout-policy');
+    if (overridePolicy === cluster) return true;
     throw new QuorateError(
       'not-confirmed',
       `the override is for ${overridePolicy}, but this is the cluster ${cluster}`,
@@ -104,7 +102,7 @@ export class PolicyGuard {
   withFleet(command: EntityCommand): EntityCommand {
     const { model } = this.#deps;
     const policy = isJudged(command) ? policyOf(model) : null;
-    if (policy === null || !isGateRaised(model, 'rollout-policy')) return command;
+    if (policy === null) return command;
     const offline = routersOf(model, subjectOf(command)).filter((id) => !this.#isInService(id));
     return { ...command, fleet: { limit: this.#limitOf(policy), offline: offline.slice(0, offlineListedMax) } };
   }

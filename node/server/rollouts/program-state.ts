@@ -23,7 +23,7 @@ export interface JudgedProgram extends ProgramView {
   readonly state: RouterState;
 }
 
-/** An older agent, or a record of an older leader, says nothing about programs. The router then counts as one. */
+/** A report or a stored rollout may say nothing about programs. The router then counts as one. */
 export function programsOf(
   condition: Condition,
   applied: Applied | undefined,

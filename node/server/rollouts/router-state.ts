@@ -67,8 +67,7 @@ function hasEarlierCause(
   applied: Applied | undefined,
   isSick: boolean,
 ): boolean {
-  const { id, reason, reverted, unverified } = rejection;
-  const step = rejection.step ?? stepOfOlderAgent(rejection, applied);
+  const { id, reason, reverted, unverified, step } = rejection;
   // The failing health check keeps it from accepting anything. An agent cannot reload a program that is down.
   if (isSick && (unverified || reverted || step === 'reload')) return true;
   if (rejectedFor.includes(causeOf(rejection))) return true;
@@ -78,11 +77,6 @@ function hasEarlierCause(
     !reverted &&
     applied?.rejected.some((each) => each.id !== id && each.reason === reason) === true
   );
-}
-
-/** Agents before release 0.8.0 name a failed reload only in the text of the reason. */
-function stepOfOlderAgent({ reason }: Rejection, applied: Applied | undefined): Rejection['step'] {
-  return applied?.ignoresOtherTypes && reason.startsWith('reload ') ? 'reload' : undefined;
 }
 
 /** A short hash of the reason, without the times, process ids and line numbers that differ between attempts. */
@@ -122,14 +116,12 @@ export function conditionsIn(rollout: StagedRollout): (router: string) => Condit
  * The fields of the record once the routers `joining` get the change.
  * @param all the last reports of all routers, also of those that are offline
  * @param exposed the routers that had the same change before. It cannot plead the harm of its own earlier attempt.
- * @param byProgram whether the record may name programs
  */
 export function conditionsWith(
   rollout: StagedRollout,
   { planned, joining }: Readonly<Record<'planned' | 'joining', readonly string[]>>,
   all: readonly Report[],
   exposed: readonly string[],
-  byProgram = false,
 ): Pick<
   StagedRollout,
   'offline' | 'unhealthy' | 'rejecting' | 'unhealthyAtStage' | 'programFaults' | 'healthyElsewhere' | 'onlineAtStart'
@@ -157,7 +149,7 @@ export function conditionsWith(
     applied?.rejectedCount && !exposed.includes(id) ? [[id, ...new Set(applied.rejected.map(causeOf))]] : [],
   );
   const isWatched = ({ presence, applied }: Report): boolean =>
-    presence === 'online' && ((byProgram && applied?.programs) || [applied]).some((each) => each?.health?.healthy);
+    presence === 'online' && (applied?.programs ?? [applied]).some((each) => each?.health?.healthy);
   const watched = others.filter(isWatched).slice(0, elsewhereMax);
   const started = { ...rollout, programFaults: faultsAtStart([...reports, ...watched], exposed) };
   return {
@@ -166,7 +158,7 @@ export function conditionsWith(
     ...(unhealthy.length > 0 && { unhealthy }),
     ...(rejecting.length > 0 && { rejecting }),
     ...(watched.length > 0 && { healthyElsewhere: watched.map(({ id }) => id) }),
-    ...(byProgram && { programFaults: faultsAtStage(started, reports, joined, exposed) }),
+    programFaults: faultsAtStage(started, reports, joined, exposed),
   };
 }
 

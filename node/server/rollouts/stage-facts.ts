@@ -43,7 +43,7 @@ export function factsOf(
     condition: conditionOf(id),
     isHealthy: reports.get(id)?.applied?.health?.healthy,
   });
-  // Without drivers, the client of an earlier release drives the rollout, and knows only the planned stages.
+  // A rollout that a release before 0.5.0 has stored has no drivers, and only its planned stages.
   const others = rollout.drivers === undefined ? [] : routers.filter((each) => each.stage > stage);
   // Under a policy, only a handler tests a type that the routers of later stages will pass to their handlers.
   const handled = new Set(

@@ -33,7 +33,7 @@ import {
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { readBarrier, requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
-import { isGateRaised, type ModelStore, policyOf, writerOf } from '../../model/index.js';
+import { type ModelStore, policyOf, writerOf } from '../../model/index.js';
 import type { EventPublisher } from '../publish/events.js';
 import { pauseStartOf, type Watched, watchedAfterPause, watchedAtStart, watchedByReplacement } from './cut-off.js';
 import { hasStalled, type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
@@ -84,11 +84,7 @@ export class StagedRollouts {
   }
 
   summary(): Pick<NodeStatus, 'rollout' | 'lastRollout' | 'rolloutPolicy'> {
-    const { model } = this.#storage;
-    return {
-      ...this.#rolloutSummary(),
-      ...(isGateRaised(model, 'rollout-policy') && { rolloutPolicy: policyOf(model) }),
-    };
+    return { ...this.#rolloutSummary(), rolloutPolicy: policyOf(this.#storage.model) };
   }
 
   /** The planned writes of the unfinished rollout. */
@@ -120,12 +116,8 @@ export class StagedRollouts {
     { plan, retry, replaces, ...given }: ApiParsedParams<'rollout.start'> & Pick<StagedRollout, 'message'>,
   ): Promise<StagedRollout> {
     return this.#inTurn(leading, async () => {
-      if (this.#storage.model.record('gate', 'staged-rollouts') === undefined)
-        throw new QuorateError('gate-closed', 'stages need the feature staged-rollouts, which is not enabled yet');
       const startedBy = leading.by;
       const startedAt = this.#clock.now();
-      if (Number.parseFloat(given.tolerate ?? '0') > 0 && !isGateRaised(this.#storage.model, 'rollout-policy'))
-        throw new QuorateError('gate-closed', 'a tolerance needs the feature rollout-policy, which is not enabled yet');
       checkPlan(plan);
       for (const planned of plan.writes) commandOf(planned, { requestId: given.id, at: startedAt, by: startedBy });
       const found = this.#store.current();
@@ -160,21 +152,19 @@ export class StagedRollouts {
       }
       if (stage > rollout.stage) rollout = await this.#permitted(leading, rollout, stage);
       if (rollout.stage === 0) rollout = await this.#beginReturn(leading, rollout);
-      if (isGateRaised(this.#storage.model, 'rollout-policy')) {
-        const drivers = [...new Set([leading.by, ...(rollout.drivers ?? [])])].slice(0, driversMax);
-        // A client of 0.4.0 knows no pause, and drives to the end.
-        const kept = rollout.drive && { ...rollout.drive, untilStage: undefined };
-        rollout = await this.#store.update(leading, rollout, {
-          drivers,
-          drive: drive ?? kept,
-          ...((isPaused(rollout) || !this.#isDriven(rollout)) && {
-            onlineAtStart: await this.#watchedOnResume(leading, rollout),
-          }),
-          halted: undefined,
-          failedOn: undefined,
-        });
-      }
-      const isLeftToLeader = drive !== undefined && rollout.drive !== undefined && rollout.stage === 0;
+      const drivers = [...new Set([leading.by, ...(rollout.drivers ?? [])])].slice(0, driversMax);
+      // A client that sends no `drive` asks for each stage itself, so no pause holds it.
+      const kept = rollout.drive && { ...rollout.drive, untilStage: undefined };
+      rollout = await this.#store.update(leading, rollout, {
+        drivers,
+        drive: drive ?? kept,
+        ...((isPaused(rollout) || !this.#isDriven(rollout)) && {
+          onlineAtStart: await this.#watchedOnResume(leading, rollout),
+        }),
+        halted: undefined,
+        failedOn: undefined,
+      });
+      const isLeftToLeader = drive !== undefined && rollout.stage === 0;
       if (isLeftToLeader && isReturning(rollout)) return rollout;
       rollout = await this.#withWatched(leading, rollout);
       if (isLeftToLeader && this.#awaitsRollCall(leading, rollout, { type: 'write', stage })) return rollout;
@@ -237,7 +227,7 @@ export class StagedRollouts {
   #stalled(leading: LeaderContext): Stage | undefined {
     const rollout = this.#store.current();
     const { model } = this.#storage;
-    if (rollout === undefined || !isGateRaised(model, 'rollout-replacement')) return undefined;
+    if (rollout === undefined) return undefined;
     return hasStalled(rollout, this.#undrivenMs(leading, rollout))
       ? { rollout, plan: this.#store.planOf(rollout), model }
       : undefined;
@@ -483,14 +473,7 @@ export class StagedRollouts {
     const plan = this.#store.planOf(rollout);
     const planned = plan.stages.flat();
     const exposed = rollout.stage <= 1 && !rollout.passed ? exposedTo(rollout.repeats) : [];
-    const byProgram = isGateRaised(this.#storage.model, 'program-health');
-    return conditionsWith(
-      rollout,
-      { planned, joining },
-      this.#judge.reportsOn(leading, rollout, plan),
-      exposed,
-      byProgram,
-    );
+    return conditionsWith(rollout, { planned, joining }, this.#judge.reportsOn(leading, rollout, plan), exposed);
   }
 
   async #judged(leading: LeaderContext, rollout: StagedRollout, drives: boolean): Promise<JudgedStage | null> {

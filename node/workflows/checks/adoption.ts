@@ -1,24 +1,11 @@
 /** Checks that run before routers discard their model and follow this cluster. */
 
 import { firstNames, formatCount, listed, plural } from '../../../messaging/util/words.js';
-import { gateRemedy } from '../../../messaging/wire/errors.js';
-import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
-import { type Check, fail, ok, warn } from './check.js';
+import { baselineCheck, type Check, fail, ok, warn } from './check.js';
 
-const adoptionGate: FeatureGate = 'router-adoption';
 const namedMax = 3;
 
-export const adoptionUnderstood: Check = {
-  name: 'adoption-understood',
-  remedy: gateRemedy,
-  answer: ({ gates, adoption }) => {
-    if (gates.some(({ gate }) => gate === adoptionGate)) return ok('all members support it; the journal is kept');
-    const missing = `the feature ${adoptionGate} is not enabled yet`;
-    return adoption?.routers.some(({ otherClusterId }) => otherClusterId !== null) === true
-      ? fail(`${missing}: not all members are known to support it`)
-      : warn(`${missing}, so the journal is cleared: earlier changes cannot be undone`);
-  },
-};
+export const adoptionUnderstood = baselineCheck('adoption-understood', 'all members support it; the journal is kept');
 
 export const whatRoutersLose: Check = {
   name: 'what-routers-lose',
@@ -54,7 +41,7 @@ export const whatRoutersLose: Check = {
     const held =
       counts.length === 0 ? 'an unknown number of entities' : `${isExact ? '' : 'at most '}${plural(most, 'entity')}`;
     const unknown = routers.length - counts.length;
-    const rest = unknown > 0 && counts.length > 0 ? `; ${plural(unknown, 'older router')} may hold more` : '';
+    const rest = unknown > 0 && counts.length > 0 ? `; ${plural(unknown, 'other router')} may hold more` : '';
     return warn(
       `${listed(ids)} will replace ${held} with the ${formatCount(adoption?.entities ?? 0)} of this cluster${rest}. Offline routers follow when they return${replaced}${givenUp ? `. Also, ${givenUp}` : ''}`,
     );

@@ -6,7 +6,6 @@
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { gateRemedy } from '../../../messaging/wire/errors.js';
-import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
 import type { Finding, Impact, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
 import type { Facts } from '../facts.js';
 
@@ -68,12 +67,12 @@ export function milliseconds(amount: number): string {
     : `${amount.toFixed(Math.abs(amount) < 10 ? 1 : 0)} ms`;
 }
 
-/** Defines the check that every member supports an operation, which the feature `needed` proves. */
-export function gateCheck(name: string, needed: FeatureGate, supported = 'all members support it'): Check {
-  const missing = `the feature ${needed} is not enabled yet: not all members are known to support it`;
+/** Defines the check of a workflow that must wait, like every change, until the baseline of gates is raised. */
+export function baselineCheck(name: string, supported = 'all members support it'): Check {
   return {
     name,
     remedy: gateRemedy,
-    answer: ({ gates }) => (gates.some(({ gate }) => gate === needed) ? ok(supported) : fail(missing)),
+    answer: ({ baselineRefusal }) =>
+      baselineRefusal === undefined ? ok(supported) : fail(baselineRefusal.message, baselineRefusal.remedy),
   };
 }

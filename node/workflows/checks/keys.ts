@@ -4,18 +4,14 @@ import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { OperationParameters } from '../../../messaging/wire/schemas/operations.js';
 import { isVoter } from '../../raft/index.js';
 import { unableVoters, unhealthyVoters } from '../facts.js';
-import { blaming, type Check, fail, gateCheck, ok, quorumInWords } from './check.js';
+import { baselineCheck, blaming, type Check, fail, ok, quorumInWords } from './check.js';
 
 /** Whether the operation leaves the controller without a valid key. */
 export function cutsOff(parameters: OperationParameters): boolean {
   return parameters.workflow === 'rotate-key' ? parameters.cutsOff : parameters.workflow === 'revoke-key';
 }
 
-export const keyOperationsUnderstood = gateCheck(
-  'key-operations-understood',
-  'key-operations',
-  'all members support this operation',
-);
+export const keyOperationsUnderstood = baselineCheck('key-operations-understood', 'all members support this operation');
 
 export const quorumRemains: Check = {
   name: 'quorum-remains',

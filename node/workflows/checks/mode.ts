@@ -5,7 +5,7 @@ import { listed, plural, someNames } from '../../../messaging/util/words.js';
 import type { IndexType } from '../../../messaging/wire/position.js';
 import type { OperationParameters, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
 import { type Facts, type ModeFacts, rivalRemedy, statusFreshMs } from '../facts.js';
-import { bytes, type Check, fail, gateCheck, joinCommand, milliseconds, ok, warn } from './check.js';
+import { baselineCheck, bytes, type Check, fail, joinCommand, milliseconds, ok, warn } from './check.js';
 
 /** Room is needed for the new copy of the model and for the backup, in addition to the current model. */
 const copiesOfModel = 2;
@@ -153,7 +153,8 @@ export const routersOnline: Check = {
       : warn(`${plural(ids.length, 'offline router')} could not be checked: ${listed(ids)}`),
 };
 
-export const migrationRollbackUnderstood = gateCheck('rollback-understood', 'rollback');
+export const migrationRollbackUnderstood = baselineCheck('rollback-understood');
+export const migrationUnderstood = baselineCheck('migration-understood', 'all features are enabled');
 
 /**
  * Warns about unreachable members. They do not block a rollback, because they learn of their removal from the remaining

@@ -5,7 +5,7 @@ import { formatPosition, relateTimelines } from '../../../messaging/wire/positio
 import { votersOf } from '../../raft/index.js';
 import type { KindDifference } from '../../storage/types.js';
 import { type Facts, heardOf, type RestoreAnswer, type RestoreFacts } from '../facts.js';
-import { blaming, bytes, type Check, fail, gateCheck, ok, warn } from './check.js';
+import { baselineCheck, blaming, bytes, type Check, fail, ok, warn } from './check.js';
 
 /** Room is needed for the file itself, and for the copy of it that becomes the model. */
 const copiesOfFile = 2;
@@ -82,7 +82,7 @@ export const membersReachable: Check = {
   },
 };
 
-export const restoreUnderstood = gateCheck('restore-understood', 'model-restore');
+export const restoreUnderstood = baselineCheck('restore-understood');
 
 export const membersDiskSpace: Check = {
   name: 'members-disk-space',

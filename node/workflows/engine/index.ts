@@ -7,7 +7,6 @@
 
 import { refuseChanged } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
 import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
 import {
   type ConfirmedPlan,
@@ -32,8 +31,6 @@ import { isRetryOf } from './retry.js';
 import { Run } from './run.js';
 
 export type ResumePlan = ApiResult<'operation.plan-resume'>;
-
-const resumeGate: FeatureGate = 'operation-resume';
 
 /** Delay before an operation is run again if its run stopped early, although this controller is still the leader. */
 const resumePauseMs = 100;
@@ -178,7 +175,7 @@ export class OperationEngine {
   /**
    * Resumes a failed operation, or restarts the run of an unfinished one that has halted. A retry with the same
    * `by.requestId` has no further effect.
-   * @throws QuorateError `not-found`, `not-resumable`, `check-failed`, `plan-changed`, `operation-running`, `gate-closed`
+   * @throws QuorateError `not-found`, `not-resumable`, `check-failed`, `plan-changed`, `operation-running`
    */
   async resumeOperation(
     id: string,
@@ -193,7 +190,6 @@ export class OperationEngine {
         this.resume();
         return record.operation;
       }
-      this.checkGate();
       const plan = await this.resumePlan(record.operation, verdict.type);
       if (!plan.mayRun) throw checkFailed(plan);
       refuseChanged(confirmed, plan);
@@ -242,16 +238,6 @@ export class OperationEngine {
       if (toQuorateError(error).code === 'version-mismatch') return false;
       throw error;
     }
-  }
-
-  /**
-   * Resuming needs a feature gate, because every member must know that a resumed operation is running again. Otherwise two
-   * operations could run at once. A standalone controller needs no gate.
-   */
-  private checkGate(): void {
-    const isAlone = this.actions.position().indexType === 'legacy';
-    if (isAlone || this.actions.raisedGates().some(({ gate }) => gate === resumeGate)) return;
-    throw new QuorateError('gate-closed', `the feature ${resumeGate} is not enabled yet`);
   }
 
   private async drive(signal: AbortSignal): Promise<void> {

@@ -45,8 +45,7 @@ async function backUpElsewhere(work: Work): Promise<string> {
       return `; ${id} has a second copy`;
     } catch (error) {
       work.checkpoint();
-      const { code, message } = toQuorateError(error);
-      if (code !== 'unknown-verb' && actions.progress(id)?.active !== false) problems.push(`${id}: ${message}`);
+      if (actions.progress(id)?.active !== false) problems.push(`${id}: ${toQuorateError(error).message}`);
     }
   }
   if (problems.length > 0)

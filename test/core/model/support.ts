@@ -7,8 +7,6 @@ import {
   beginTimeline,
   type Command,
   encodeCommand,
-  encodeCommandAsJson,
-  isAboutConfigs,
   type ModelStore,
   type Outcome,
   prepareCreate,
@@ -40,12 +38,7 @@ export function begun(store: ModelStore, voters: readonly string[] = ['a']): Mod
 }
 
 export function normal(index: number, command: Command, term = 1): Entry {
-  const hasOptions =
-    'requestId' in command &&
-    ((command.partOf ?? command.rollout ?? command.fleet ?? command.overridesPolicy) !== undefined ||
-      'createdAt' in command ||
-      isAboutConfigs(command));
-  return { type: 'normal', term, index, data: hasOptions ? encodeCommandAsJson(command) : encodeCommand(command) };
+  return { type: 'normal', term, index, data: encodeCommand(command) };
 }
 
 let requests = 0;

@@ -163,6 +163,8 @@ export type Case = readonly [
   sentence: RegExp,
 ];
 
+const beforeBaseline = { baselineRefusal: { message: 'the cluster accepts no changes', remedy: 'Start c.' } };
+
 const cases: Readonly<Record<string, readonly Case[]>> = {
   'spare-not-needed': [
     ['ok', replace, {}, /no other/],
@@ -505,8 +507,8 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ['fail', restore, answers({ b: null, c: null }), /too few voters answer/],
   ],
   'restore-understood': [
-    ['ok', restore, { gates: [{ gate: 'model-restore', version: 2, index: 5, at: 0 }] }, /all members support/],
-    ['fail', restore, { gates: [] }, /not enabled yet/],
+    ['ok', restore, {}, /all members support/],
+    ['fail', restore, beforeBaseline, /accepts no changes/],
   ],
   'members-disk-space': [
     ['ok', restore, {}, /have enough disk space/],
@@ -627,9 +629,13 @@ const modeCases: typeof cases = {
     ['fail', rollback, router(['raft']), /edge-1/],
     ['warn', { ...rollback, leaveBehind: ['edge-1'] }, router(['raft']), /left behind/],
   ],
+  'migration-understood': [
+    ['ok', migrate, {}, /all features are enabled/],
+    ['fail', migrate, beforeBaseline, /accepts no changes/],
+  ],
   'rollback-understood': [
-    ['ok', rollback, { gates: [{ gate: 'rollback', version: 2, index: 1, at: 1 }] }, /all members support it/],
-    ['fail', rollback, { gates: [] }, /not enabled yet/],
+    ['ok', rollback, {}, /all members support it/],
+    ['fail', rollback, beforeBaseline, /accepts no changes/],
   ],
   'members-removed': [
     ['ok', rollback, voters('a'), /no member is removed/],
@@ -653,9 +659,8 @@ const holding = (otherClusterId: string | null, ...counts: readonly (number | nu
 
 const adoptionCases: typeof cases = {
   'adoption-understood': [
-    ['ok', adopt, { gates: [{ gate: 'router-adoption', version: 5, index: 1, at: 1 }] }, /the journal is kept/],
-    ['warn', adopt, { gates: [], ...holding(null, 5) }, /the journal is cleared/],
-    ['fail', adopt, { gates: [], ...holding('old', 5) }, /not enabled yet/],
+    ['ok', adopt, {}, /the journal is kept/],
+    ['fail', adopt, beforeBaseline, /accepts no changes/],
   ],
   'what-routers-lose': [
     ['ok', adopt, holding(null, 0), /nothing is lost/],
@@ -663,7 +668,7 @@ const adoptionCases: typeof cases = {
     ['warn', adopt, holding('old', 5, 5), /\(cluster id old\).* stand aside for good/],
     ['warn', adopt, holding(null, 5), /follow when they return$/],
     ['warn', adopt, holding('old', 20, 20), /^r0 and r1 will replace 20 entities with the 2 of this cluster\./],
-    ['warn', adopt, holding('old', 3, 20, null, 1), /r2 and 1 more will replace at most 20 .* 1 older router may/],
+    ['warn', adopt, holding('old', 3, 20, null, 1), /r2 and 1 more will replace at most 20 .* 1 other router may/],
     ['warn', adopt, holding(null, null), /an unknown number of entities/],
     ['fail', adopt, holding(null), /no connected router has another model/],
   ],
@@ -673,8 +678,8 @@ const revokeKey: WorkflowParameters = { workflow: 'revoke-key', node: 'c' };
 
 const keyCases: typeof cases = {
   'key-operations-understood': [
-    ['ok', revokeKey, { gates: [{ gate: 'key-operations', version: 7, index: 1, at: 1 }] }, /all members support/],
-    ['fail', revokeKey, { gates: [] }, /key-operations is not enabled yet/],
+    ['ok', revokeKey, {}, /all members support/],
+    ['fail', revokeKey, beforeBaseline, /accepts no changes/],
   ],
   'quorum-remains': [
     ['ok', revokeKey, {}, /without c, 2 of 3 voters are healthy, 2 are needed/],

@@ -19,7 +19,6 @@ export interface KeyCommand {
 export function startKeyCommand(world: World, cutOff: string | null, last = refusedEverywhere): KeyCommand {
   const command: KeyCommand = {};
   let beganAt: number | undefined;
-  world.store.putRecord('gate', 'key-operations', { version: 7, index: 1, at: 0 });
   world.keyReport = () => {
     beganAt ??= world.clock.now();
     if (world.clock.now() - beganAt < revokesInMs) return { report: { state: 'working', sentence: '' }, ageMs: 50 };

@@ -102,7 +102,6 @@ const scenarios: readonly Scenario[] = [
     parameters: restoreParameters,
     mayEndEarly: true,
     backAfterMs: 30_000,
-    spoil: (world) => world.store.putRecord('gate', 'model-restore', { version: 2, index: 1, at: 0 }),
   },
   {
     title: 'upgrade of a follower of five',

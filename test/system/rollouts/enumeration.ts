@@ -140,7 +140,7 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
     );
     const rollout = {
       ...run.rollout,
-      ...conditionsWith(run.rollout, { planned: ids, joining: latest }, reports, stage === 1 ? plan.exposed : [], true),
+      ...conditionsWith(run.rollout, { planned: ids, joining: latest }, reports, stage === 1 ? plan.exposed : []),
       stage,
     };
     const stageOf = run.stageOf.map((own, at) => (latest.includes(String(at)) ? stage : own));

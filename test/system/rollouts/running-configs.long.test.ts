@@ -198,15 +198,3 @@ step('after a restore, the history proves no change, and the old report of an of
   await apply('five', 'fifth');
   await shows('ab current fifth, c unknown unknown offline');
 });
-
-ava.serial('before the gate, the command warns and goes on', async (t) => {
-  const older = await startCluster({ controllers: 1, env: { QUORATE_PROTOCOL_MAX: '12' } });
-  t.teardown(() => older.end());
-  const words = ['--nats', older.natsUrl, '--cluster', older.name];
-  const created = await callQuorate(['model', 'create', 'service', '--name', 's', ...words], {
-    env: { QUORATE_MESSAGE: 'early' },
-  });
-  t.is(created.code, 0);
-  t.regex(created.stderr, /the message is not stored/);
-  t.notRegex((await callQuorate(['model', 'history', ...words])).stdout, /early/);
-});

@@ -32,16 +32,19 @@ export async function startRegisterWorld(count: number, binary = process.env['QU
     quorateWith([...reach, '--creds-file', credsFile], { timeoutMs: 120_000 })(line);
   const admin = (line: string) => as(adminFile, line);
   let data = temporaryDirectory('ctrl1');
-  async function launch(flags: readonly string[]) {
+  async function launch(flags: readonly string[], env?: Record<string, string>) {
     const keys = [
       '--creds-file',
       ownFile,
       '--router-signing-key-file',
       path.join(store.directory, 'signing', 'router.seed'),
     ];
-    const started = await startQuorate(['node', '--id', 'ctrl1', '--data-dir', data, ...reach, ...keys, ...flags]);
+    const started = await startQuorate(['node', '--id', 'ctrl1', '--data-dir', data, ...reach, ...keys, ...flags], {
+      env,
+    });
     const isReady = async () =>
-      (await admin('model list')).code === 0 && (await admin('status --json')).stdout.includes('"key-register"');
+      (env !== undefined || (await admin('model list')).code === 0) &&
+      (await admin('status --json')).stdout.includes('"key-register"');
     await eventually(isReady, { what: 'the register', timeoutMs: 120_000, show: started.logs });
     return started;
   }
@@ -54,9 +57,9 @@ export async function startRegisterWorld(count: number, binary = process.env['QU
     b: copyFolder(store),
     killController: () => controller.kill(),
     /** Starts the controller again or, with a backup, a new cluster. */
-    async startController(backup?: string): Promise<void> {
+    async startController(backup?: string, env?: Record<string, string>): Promise<void> {
       if (backup !== undefined) data = temporaryDirectory('ctrl1');
-      controller = await launch(backup === undefined ? [] : ['--restore-from', backup]);
+      controller = await launch(backup === undefined ? [] : ['--restore-from', backup], env);
     },
     /** Whether any server accepts these creds. */
     async works(creds: string): Promise<boolean> {

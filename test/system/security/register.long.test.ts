@@ -162,6 +162,21 @@ test('a new cluster from a backup refuses spent tokens, and finds the keys that 
   t.deepEqual([await works(read(first.creds)), await works(read(second.creds))], [true, false]);
 });
 
+test('a router gets no key until the baseline of gates is raised', async (t) => {
+  t.timeout(240_000);
+  const { a, admin, killController, startController } = await startRegisterWorld(1);
+  const { config } = await enrol((await auth(a, 'enrol router edge-9')).stdout.trim());
+  const backup = path.join(temporaryDirectory('backup'), 'saved.snapshot');
+  await admin(`snapshot save ${backup}`);
+  await killController();
+  await startController(backup, { QUORATE_PROTOCOL_MAX: '13' });
+  const rotate = () => callQuorate(['router', 'rotate', '--config', config], { timeoutMs: 120_000 });
+  t.regex((await rotate()).stderr, /the cluster accepts no changes/);
+  await killController();
+  await startController();
+  t.like(await rotate(), { code: 0 });
+});
+
 test('with the permissions of an earlier release, routers still enrol, and a push opens the register', async (t) => {
   t.timeout(120_000);
   const { a, works } = await world();

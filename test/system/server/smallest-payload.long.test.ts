@@ -159,20 +159,3 @@ test('the largest data is staged, undone and listed at the smallest limit, unles
   t.like(await apply('a', '--yes', { tags }), { code: 0 });
   t.regex((await apply('d', `${stages} --dry-run`, { tags })).stderr, /would need messages of/);
 });
-
-test('before its gate, large data is refused by the command before any write, and by the leader', async (t) => {
-  const cluster = await startCluster({ controllers: 1, env: { QUORATE_PROTOCOL_MAX: '13' } });
-  t.teardown(() => cluster.end());
-  const cwd = temporaryDirectory('gate');
-  const type = { kind: 'configType', name: 'large', spec: { schema: {} } };
-  const config = {
-    kind: 'config',
-    name: 'c',
-    spec: { type: 'large', data: { text: 'x'.repeat(smallDocumentBytesMax) } },
-  };
-  writeFileSync(join(cwd, 'fleet.json'), JSON.stringify([type, config]));
-  for (const line of ['apply -f fleet.json', 'model create -f fleet.json'])
-    t.regex((await quorateOn(cluster, { cwd })(line)).stderr, /large-configs.*nothing was changed/s, line);
-  await cluster.api.request('model.create', type);
-  await t.throwsAsync(cluster.api.request('model.create', config), { code: 'gate-closed' });
-});

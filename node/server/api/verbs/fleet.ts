@@ -1,12 +1,13 @@
 /** Verbs about routers and rollouts. */
 
-import { hasLargeData, largeDataRefusal, stagedSizeRefusal } from '../../../../messaging/rules/model/large-data.js';
+import { stagedSizeRefusal } from '../../../../messaging/rules/model/large-data.js';
 import { parsePartId } from '../../../../messaging/wire/identifiers.js';
 import type { ApiParsedParams, ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import type { RolloutPlan } from '../../../../messaging/wire/schemas/stages.js';
 import { type RequestContext, readBarrier } from '../../../member/callers/requests.js';
 import { changesBack, firstOf } from '../../changes/past-changes.js';
 import type { Context } from '../../context/index.js';
+import type { BaselineBarrier } from '../../leader/baseline-barrier.js';
 import { CompletedPartsReader } from '../../rollouts/completed-parts.js';
 import { ConfigHistory } from '../../rollouts/config-history.js';
 import type { ReportCounter } from '../../rollouts/report-counter.js';
@@ -64,9 +65,9 @@ const idBefore = (id: string): string =>
 export function rolloutVerbs(
   context: Context,
   { replica, routerService }: Serving,
-  { gates, policy, schemas, deployGuard, currentGuard, messageOf, write }: Writer,
+  { policy, schemas, deployGuard, currentGuard, messageOf, write }: Writer,
   counter: ReportCounter,
-  stagedRollouts: StagedRollouts,
+  { stagedRollouts, barrier }: { readonly stagedRollouts: StagedRollouts; readonly barrier: BaselineBarrier },
 ) {
   const leading = (request: Pick<RequestContext, 'from' | 'overridePolicy' | 'isDeployKey'>): LeaderContext => ({
     replica: replica(),
@@ -79,11 +80,11 @@ export function rolloutVerbs(
     overridesPolicy: policy.isOverridden(request),
   });
 
-  const rolloutTimer = new RolloutTimer(context, () => stagedRollouts.attend((from) => leading({ from })));
+  const rolloutTimer = new RolloutTimer(context, async () => {
+    if (barrier.isOpen) await stagedRollouts.attend((from) => leading({ from }));
+  });
 
-  function refuseLargeData(plan: RolloutPlan, isUndo: boolean): void {
-    const isLarge = plan.writes.some(({ kind, patch }) => hasLargeData(kind, patch.spec));
-    if (isLarge && !isUndo && !gates.isRaised('large-configs')) throw largeDataRefusal();
+  function refuseLargeData(plan: RolloutPlan): void {
     const payloadBytesMax = context.connections.service.info?.max_payload ?? Infinity;
     const refusal = stagedSizeRefusal(plan, (id) => context.storage.model.get('config', id), payloadBytesMax);
     if (refusal !== undefined) throw refusal;
@@ -100,13 +101,8 @@ export function rolloutVerbs(
     'rollout.start': async (params, context) => {
       const plan = context.isDeployKey ? (await currentGuard()).plan(params.plan) : params.plan;
       const message = (await messageOfSeries(params.id)) ?? messageOf(context);
-      const { undoes, ...given } = params;
-      refuseLargeData(plan, undoes !== undefined);
-      const marks = {
-        ...(message !== undefined && { message }),
-        ...(undoes && gates.isRaised('undo-marks') && { undoes }),
-      };
-      return stagedRollouts.start(leading(context), { ...given, plan, ...marks });
+      refuseLargeData(plan);
+      return stagedRollouts.start(leading(context), { ...params, plan, ...(message !== undefined && { message }) });
     },
     'rollout.advance': async (params, context) => {
       if (context.isDeployKey) (await currentGuard()).checkDriving(stagedRollouts.plannedWrites(), false);
@@ -121,7 +117,7 @@ export function rolloutVerbs(
       const found = await stagedRollouts.view(leading(context), params);
       const series = params.series ?? (params.details ? parsePartId(found.rollout?.id ?? '')?.series : undefined);
       const view = series === undefined ? found : { ...found, completedParts: await completedParts.of(series) };
-      return params.policy && gates.isRaised('rollout-policy') ? { ...view, policy: policy.view() } : view;
+      return params.policy ? { ...view, policy: policy.view() } : view;
     },
     'rollout.set-policy': (params, context) => policy.set(replica(), params.policy, context),
   } satisfies Partial<ApiHandlers>;

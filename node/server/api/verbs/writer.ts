@@ -5,14 +5,7 @@ import { grantsAccess } from '../../../../messaging/rules/registers/key-register
 import { storedMessage } from '../../../../messaging/wire/change-message.js';
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type RequestContext, readBarrier, refusalOf } from '../../../member/callers/requests.js';
-import {
-  type ChangeRow,
-  type EntityCommand,
-  GateCache,
-  type Outcome,
-  type Stamp,
-  valuesSetBy,
-} from '../../../model/index.js';
+import { type ChangeRow, type EntityCommand, type Outcome, type Stamp, valuesSetBy } from '../../../model/index.js';
 import { EntityWrites, partOfStamp } from '../../changes/entity-writes.js';
 import type { Context } from '../../context/index.js';
 import type { KeyRegister } from '../../enrolment/register.js';
@@ -24,7 +17,6 @@ export type Writer = ReturnType<typeof createWriter>;
 
 export function createWriter(context: Context, { replica, routerService, meta }: Serving, keyRegister: KeyRegister) {
   const { storage, clock, state, events } = context;
-  const gates = new GateCache(storage.model);
   const policy = new PolicyGuard({
     cluster: context.config.cluster,
     model: storage.model,
@@ -33,7 +25,6 @@ export function createWriter(context: Context, { replica, routerService, meta }:
     reports: () => routerService().reports,
   });
   const writes = new EntityWrites(
-    gates,
     storage.model,
     (term) => state.leadershipId(term),
     (command) => policy.withFleet(command),
@@ -76,7 +67,7 @@ export function createWriter(context: Context, { replica, routerService, meta }:
   }
 
   const messageOf = ({ message }: Pick<RequestContext, 'message'>): string | undefined =>
-    message !== undefined && gates.isRaised('change-messages') ? storedMessage(message) : undefined;
+    message === undefined ? undefined : storedMessage(message);
 
   const stamp = (context: RequestContext): Stamp => ({
     requestId: context.requestId,
@@ -88,7 +79,6 @@ export function createWriter(context: Context, { replica, routerService, meta }:
   });
 
   return {
-    gates,
     policy,
     schemas: writes.schemas,
     deployGuard,

@@ -1,7 +1,5 @@
 /** Verbs that change entities, or undo such a change. */
 
-import { hasLargeData, largeDataRefusal } from '../../../../messaging/rules/model/large-data.js';
-import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type RequestContext, readBarrier, refusalOf } from '../../../member/callers/requests.js';
 import {
@@ -10,7 +8,6 @@ import {
   prepareDelete,
   prepareImport,
   prepareUpdate,
-  subjectOf,
 } from '../../../model/index.js';
 import { failedBefore } from '../../changes/failed-changes.js';
 import type { Idempotency } from '../../changes/idempotency.js';
@@ -23,25 +20,16 @@ import type { Serving } from './serving.js';
 import type { Writer } from './writer.js';
 
 export function writeVerbs({ position }: Serving, writer: Writer) {
-  const { gates, currentGuard, stamp, propose, write, resultOf } = writer;
-
-  /** An undo and a restore only bring back what was stored, and do not pass here. */
-  function refuseLargeData(command: EntityCommand): void {
-    const { kind, spec } = subjectOf(command);
-    if (!gates.isRaised('large-configs') && hasLargeData(kind, spec)) throw largeDataRefusal();
-  }
+  const { currentGuard, stamp, propose, write, resultOf } = writer;
 
   async function writeAs({ isDeployKey }: RequestContext, command: EntityCommand): Promise<ApiResult<'model.create'>> {
-    refuseLargeData(command);
     return write(isDeployKey ? (await currentGuard()).command(command) : command);
   }
 
   return {
     'model.create': (draft, context) => writeAs(context, prepareCreate(draft, stamp(context))),
     'model.import': async ({ entity }, context) => {
-      if (!gates.isRaised('model-import')) throw new QuorateError('gate-closed');
       const command = prepareImport(entity, stamp(context));
-      refuseLargeData(command);
       if (context.isDeployKey) (await currentGuard()).command(command);
       const outcome = await propose(command);
       if (outcome.type === 'unchanged') return { entity: outcome.entity, position: position(), existed: true };

@@ -123,13 +123,7 @@ async function play(
   let stage = 1;
   let joining = plan.stages[0] ?? [];
   while (stage <= plan.stages.length) {
-    const conditions = conditionsWith(
-      rollout,
-      { planned: plan.stages.flat(), joining },
-      fleet.reports(time.nowMs),
-      [],
-      true,
-    );
+    const conditions = conditionsWith(rollout, { planned: plan.stages.flat(), joining }, fleet.reports(time.nowMs), []);
     rollout = { ...rollout, ...conditions, stage, written: stage };
     fleet.give(joining, time.nowMs);
     const step = awaitStep({ rollout, plan, model: setup.model }, fleet, time);

@@ -2,13 +2,7 @@
 import test from 'ava';
 import { changeText } from '../../../../console/presentation/past-changes.js';
 import { entityDraftSchema } from '../../../../messaging/wire/schemas/model.js';
-import {
-  decodeCommand,
-  type EntityCommand,
-  encodeCommandAsJson,
-  prepareCreate,
-  prepareUpdate,
-} from '../../../../node/model/index.js';
+import { type EntityCommand, prepareCreate, prepareUpdate } from '../../../../node/model/index.js';
 import { answerHistory } from '../../../../node/server/changes/past-changes.js';
 import { SchemaChecks } from '../../../../node/server/changes/schema-checks.js';
 import { planUndo } from '../../../../node/server/changes/undo.js';
@@ -103,12 +97,6 @@ test('the history of large configs comes in pages that fit into a message, and l
     versions,
     Array.from({ length: 131 }, (_, at) => 131 - at),
   );
-});
-
-test('a member without config support rejects commands that use configs, and decodes the others', (t) => {
-  for (const command of [config('a', 1), draft('router', 'r', { configs: [] })])
-    t.is(refusal(() => decodeCommand(encodeCommandAsJson(command), 5)).code, 'newer-command');
-  t.is(decodeCommand(encodeCommandAsJson(draft('router', 'r', {})), 4).type, 'create');
 });
 
 test('config data is limited in size and depth, and values that are not portable JSON are refused', (t) => {

@@ -122,16 +122,15 @@ test('the leader proposes a gate only if both the record and the status of every
   const both = (range: VersionRange | null) => ({ described: range, said: range });
   const facts = (...ranges: { described: VersionRange | null; said: VersionRange | null }[]) => ({
     raised: [],
-    operationRunning: false,
     members: ranges.map((range, at) => ({ id: `n${at}`, ...range })),
   });
   const gateToRaise = (given: Parameters<typeof gatesToRaise>[0]) => gatesToRaise(given)[0] ?? null;
   t.is(gateToRaise(facts(both(newer), both(newer))), 'model-import');
   t.is(gateToRaise({ ...facts(both(newer)), raised: ['model-import'] }), 'model-restore');
   t.is(gateToRaise({ ...facts(both(newer)), raised: featureGateNames }), null);
-  t.is(gateToRaise({ ...facts(both(newer)), operationRunning: true }), null);
+  t.is(gateToRaise({ ...facts(both(newer)), operation: 'op-1' }), null);
   t.is(gateToRaise(facts()), null);
-  for (const one of [both(old), both(null), { described: newer, said: old }, { described: newer, said: null }])
+  for (const one of [both(old), both(null), { described: newer, said: old }, { described: old, said: null }])
     t.is(gateToRaise(facts(both(newer), one)), null);
 });
 

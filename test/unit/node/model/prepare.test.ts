@@ -1,9 +1,9 @@
+import { encode } from '@msgpack/msgpack';
 import test from 'ava';
 import { entityDraftSchema } from '../../../../messaging/wire/schemas/model.js';
 import {
   decodeCommand,
   encodeCommand,
-  encodeCommandAsJson,
   kinds,
   prepareCreate,
   prepareDelete,
@@ -88,11 +88,19 @@ test('a prepared command survives encoding and decoding unchanged', (t) => {
     patch('identity', { name: 'n', tags: { a: null }, spec: { externalId: null, type: 'user' } }),
     prepareDelete({ kind: 'identity', id: 'x' }, stamp()),
   ]) {
-    for (const encode of [encodeCommand, encodeCommandAsJson])
-      t.deepEqual(decodeCommand(encode(command)), JSON.parse(JSON.stringify(command)));
-    t.throws(() => decodeCommand(encodeCommandAsJson(command), 3), { code: 'newer-command' });
-    t.throws(() => decodeCommand(encodeCommandAsJson(command).subarray(0, -1)), { code: 'undecodable-command' });
+    t.deepEqual(decodeCommand(encodeCommand(command)), JSON.parse(JSON.stringify(command)));
+    t.throws(() => decodeCommand(encodeCommand(command), 13), { code: 'newer-command' });
+    t.throws(() => decodeCommand(encodeCommand(command).subarray(0, -1)), { code: 'undecodable-command' });
   }
+});
+
+test('an entity command is read in each form that a log may have stored', (t) => {
+  const fields = ['delete', 'request-1', 5, 'olga', 'service', 'web', 2];
+  const command = { type: 'delete', requestId: 'request-1', at: 5, by: 'olga', kind: 'service', id: 'web', version: 2 };
+  const json = (array: unknown[]) => Buffer.from(JSON.stringify(array));
+  t.deepEqual(decodeCommand(encode([1, ...fields])), command);
+  t.deepEqual(decodeCommand(json([4, ...fields])), command);
+  t.deepEqual(decodeCommand(json([5, ...fields, { partOf: 'request' }])), { ...command, partOf: 'request' });
 });
 
 test('every kind has a unique plural, and routers, services and identities default to no role attributes', (t) => {

@@ -52,14 +52,6 @@ test('an upgrade that waits for the installation tells the operator what to do, 
   t.true(upgrade.steps.every(({ noReturn }) => noReturn === undefined));
 });
 
-test('a restart without a new version is not recorded while its gate is closed', async (t) => {
-  const world = new World();
-  world.installLater('c', '0.1.0');
-  const operation = await world.run({ ...of('c'), restartOnly: true });
-  t.false('restartOnly' in operation.parameters);
-  t.is(operation.state, 'failed');
-});
-
 test('a reservation lasts while it is renewed, and is cancelled one lease after its holder has died', async (t) => {
   const world = new World();
   const id = `${reservationPrefixes.host}1`;

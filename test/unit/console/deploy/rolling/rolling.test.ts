@@ -279,7 +279,7 @@ test('an upgrade becomes final only if all members keep running the same version
 test('no gate is raised while the upgrade of any member is pending', (t) => {
   const member = { id: 'a', described: { min: 1, max: 2 }, said: { min: 1, max: 2 } };
   const gate = (isUpgradePending: boolean) =>
-    gatesToRaise({ raised: [], operationRunning: false, members: [member, { ...member, id: 'b', isUpgradePending }] });
+    gatesToRaise({ raised: [], members: [member, { ...member, id: 'b', isUpgradePending }] });
   t.deepEqual([gate(true), gate(false)[0]], [[], 'model-import']);
 });
 

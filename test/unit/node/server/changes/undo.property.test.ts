@@ -8,7 +8,7 @@ import {
   type ChangeRow,
   contentOf,
   type EntityCommand,
-  encodeCommandAsJson,
+  encodeCommand,
   everyEntity,
   type Outcome,
   prepareCreate,
@@ -102,7 +102,7 @@ function writeOf(random: Random): Write | null {
 }
 
 function apply({ store, index }: Model, command: EntityCommand): Outcome | undefined {
-  return applyBatch(store, [{ type: 'normal', term: 1, index: index + 1, data: encodeCommandAsJson(command) }])[0];
+  return applyBatch(store, [{ type: 'normal', term: 1, index: index + 1, data: encodeCommand(command) }])[0];
 }
 
 const contentsOf = ({ store }: Model) =>

@@ -1,7 +1,7 @@
 /** A leader raises feature gates as soon as all members support them, and requests wait for that. */
 import test from 'ava';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
-import { featureGateNames } from '../../../../../messaging/wire/feature-gates.js';
+import { baselineGates, featureGateNames } from '../../../../../messaging/wire/feature-gates.js';
 import { supportedVersions } from '../../../../../messaging/wire/protocol.js';
 import type { NodeStatus } from '../../../../../messaging/wire/schemas/status.js';
 import { requireMeta } from '../../../../../node/member/callers/requests.js';
@@ -90,14 +90,12 @@ test('a leader without followers proposes all gates together when its model is c
   t.is(proposals(), featureGateNames.length);
 });
 
-test('a leader proposes the gates when it hears the last member', (t) => {
+test('a silent member whose record supports the baseline does not keep a new cluster from accepting changes', (t) => {
   const { duties, catchUp, hear, proposals } = newCluster(['a', 'b', 'c']);
   duties.start();
-  catchUp();
   hear('b');
-  t.is(proposals(), 0);
-  hear('c');
-  t.is(proposals(), featureGateNames.length);
+  catchUp();
+  t.is(proposals(), baselineGates.length);
 });
 
 test('a follower and a deposed leader propose no gate', (t) => {
@@ -135,19 +133,20 @@ test('a gate is due only if nobody has to act before it is raised', (t) => {
     { member: { described: old, said: now }, isDue: true },
     { member: { described: null, said: now }, isDue: true },
     { member: { described: now, said: null }, isStarting: true, isDue: true },
-    { member: { described: now, said: null }, isDue: false },
+    { member: { described: now, said: null }, isDue: true },
+    { member: { described: old, said: null }, isDue: false },
     { member: { described: old, said: null }, isStarting: true, isDue: false },
     { member: { described: now, said: old }, isStarting: true, isDue: false },
     { member: { described: now, said: now, isUpgradePending: true }, isDue: false },
-    { member: { described: now, said: now }, operationRunning: true, isDue: false },
+    { member: { described: now, said: now }, operation: 'op-1', isDue: false },
     { member: { described: now, said: now }, raised: featureGateNames, isDue: false },
   ];
   for (const row of rows) {
-    const { member, isStarting = false, operationRunning = false, raised = [] } = row;
+    const { member, isStarting = false, operation, raised = [] } = row;
     const members = [
       { id: 'a', described: now, said: now },
       { id: 'b', ...member },
     ];
-    t.is(isGateDue({ raised, members, operationRunning }, isStarting), row.isDue, JSON.stringify(row));
+    t.is(isGateDue({ raised, members, operation }, isStarting), row.isDue, JSON.stringify(row));
   }
 });

@@ -6,7 +6,6 @@ import {
   applyBatch,
   beginTimeline,
   encodeCommand,
-  encodeCommandAsJson,
   HistoryLookup,
   judgeMark,
   prepareCreate,
@@ -68,7 +67,7 @@ class Cluster {
   readonly #parts: Given<LostHistoryDeps> = {
     routers: () => this.#routers as unknown as RouterService,
     mustWait: () => false,
-    isAdopting: () => false,
+    mayRecord: () => true,
     replica: {
       leadership: () => ({ role: 'leader', term: 1, leader: 'n1' }),
       read: (done) => {
@@ -97,7 +96,7 @@ class Cluster {
       this.leadership = leadership;
       const name = `s${this.model.meta()?.position.index}`;
       const stamp = { requestId: name, at: 0, by: 'ann', leadership };
-      this.#apply(encodeCommandAsJson(prepareCreate({ kind: 'service', name, tags: {}, spec: {} }, stamp)));
+      this.#apply(encodeCommand(prepareCreate({ kind: 'service', name, tags: {}, spec: {} }, stamp)));
     }
     const { position } = this;
     const history = new HistoryLookup(this.model).at(position.index);

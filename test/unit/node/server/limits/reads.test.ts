@@ -4,7 +4,7 @@ import test from 'ava';
 import type { Msg } from '../../../../../messaging/nats/connection.js';
 import { jsonBytes } from '../../../../../messaging/util/json-size.js';
 import type { Replica } from '../../../../../node/member/replica.js';
-import { type GateCache, prepareDelete } from '../../../../../node/model/index.js';
+import { prepareDelete } from '../../../../../node/model/index.js';
 import { Replies, unsentBytesMax } from '../../../../../node/server/api/replies.js';
 import { configBytesInFlightMax, EntityWrites } from '../../../../../node/server/changes/entity-writes.js';
 import {
@@ -110,7 +110,7 @@ test('pages are not read while earlier answers have not reached NATS, nor after 
 test('small writes to large configs count the size of their answers', async (t) => {
   const config = largeConfig('list', 1);
   const model = { meta: () => undefined, get: () => config, outcomeOf: () => undefined };
-  const writes = new EntityWrites({ isRaised: () => true } as unknown as GateCache, model, () => 'leadership');
+  const writes = new EntityWrites(model, () => 'leadership');
   const proposed: (() => void)[] = [];
   const replica = {
     leadership: () => ({ role: 'leader', term: 1 }),

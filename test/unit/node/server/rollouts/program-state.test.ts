@@ -44,13 +44,13 @@ function reportOf(site: Site, nowMs: number): Progress {
 }
 
 /** Returns the leader's first step. `late` marks one that has waited for a timeout. */
-function outcomeOf(before: Site, after: Site | ((nowMs: number) => Site), changed = ['web'], byProgram = true): string {
+function outcomeOf(before: Site, after: Site | ((nowMs: number) => Site), changed = ['web']): string {
   const verdictOf = ({ applied }: Progress): RouterVerdict => {
     const rejection = applied?.rejected.find(({ id }) => changed.includes(id));
     return rejection ? { state: 'rejected', rejection, final: true } : { state: 'applied' };
   };
   const begun: StagedRollout = { ...firstStage, stage: 0, stages: [1], drivers: ['ann'], drive: { timeoutMs } };
-  const conditions = conditionsWith(begun, { planned: ['a'], joining: ['a'] }, [reportOf(before, 0)], [], byProgram);
+  const conditions = conditionsWith(begun, { planned: ['a'], joining: ['a'] }, [reportOf(before, 0)], []);
   // A new leader has only the record.
   const rollout = stagedRolloutSchema.parse(
     JSON.parse(JSON.stringify({ ...begun, ...conditions, stage: 1, written: 1 })),
@@ -108,10 +108,6 @@ for (const [title, before, after, outcome, changed] of [
   test(title, (t) => {
     t.is(outcomeOf(before, after, changed && [...changed]), outcome);
   });
-
-test('before the gate, a router counts as one program', (t) => {
-  t.is(outcomeOf(down, down, ['web'], false), 'late undo');
-});
 
 test('a stage waits for a check that is held up, and goes by its result', (t) => {
   const ending =

@@ -15,7 +15,7 @@ function withAlarms(count: number) {
   const { alarms } = fakeContext({
     log: new Log({ clock: clockAt(() => 0), write: (line) => void logged.push(JSON.parse(line).found) }),
   });
-  const raise = (code: 'foreign-cluster' | 'lost-log', message: string): void =>
+  const raise = (code: 'foreign-cluster' | 'gate-closed', message: string): void =>
     alarms.raise(message, { code, severity: 'error', message, remedy: '' });
   for (let number = 1; number <= count; number += 1) raise('foreign-cluster', `n${number}`);
   return { alarms, raise, logged, listed: () => alarms.list().map(({ message }) => message) };
@@ -32,14 +32,14 @@ test('an alarm that does not fit in the status is logged once, and is listed whe
 
 test('many alarms with one code do not hide an alarm with another code', (t) => {
   const { raise, listed } = withAlarms(64);
-  raise('lost-log', 'lost');
+  raise('gate-closed', 'lost');
   t.true(listed().includes('lost'));
   t.is(listed().length, 64);
 });
 
 test('an alarm beyond the limit of stored alarms is logged, but not listed', (t) => {
   const { raise, logged, listed } = withAlarms(1_000);
-  raise('lost-log', 'lost');
+  raise('gate-closed', 'lost');
   t.is(logged.at(-1), 'lost');
   t.false(listed().includes('lost'));
 });

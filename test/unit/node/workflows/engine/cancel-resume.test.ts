@@ -20,8 +20,6 @@ const resume = (world: World, requestId = 'resume-1') =>
 
 function worldFor(parameters: WorkflowParameters): World {
   const world = new World(five);
-  for (const gate of ['operation-resume', 'model-restore'])
-    world.store.putRecord('gate', gate, { version: 1, index: 1, at: 0 });
   if (parameters.workflow === 'promote') world.addLearner('x');
   if (parameters.workflow === 'upgrade') world.installLater('c', '0.2.0');
   if (parameters.workflow === 'revoke-key') startKeyCommand(world, parameters.node);
@@ -224,7 +222,7 @@ test('resume: a replacement that has already swapped the members keeps the new m
   t.is(world.operation('operation-1').state, 'done');
 });
 
-test('resume: refused while another operation runs, when it was cancelled, and before all members support it', async (t) => {
+test('resume: refused while another operation runs, and when it was cancelled', async (t) => {
   const world = worldFor({ workflow: 'transfer', to: 'c' });
   world.removedLearn = false;
   t.is((await world.run({ workflow: 'remove', node: 'c' })).state, 'failed');
@@ -236,8 +234,6 @@ test('resume: refused while another operation runs, when it was cancelled, and b
   t.is((await second).state, 'cancelled');
   const again = world.ask((engine) => engine.resumeOperation('operation-2', { ...olga, requestId: 'resume-2' }));
   await t.throwsAsync(again, { message: /it was cancelled/ });
-  world.store.deleteRecord('gate', 'operation-resume');
-  await t.throwsAsync(resume(world), { message: /operation-resume is not enabled yet/ });
 });
 
 test('of a concurrent resume and start, exactly one is accepted', async (t) => {

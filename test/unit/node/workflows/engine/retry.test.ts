@@ -15,7 +15,7 @@ const requests: Readonly<Record<string, WorkflowParameters>> = {
   'replace, with another role': { ...replace.example, role: 'learner' },
   'transfer, without a target': { ...transfer.example, to: null },
   'upgrade, from an outdated plan': { ...upgrade.example, from: { incarnation: 99, version: '0.1.0', protocolMax: 1 } },
-  'upgrade, as a restart before its gate': { ...upgrade.example, restartOnly: true },
+  'upgrade, as a restart': { ...upgrade.example, restartOnly: true },
   'upgrade, explicitly no restart': { ...upgrade.example, restartOnly: false },
 };
 

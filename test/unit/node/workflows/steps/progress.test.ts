@@ -72,13 +72,11 @@ const members = {
   slow: (second: number) => ({ state: second < 100 ? 'writing' : 'written' }),
   silent: () => null,
   full: () => Promise.reject(new QuorateError('storage-full')),
-  old: () => Promise.reject(new QuorateError('unknown-verb')),
 };
 for (const [b, c, said] of [
   ['slow', 'well', /^in FILE on a; b has a second copy/],
   ['silent', 'well', /c has a second copy/],
   ['full', 'well', /c has a second copy/],
-  ['old', 'old', /^in FILE on a; there is no second copy/],
   ['full', 'silent', /^no second member could back up/],
 ] as const)
   test(`the second backup before a restore, if one member is ${b} and one is ${c}`, async (t) => {

@@ -1,0 +1,46 @@
+/** Puts the verbs that change the model, a rollout, the policy or a register behind the barrier of the baseline. */
+
+import type { ApiVerb } from '../../../messaging/wire/schemas/api.js';
+import { readBarrier } from '../../member/callers/requests.js';
+import type { BaselineBarrier } from '../leader/baseline-barrier.js';
+import type { ApiHandlers } from './dispatch.js';
+import type { Serving } from './verbs/serving.js';
+
+/** A workflow that needs the baseline has a check for it instead, so that its plan shows the refusal. */
+export const verbsBehindBaseline = [
+  'model.create',
+  'model.import',
+  'model.update',
+  'model.delete',
+  'model.undo',
+  'rollout.start',
+  'rollout.advance',
+  'rollout.end',
+  'rollout.set-policy',
+  'key.record',
+  'host.record',
+  // Until then, the register may lack the keys that only the tags of routers name.
+  'key.list',
+] as const satisfies readonly ApiVerb[];
+
+export function behindBaseline(handlers: ApiHandlers, barrier: BaselineBarrier, { replica }: Serving): ApiHandlers {
+  async function pass(): Promise<void> {
+    await readBarrier(replica());
+    const refusal = barrier.refusal();
+    if (refusal !== undefined) throw refusal;
+  }
+
+  const guarded =
+    <Args extends unknown[], Result>(handler: (...args: Args) => Result | Promise<Result>) =>
+    (...args: Args) =>
+      barrier.isOpen ? handler(...args) : pass().then(() => handler(...args));
+
+  const getRollout = handlers['rollout.get'];
+  const driveRollout = guarded(getRollout);
+  return {
+    ...handlers,
+    ...Object.fromEntries(verbsBehindBaseline.map((verb) => [verb, guarded<never, unknown>(handlers[verb])])),
+    // The poll of a rollout's driver writes its next stage.
+    'rollout.get': (params, context) => (params.drives ? driveRollout : getRollout)(params, context),
+  };
+}
