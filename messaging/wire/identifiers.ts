@@ -45,8 +45,7 @@ export function newRequestId(): string {
 }
 
 /*
- * The identifiers below carry data, because earlier releases store an id unchanged, but drop a field that they do not
- * know. Each encoding is part of the stored format, and must not change.
+ * The identifiers below carry data. Each encoding is part of the stored format, and must not change.
  */
 
 /** Begins the request id of an undo that reverts a stopped rollout, or a change that routers did not apply. */

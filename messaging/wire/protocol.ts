@@ -7,7 +7,7 @@
 import * as z from 'zod';
 import { QuorateError } from './errors.js';
 
-/** Version carried by JSON messages that have not changed since the first release (API, status, events, router messages). */
+/** Version carried by JSON messages that need no later one (API, status, events, router messages). */
 export const protocolVersion = 1;
 /** The versions that this build understands. */
 export const supportedVersions: VersionRange = { min: 1, max: 14 };

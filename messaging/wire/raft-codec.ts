@@ -73,7 +73,7 @@ interface FieldTypes {
   entries: readonly WireEntry[];
   bytesList: readonly Uint8Array[];
   readContext: WireReadContext | undefined;
-  /** This field and the next are absent in messages of older versions. */
+  /** This field and the next may be absent. */
   pasts: readonly WirePast[] | undefined;
   owed: { readonly life: number; readonly index: number } | undefined;
   outcome: WireOutcome;
@@ -168,7 +168,7 @@ export const raftLayouts = {
 
 export type RaftMessageKind = keyof typeof raftLayouts;
 
-/** Fields that a later version added. They are optional, so code written for the first version still compiles. */
+/** The types of the fields that a message may leave out. */
 type AddedType = 'mark' | 'pasts' | 'owed';
 type FieldsOf<L extends Layout> = {
   readonly [F in L[number] as F[1] extends AddedType ? never : F[0]]: FieldTypes[F[1]];

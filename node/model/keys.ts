@@ -56,7 +56,7 @@ export function markKeysRestored(store: ModelStore): void {
 }
 
 /**
- * `quorate auth` of release 0.3.0 issues tokens and revokes routers by writing tags. Only its key may use the name
+ * `quorate auth` also issues tokens and revokes routers by writing tags. Only its key may use the name
  * `registrar`, so these writes are the only changes of entities that reach the register.
  */
 export function recordRegistrarWrite(store: ModelStore, command: EntityCommand, entity: Entity): void {

@@ -5,7 +5,7 @@
  * position in the old timeline then does not identify a router's contents.
  *
  * Each member derives the record from its own model, and the record is not part of the model's hash. It therefore needs
- * no feature gate: members of earlier versions keep no record, and send the whole model.
+ * no feature gate: a member without the record sends the whole model.
  */
 import { comparable, type Position } from '../../messaging/wire/position.js';
 import type { EntityDifference } from '../../messaging/wire/schemas/router.js';

@@ -130,7 +130,7 @@ export interface KnownPast {
   readonly index: Index;
 }
 
-/** The sender's records of the other members; absent in messages from older versions. See `data-loss.ts`. */
+/** The sender's records of the other members. See `data-loss.ts`. */
 interface Memory {
   readonly pasts?: readonly KnownPast[] | undefined;
 }
@@ -223,7 +223,7 @@ export type HeartbeatReply = Envelope & {
   readonly type: 'heartbeatReply';
   readonly readContext?: ReadContext | undefined;
   /**
-   * Set if the follower's disk is too full to store new commands; see {@link Writable}. Older versions never set it.
+   * Set if the follower's disk is too full to store new commands; see {@link Writable}.
    */
   readonly full?: true | undefined;
   /** Set if the follower is recovering from data loss. It acknowledges nothing until it knows its required log end. */

@@ -1,6 +1,6 @@
 /**
- * How an operation records a step that was undone. Members of earlier releases could not read a state for this, so the
- * step is `skipped`, and its detail begins with a marker. The marker is part of the stored format, and must not change.
+ * How an operation records a step that was undone. The step is `skipped`, and its detail begins with a marker. The marker
+ * is part of the stored format, and must not change.
  */
 import type { StepRecord } from '../../wire/schemas/operations.js';
 

@@ -39,8 +39,8 @@ export function absentHosts(
 }
 
 /**
- * Records that a key folder has pushed its revocations since a disaster. The entry has the form of a removed server, so
- * that earlier releases store it, and otherwise ignore it.
+ * Records that a key folder has pushed its revocations since a disaster. The stored entry has the form of a removed
+ * server.
  */
 export const pushedEntry = (disaster: string): HostEntry => ({
   kind: 'server',
@@ -52,8 +52,8 @@ export const isPushedAfter = ({ entries }: HostRegister, disaster: string): bool
   entries.some((entry) => idOf(entry) === idOf(pushedEntry(disaster)));
 
 /**
- * Records a new address of a host, in the same form. The host's own entry cannot take it, because earlier releases
- * remove a host with revision 1.
+ * Records a new address of a host, in the same form. The host's own entry cannot take it, because a host is
+ * removed with revision 1.
  */
 export const movedEntry = (id: string, address: string, movedAt: number): HostEntry => ({
   kind: 'server',

@@ -1,6 +1,6 @@
 /**
- * Tags on a router's entity that show its keys. Until the gate `key-register` is raised, they are the only record of
- * these keys. Afterwards they are a copy for readers, and the register decides.
+ * Tags on a router's entity that show its keys. They are a copy for readers, and the register decides. In a model that
+ * was stored before the gate `key-register`, they are the only record of these keys.
  */
 
 import { type KeyEntry, keyEntrySchema } from '../../wire/schemas/keys.js';

@@ -113,7 +113,7 @@ const forDryRunSchema = z.boolean().optional();
 
 /** The piece of a file that clients send in one request. As base64, it fits the smallest accepted `max_payload`. */
 export const uploadChunkBytes = 256 * 1024;
-/** The largest piece that controllers accept. Clients before 0.9.0 send this size. */
+/** The largest piece that controllers accept. */
 export const uploadChunkBytesMax = 384 * 1024;
 
 export const logLevelSchema = z.enum(logLevels);
@@ -160,13 +160,13 @@ export const apiVerbs = {
       /** Returns only ids that sort after this one. */
       after: z.string().max(64).optional(),
       limit: z.int().min(1).max(1000).default(500),
-      /** Also lists the enabled routers of the model that are missing. Controllers before 0.7.0 ignore it. */
+      /** Also lists the enabled routers of the model that are missing. */
       missing: z.boolean().optional(),
-      /** Also fills in `notCurrent`. A page may then have fewer routers. Controllers before 0.12.0 ignore it. */
+      /** Also fills in `notCurrent`. A page may then have fewer routers. */
       verdicts: z.boolean().optional(),
       /**
        * Asks for the changes that these routers run, in place of the routers. It can name the id of one router or of one
-       * config. Controllers before 0.11.0 ignore it.
+       * config.
        */
       configs: z.object({ router: z.string().min(1).max(64).optional(), config: z.string().optional() }).optional(),
     }),
@@ -224,7 +224,7 @@ export const apiVerbs = {
     params: z.object({
       id: z.string(),
       stage: z.int().min(1),
-      /** Asks the leader to drive the rollout from here. If the result has no `drive`, the client must do so. */
+      /** Asks the leader to drive the rollout from here. */
       drive: driveSchema.optional(),
     }),
     result: stagedRolloutSchema,
@@ -242,7 +242,7 @@ export const apiVerbs = {
       reason: z.string().max(2_000).optional(),
       /**
        * Refuses `completed` with `check-failed` if a router of the stages so far rejects the change, is lost or is
-       * unhealthy. Leaders older than 0.5.0 ignore this.
+       * unhealthy.
        */
       unlessFailing: z.boolean().optional(),
     }),
@@ -282,7 +282,7 @@ export const apiVerbs = {
   },
   'model.import': {
     summary:
-      'Creates an entity, and keeps its original id, version and timestamps. If an identical entity already exists, nothing changes. Refused with `gate-closed` until all members support this verb.',
+      'Creates an entity, and keeps its original id, version and timestamps. If an identical entity already exists, nothing changes.',
     to: 'leader',
     changes: true,
     batched: true,
@@ -367,8 +367,7 @@ export const apiVerbs = {
         /** Returns only changes up to this position, such as `r42@3`. The position may belong to an earlier timeline. */
         through: z.string().max(32).optional(),
         /**
-         * Returns only commands whose request id begins with this text. Applies only without `kind`. Controllers before
-         * 0.3.0 ignore it.
+         * Returns only commands whose request id begins with this text. Applies only without `kind`.
          */
         requestIdPrefix: z.string().max(64).optional(),
         /** Also lists changes whose large values are no longer kept. Otherwise, the history begins after the last of them. */
@@ -438,7 +437,7 @@ export const apiVerbs = {
       /** Position of the hashed model. If the hash is null, the current position of the model. */
       position: positionSchema,
       sha256: z.string().nullable(),
-      /** Hash of the entities alone, as in an export. Controllers with protocol version 1 do not send it. */
+      /** Hash of the entities alone, as in an export. */
       entitiesSha256: z.string().optional(),
     }),
   },
@@ -474,7 +473,7 @@ export const apiVerbs = {
   },
   'cluster.found': {
     summary:
-      'Like `cluster.bootstrap`, for a blank controller of version 0.8.0 or later that runs without `--bootstrap-expect`. For one minute, it tries to form a cluster of the `founders`: itself, and others that expect exactly that many voters.',
+      'Like `cluster.bootstrap`, for a blank controller that runs without `--bootstrap-expect`. For one minute, it tries to form a cluster of the `founders`: itself, and others that expect exactly that many voters.',
     to: 'node',
     changes: true,
     params: z.object({ founders: z.array(nodeIdSchema).min(1).max(9) }),
@@ -482,7 +481,7 @@ export const apiVerbs = {
   },
   'restore.begin': {
     summary:
-      'Makes a blank controller of version 0.7.0 or later begin the successor of a lost cluster, from the file that `restore.stage` has reported as `ready` on it. Refused with `cluster-exists` while a member is reachable.',
+      'Makes a blank controller begin the successor of a lost cluster, from the file that `restore.stage` has reported as `ready` on it. Refused with `cluster-exists` while a member is reachable.',
     to: 'node',
     changes: true,
     params: z.object({ sha256: sha256Schema, name: z.string().min(1).max(255) }),
@@ -525,7 +524,7 @@ export const apiVerbs = {
     params: z.object({
       /** If true, uses the controller's own model, and needs no quorum. If false, the snapshot contains every acknowledged write. */
       stale: z.boolean().default(false),
-      /** Opens this snapshot of `snapshot.list` instead of a new one, and never deletes it. Ignored before protocol version 11. */
+      /** Opens this snapshot of `snapshot.list` instead of a new one, and never deletes it. */
       name: z.string().min(1).max(255).optional(),
     }),
     result: z.object({ id: z.string(), sizeBytes: z.int(), sha256: sha256Schema, position: positionSchema }),
@@ -625,7 +624,7 @@ export const apiVerbs = {
     changes: true,
     params: z.object({
       name: backupNameSchema,
-      /** Takes the place of `name`, for a snapshot whose name does not fit there. Ignored before protocol version 12. */
+      /** Takes the place of `name`, for a snapshot whose name does not fit there. */
       listedName: z.string().min(1).max(255).optional(),
       dryRun: forDryRunSchema,
     }),
@@ -869,7 +868,7 @@ export const apiRequestSchema = z.object({
   partOf: requestIdSchema.optional(),
   /** The name of the cluster, to make the change in spite of the rollout policy. The history records that. */
   overridePolicy: z.string().max(256).optional(),
-  /** For a change of the model: a line for its history, cut at 200 bytes. Ignored without the gate `change-messages`. */
+  /** For a change of the model: a line for its history, cut at 200 bytes. */
   message: z.string().optional(),
   /** User and machine that sent the request. It is stored in the record of an operation. */
   origin: originSchema.optional(),

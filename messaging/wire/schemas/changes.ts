@@ -25,7 +25,7 @@ export const pastChangeSchema = z.object({
   by: z.string(),
   /** The operator's `--message`. */
   message: z.string().optional(),
-  /** For an undo: the position of the change that it has taken back, such as `r42@3`. Absent before 0.12.0. */
+  /** For an undo: the position of the change that it has taken back, such as `r42@3`. */
   undoes: z.string().optional(),
   /** Set if the operator overrode the rollout policy. */
   overridesPolicy: z.boolean().optional(),

@@ -66,8 +66,8 @@ export function digestOfRouter(id: string): string {
 }
 
 /**
- * A sync request for a router's own part. It is sent on the subject of hellos, because no older controller answers there
- * with the whole model, and because the permissions and leaf-node links of every release carry that subject.
+ * A sync request for a router's own part. It is sent on the subject of hellos, because the permissions and leaf-node links
+ * of every router carry that subject.
  */
 export const partRequestSchema = z.object({
   ...syncRequestSchema.shape,

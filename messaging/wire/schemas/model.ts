@@ -78,7 +78,7 @@ export const modelChangeSchema = z.object({
   type: z.enum(['created', 'updated', 'deleted']),
   /** The entity after the change; for a deletion, its last state. */
   entity: entitySchema,
-  /** Time of the change. `at` and `by` appear only in answers to `model.changes`, and older controllers do not send them. */
+  /** Time of the change. `at` and `by` appear only in answers to `model.changes`. */
   at: z.number().optional(),
   by: z.string().optional(),
   ...historyLinkSchema.shape,

@@ -66,7 +66,7 @@ export const workflowParametersSchema = z.discriminatedUnion('workflow', [
       .object({ incarnation: z.int(), version: z.string().max(64), protocolMax: z.int() })
       .nullable()
       .default(null),
-    /** The member may keep its version. The leader drops this field until the gate `member-restart` is raised. */
+    /** The member may keep its version. */
     restartOnly: z.boolean().optional(),
   }),
   /** Without a target, the leader chooses the voter that has caught up furthest. */
@@ -166,7 +166,7 @@ export const findingSchema = z.object({
   sentence: z.string(),
   /** How to fix the problem. Empty if the outcome is `ok`. */
   remedy: z.string(),
-  /** Findings with the same cause have the same remedy. Only plans have it, since 0.9.0. */
+  /** Findings with the same cause have the same remedy. Only plans have it. */
   cause: causeSchema.optional(),
 });
 export type Finding = z.infer<typeof findingSchema>;
@@ -208,7 +208,7 @@ export const operationViewSchema = z.object({
   title: z.string().optional(),
   /** A description of the result of a successful operation. Like `title`, it is not stored. */
   outcome: z.string().optional(),
-  /** Whether a request to cancel would be accepted now. It is not stored, and older controllers do not send it. */
+  /** Whether a request to cancel would be accepted now. It is not stored. */
   cancellable: z.boolean().optional(),
   /** Name of the operator. It is taken from the subject of the request, so NATS permissions enforce it. */
   requestedBy: z.string(),
@@ -267,7 +267,7 @@ export type Operation = z.infer<typeof operationSchema>;
 /** The answer to a dry run. */
 export const operationPlanSchema = z.object({
   parameters: workflowParametersSchema,
-  /** A description of the operation, beginning with a verb. Older controllers do not send it. */
+  /** A description of the operation, beginning with a verb. */
   title: z.string().optional(),
   findings: z.array(findingSchema),
   before: impactSchema,
@@ -281,11 +281,11 @@ export const operationPlanSchema = z.object({
   entities: z
     .array(z.object({ type: z.enum(['created', 'updated', 'deleted']), kind: z.string(), name: z.string() }))
     .optional(),
-  /** For a restore, the changed lines in the texts of the listed configs, for display. Leaders before 0.10.0 do not send it. */
+  /** For a restore, the changed lines in the texts of the listed configs, for display. */
   diffs: z.array(z.object({ config: z.string(), lines: z.array(z.string()) })).optional(),
   /** For a restore, the time at which the snapshot was written. */
   snapshotAt: z.number().optional(),
-  /** For each check for losses, an opaque value that changes whenever the loss does. Leaders before 0.6.0 do not send it. */
+  /** For each check for losses, an opaque value that changes whenever the loss does. */
   losses: z.record(z.string(), z.string()).optional(),
 });
 export type OperationPlan = z.infer<typeof operationPlanSchema>;

@@ -1,6 +1,6 @@
 /**
  * A reservation is the right to stop one voter. It is an `upgrade` operation, so it excludes every other operation. It
- * is marked only by its id, so that controllers of earlier releases can store and run it.
+ * is marked only by its id, which is part of the stored format.
  */
 import * as z from 'zod';
 import { requestIdSchema, reservationPrefixes } from '../identifiers.js';

@@ -27,7 +27,7 @@ export const rejectionSchema = z.object({
   position: positionSchema.optional(),
   /** The reason for the rejection, for operators. It is truncated to 256 characters. */
   reason: z.string(),
-  /** The command of an agent that has failed. Absent for other causes, and before release 0.8.0. */
+  /** The command of an agent that has failed. Absent for other causes. */
   step: applyStepSchema.optional(),
   /** True if the router had begun to use this version, and went back to its previous config. */
   reverted: z.boolean().optional(),
@@ -72,9 +72,9 @@ export const programSchema = z.object({
   types: z.array(entityIdSchema).max(configTypesReportedMax),
   /** The reason begins with the types. Absent if the result is not known. */
   health: routerHealthSchema.optional(),
-  /** True if it has no health check. Absent before 0.12.0. */
+  /** True if it has no health check. */
   unchecked: z.boolean().optional(),
-  /** The ids of its entries in the report's `rejected`. Absent before 0.12.0. */
+  /** The ids of its entries in the report's `rejected`. */
   rejects: z.array(entityIdSchema).max(rejectionsReportedMax).optional(),
 });
 export type Program = z.infer<typeof programSchema>;
@@ -98,9 +98,9 @@ export const appliedSchema = z.object({
   health: routerHealthSchema.optional(),
   /** Of a program with several rules or handlers: those without a config. `health` includes them only if all are idle. */
   idle: z.array(programSchema).max(configTypesReportedMax).optional(),
-  /** Of a program with several rules or handlers: those that `health` includes. Absent before 0.12.0. */
+  /** Of a program with several rules or handlers: those that `health` includes. */
   programs: z.array(programSchema).max(configTypesReportedMax).optional(),
-  /** The types whose health check is overdue, because other work holds it up. Absent before 0.12.0. */
+  /** The types whose health check is overdue, because other work holds it up. */
   heldUp: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /** The config types for which the program uses the staged data in `spec.next`. Only such routers get it early. */
   configTypes: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
@@ -112,12 +112,12 @@ export const appliedSchema = z.object({
   unchanged: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /**
    * Only beside a rejection: for each type of a handler that rejects something, what the program runs. The value is `none`,
-   * `unknown`, or the first 16 hexadecimal digits of the SHA-256 of the data as canonical JSON. Absent before 0.11.0.
+   * `unknown`, or the first 16 hexadecimal digits of the SHA-256 of the data as canonical JSON.
    */
   runs: z.record(entityIdSchema, z.string().max(16)).optional(),
   /** Up to four files of an agent that somebody else has changed or deleted. A `retry` message writes them again. */
   drift: z.array(z.string().max(reasonCharactersMax)).max(driftReportedMax).optional(),
-  /** With `drift`: the config types of the rules that have those files. Absent before 0.11.0. */
+  /** With `drift`: the config types of the rules that have those files. */
   driftTypes: z.array(z.string().max(reasonCharactersMax)).max(configTypesReportedMax).optional(),
   /** With `drift`: the folders into which the agent copies edited files before it replaces them. */
   editsKeptIn: z.array(z.string().max(reasonCharactersMax)).max(driftReportedMax).optional(),
@@ -211,7 +211,7 @@ export const rolloutSchema = z.object({
   pending: z.array(z.string()),
   /** Ids of the first 20 offline routers. */
   offline: z.array(z.string()),
-  /** The first 20 lost routers. Present if the request asked for them, unless the leader is older than 0.4.0. */
+  /** The first 20 lost routers. Present if the request asked for them. */
   lost: z.array(lostRouterSchema).optional(),
   /** The routers whose health check fails, whatever their state. Absent if there are none. */
   unhealthy: unhealthyRoutersSchema.optional(),
@@ -229,7 +229,7 @@ export const rolloutSchema = z.object({
   untried: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
   /** True if the change concerns routers, and none of them is online. */
   unconfirmed: z.boolean().optional(),
-  /** The ids that `list` asked for. Absent if they exceed 256 KiB, or if the leader is older than 0.4.0. */
+  /** The ids that `list` asked for. Absent if they exceed 256 KiB. */
   listed: z.array(z.string()).optional(),
 });
 export type ReportSummary = z.infer<typeof rolloutSchema>;
@@ -243,7 +243,7 @@ export const rolloutParamsSchema = z.object({
   allRejections: z.boolean().default(false),
   /** Asks pending routers to report now, instead of with their next heartbeat. */
   prompt: z.boolean().default(false),
-  /** Restricts the answer to these routers. Leaders older than 0.4.0 ignore this. */
+  /** Restricts the answer to these routers. */
   routers: z.array(identifierSchema).max(10_000).optional(),
   /**
    * Which routers to count as lost: those that went offline or restarted before they had confirmed the change

@@ -32,14 +32,14 @@ export const runningConfigSchema = z.object({
   state: z.enum(runningStates),
   /** Why the state or the change is unknown, or why the routers have rejected the model's data. */
   reason: z.string().optional(),
-  /** Unless the state is `current` or `staged`: the change that gave the routers the model's data. Absent before 0.12.0. */
+  /** Unless the state is `current` or `staged`: the change that gave the routers the model's data. */
   lacks: z.union([configChangeSchema, z.literal('unknown')]).optional(),
-  /** True if the health check of the program fails. Absent before 0.12.0. */
+  /** True if the health check of the program fails. */
   unhealthy: z.boolean().optional(),
-  /** True if this data gave an agent the same files as the data before it. Absent before 0.12.0. */
+  /** True if this data gave an agent the same files as the data before it. */
   unchanged: z.boolean().optional(),
   routers: z.array(z.string()),
-  /** True if these routers are offline, with or without a report. Absent before 0.12.0. */
+  /** True if these routers are offline, with or without a report. */
   offline: z.boolean().optional(),
   /** Present if these routers are offline: for each, the milliseconds since the report on which the row rests. */
   reportedMsAgo: z.array(z.number()).optional(),

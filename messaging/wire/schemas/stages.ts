@@ -59,14 +59,13 @@ export const rolloutStartSchema = z.object({
   /** How long the routers of a stage must stay connected and healthy. */
   bakeMs: z.number().min(0).max(bakeMsMax),
   tolerate: toleranceSchema.optional(),
-  /** For an undo in stages: the position of the change that it takes back. Ignored without the gate `undo-marks`. */
+  /** For an undo in stages: the position of the change that it takes back. */
   undoes: z.string().max(32).optional(),
   /** Set if an operator knowingly repeats a change that has failed. */
   retry: z.boolean().optional(),
   /**
    * The id of a stalled rollout whose place this one takes. The plan must write each config that has staged data, and
-   * have all routers with such data in its first stage, unless `stalled.allowsReturn` is set. Needs the feature
-   * `rollout-replacement`.
+   * have all routers with such data in its first stage, unless `stalled.allowsReturn` is set.
    */
   replaces: z.string().optional(),
   plan: rolloutPlanSchema,
@@ -138,7 +137,7 @@ export const stagedRolloutSchema = z.object({
   excused: z.array(excusedSchema).optional(),
   /** Present if the leader drives the rollout. */
   drive: driveSchema.optional(),
-  /** The operators who have advanced the rollout since the feature `rollout-policy` was enabled, newest first. */
+  /** The operators who have advanced the rollout, newest first. */
   drivers: z.array(z.string()).optional(),
   /** One entry for each stage that routers have joined because it had not tested the change. */
   early: z.array(joinedSchema).optional(),
@@ -165,7 +164,7 @@ export const stagedRolloutSchema = z.object({
   unhealthyAtStage: z.array(z.string()).optional(),
   /**
    * Until the rollout ends, for routers with several programs: which of those had the faults in `unhealthy`,
-   * `unhealthyAtStage` and `rejecting`. Needs the feature `program-health`.
+   * `unhealthyAtStage` and `rejecting`.
    */
   programFaults: z.array(programFaultsSchema).optional(),
   /** Until the rollout ends: up to 1,000 routers outside its plan that were healthy when it started. */
@@ -261,9 +260,9 @@ export const rolloutViewSchema = z.object({
       allowsReturn: z.boolean().optional(),
     })
     .optional(),
-  /** With `series`, or with `details` if the rollout is part of a larger change. Absent before 0.11.0. */
+  /** With `series`, or with `details` if the rollout is part of a larger change. */
   completedParts: completedPartsSchema.optional(),
-  /** Only with `policy`, and only if the feature `rollout-policy` is enabled. */
+  /** Only with `policy`. */
   policy: policyViewSchema.optional(),
 });
 export type RolloutView = z.infer<typeof rolloutViewSchema>;

@@ -36,7 +36,7 @@ export const progressSchema = z.object({
    * has not answered.
    */
   active: z.boolean(),
-  /** Whether the member's disk is full, so that it stores no new commands. Older leaders do not report this. */
+  /** Whether the member's disk is full, so that it stores no new commands. */
   full: z.boolean().optional(),
   /** Milliseconds since the member last acknowledged entries, or was last fully caught up. */
   stalledMs: z.number().optional(),
@@ -182,7 +182,7 @@ export const nodeStatusSchema = z.object({
   supersededBy: z.object({ clusterId: z.string(), epoch: z.int() }).optional(),
   /** On a blank controller, the first sign that a cluster with its name has existed, as a sentence. */
   earlierCluster: z.string().optional(),
-  /** On a blank controller, the free space for its data directory. Absent before 0.12.0. */
+  /** On a blank controller, the free space for its data directory. */
   diskFreeBytes: z.number().optional(),
   /** On a controller that a recovery has left behind, the last change that it has. Absent if that is unknown. */
   lastChange: historyMarkSchema.optional(),
@@ -192,7 +192,7 @@ export const nodeStatusSchema = z.object({
   copied: z.boolean().optional(),
   /** Members that have stopped publishing their status, with the state of their logs in the last status. */
   silent: z.array(silentMemberSchema).default([]),
-  /** Whom this member hears. A member that has just appeared or fallen silent is left out. Absent before 0.9.0. */
+  /** Whom this member hears. A member that has just appeared or fallen silent is left out. */
   peers: z.array(peerSchema).optional(),
   raft: z
     .object({
@@ -225,7 +225,7 @@ export const nodeStatusSchema = z.object({
     })
     .nullable(),
   members: z.array(memberSchema),
-  /** Names of raised feature gates; empty for controllers of protocol version 1. */
+  /** Names of raised feature gates. */
   gates: z.array(z.string()).default([]),
   /** True while the upgrade of this host can be rolled back. No feature gate is raised meanwhile. */
   upgradePending: z.boolean().optional(),
@@ -279,7 +279,7 @@ export const nodeStatusSchema = z.object({
   rollout: rolloutSummarySchema.optional(),
   /** The outcome of the last staged rollout, until the next one starts. Only the leader reports it. */
   lastRollout: endedRolloutSchema.optional(),
-  /** Null if no policy is set. Only the leader reports it, and only if the feature `rollout-policy` is enabled. */
+  /** Null if no policy is set. Only the leader reports it. */
   rolloutPolicy: rolloutPolicySchema.nullable().optional(),
   /** Counters since the controller started. Clients calculate rates from two statuses. */
   counters: z.record(z.string(), z.number()),
@@ -301,10 +301,10 @@ export const nodeStatusSchema = z.object({
   nats: z
     .object({
       server: z.string(),
-      /** The name of that server, as in `natsServers`. Absent before 0.8.0. */
+      /** The name of that server, as in `natsServers`. */
       name: z.string().optional(),
       servers: z.int(),
-      /** The names of any other servers that carry the controller's Raft messages. Absent before 0.11.0. */
+      /** The names of any other servers that carry the controller's Raft messages. */
       raftServers: z.array(z.string()).optional(),
     })
     .optional(),
@@ -319,7 +319,7 @@ export const nodeStatusSchema = z.object({
   /** The reason why this leader or standalone controller currently refuses writes, if it does. */
   writesRefused: z.object({ code: z.string(), message: z.string(), remedy: z.string() }).optional(),
   operation: z.string().nullable(),
-  /** The controllers that this operation removes, replaces or adds. Absent before 0.11.0. */
+  /** The controllers that this operation removes, replaces or adds. */
   operationNodes: z.array(z.string()).optional(),
   alarms: z.array(alarmSchema),
   /** Names of settings that were given but have no effect, such as `bootstrap`. */

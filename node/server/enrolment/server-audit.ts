@@ -105,7 +105,7 @@ export class ServerAudit {
   async #audit(): Promise<void> {
     const { clock, alarms } = this.#context;
     const { targets = [], level: pushed = 0 } = this.#sources.read() ?? {};
-    // Pushes of earlier releases set no level, so nothing can be tested before one is recorded.
+    // Nothing can be tested before a push has recorded its level.
     const level = pushed === 0 ? 0 : Math.max(pushed, await this.#registerLevel());
     const labels = new Set(targets.map(labelOf));
     for (const label of this.#tested.keys()) if (!labels.has(label)) this.#tested.delete(label);

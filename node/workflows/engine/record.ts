@@ -35,7 +35,7 @@ export function newOperation(given: NewOperation): Operation {
   };
 }
 
-/** Older members would drop the cause, and their records would then differ. */
+/** The stored form has no cause. Adding one needs a gate, because the members' records would otherwise differ. */
 export const recorded = (findings: readonly Finding[]): Finding[] =>
   findings.map(({ cause: _, ...finding }) => finding);
 
