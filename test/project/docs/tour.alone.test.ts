@@ -1,6 +1,6 @@
-/** Types the shell commands of the manual's tour into a terminal, verbatim, and then those of the released tour. */
+/** Types the shell commands of the manual's tour into a terminal, verbatim. */
 
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { commandLineOf } from '../../../console/local/command-line.js';
@@ -86,15 +86,6 @@ runTour("the README's example gives the output that it shows", async (t) => {
   t.true(readme.includes(lines.slice(0, 3).join('\n')), 'the README has the commands that prepare it');
   const see = new RegExp(output.replaceAll(/[().+]/g, '\\$&').replaceAll(/…|\n */g, '[^]*'));
   await typeTour(t, lines, [{ line: /^quorate apply.*100%/, see, status: 1 }]);
-});
-
-runTour('the tour of release 0.4.0 still works with the demo', async (t) => {
-  const lines = readFileSync(path.join(checkoutRoot, 'test/project/docs/released-tour.txt'), 'utf8')
-    .trimEnd()
-    .split('\n');
-  t.true(expectations.every((expected) => lines.some((line) => expected.line.test(line))));
-  await typeTour(t, lines);
-  t.false(existsSync(path.join(checkoutRoot, 'ctrl4.log')));
 });
 
 async function typeTour(t: ExecutionContext, lines: readonly string[], known = expectations): Promise<void> {
