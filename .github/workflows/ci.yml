@@ -24,6 +24,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
+          # The upgrade test builds the latest release from the history.
+          fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
@@ -41,7 +43,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # Earlier releases are built from the history, and judge this build.
+          # Releases are built from the history, and the latest one judges this build.
           fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-node@v4

@@ -64,8 +64,9 @@ export const gate = {
   files: [
     // One installation with systemd.
     'project/deploy/agent.systemd.test.ts',
-    // The stored data of the oldest and the newest release, and the surface of all.
+    // The stored data of the oldest and the latest release, the upgrade from the latest, and its surface.
     'project/released/stored.long.test.ts',
+    'project/released/rolling-upgrade.long.test.ts',
     'project/released/surface.long.test.ts',
     // The simulators, with every schedule that has found a bug.
     'faults/simulator/simulator.long.test.ts',

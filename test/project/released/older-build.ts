@@ -1,21 +1,31 @@
-/** Builds an older commit of this repository, for tests of two versions side by side. */
+/** Builds an older commit of this repository with its own libraries, for tests of two versions side by side. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';
+import { unpackSources } from './sources.js';
 
-/** The `dist` folder of that build, which is kept in `.tools/releases`. The first call takes a minute. */
+const releases = path.join(checkoutRoot, '.tools', 'releases');
+
+/**
+ * The `dist` folder of that build, which is kept in `.tools/releases`. The first call takes a minute. Several test files
+ * may call this at once: the sources appear in one step, and the build's own set-up holds a lock.
+ */
 export function olderBuildOf(commit: string): string {
-  const folder = path.join(checkoutRoot, '.tools', 'releases', commit);
-  const dist = path.join(folder, 'dist');
-  if (existsSync(path.join(dist, 'packed', 'quorate.js'))) return dist;
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
-  const archive = path.join(folder, 'source.tar');
-  execFileSync('git', ['archive', '--output', archive, commit], { cwd: checkoutRoot, stdio: 'inherit' });
-  execFileSync('tar', ['-xf', archive, '-C', folder]);
+  const folder = path.join(releases, commit);
+  if (!existsSync(folder)) {
+    mkdirSync(releases, { recursive: true });
+    const unpacked = mkdtempSync(`${folder}-`);
+    try {
+      unpackSources(commit, unpacked);
+      renameSync(unpacked, folder);
+    } catch (error) {
+      rmSync(unpacked, { recursive: true });
+      if (!existsSync(folder)) throw error;
+    }
+  }
   // With the NODE_ENV of the test runner, npm would not install the compiler.
   const env = { ...process.env, NODE_ENV: undefined };
   execFileSync('npm', ['run', '--silent', 'build'], { cwd: folder, env, stdio: 'inherit' });
-  return dist;
+  return path.join(folder, 'dist');
 }

@@ -25,11 +25,15 @@ export type Release = keyof typeof commits;
 /** The only release whose programs and scripts must keep working. */
 export const latestRelease = '0.12.0' satisfies Release;
 
+export function unpackSources(commit: string, cwd: string): void {
+  execFileSync('git', ['archive', '--output', path.join(cwd, 'source.tar'), commit], { cwd: checkoutRoot });
+  execFileSync('tar', ['-xf', 'source.tar'], { cwd });
+}
+
 /** Compiles a release into `dist` of a temporary folder, with this checkout's libraries and tools. Returns the folder. */
 export async function compileRelease(release: Release, folders = 'messaging,node,console,test'): Promise<string> {
   const cwd = temporaryDirectory('release');
-  execFileSync('git', ['archive', '--output', path.join(cwd, 'source.tar'), commits[release]], { cwd: checkoutRoot });
-  execFileSync('tar', ['-xf', 'source.tar'], { cwd });
+  unpackSources(commits[release], cwd);
   const entryPoints = globSync(`{${folders}}/**/*.{ts,tsx,js}`, { cwd });
   await build({ absWorkingDir: cwd, entryPoints, outbase: '.', outdir: 'dist', platform: 'node' });
   for (const name of ['node_modules', '.tools']) symlinkSync(path.join(checkoutRoot, name), path.join(cwd, name));
