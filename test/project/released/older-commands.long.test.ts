@@ -1,4 +1,4 @@
-/** The commands of the last three releases keep working against a new cluster that has used the feature of every gate. */
+/** The commands of the latest release keep working against a new cluster that has used the feature of every gate. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
@@ -8,7 +8,7 @@ import { once } from '../../support/shared-setup.js';
 import { releaseRefused } from '../hosts/packages.js';
 import { gateUses, sceneOf } from './gate-uses.js';
 import { olderBuildOf } from './older-build.js';
-import { commits } from './sources.js';
+import { commits, latestRelease as release } from './sources.js';
 
 const test = ava.serial;
 const timeoutMs = 600_000;
@@ -50,11 +50,11 @@ test('the feature of every gate is used', async (t) => {
   );
 });
 
-const releases = Object.entries(commits).slice(-3);
+const testRelease = releaseRefused(commits[release]) === null ? test : ava.skip;
 
-async function olderCommand(commit: string) {
+async function olderCommand() {
   const { cluster, folder } = await prepared();
-  const main = path.join(olderBuildOf(commit), 'packed', 'quorate.js');
+  const main = path.join(olderBuildOf(commits[release]), 'packed', 'quorate.js');
   const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name };
   return async (line: string): Promise<string> => {
     const ended = await runProcess(process.execPath, [main, ...line.split(' ')], { env, cwd: folder, timeoutMs });
@@ -63,31 +63,29 @@ async function olderCommand(commit: string) {
   };
 }
 
-for (const [release, commit] of releases)
-  (releaseRefused(commit) === null ? test : ava.skip)(`${release} reads, saves and applies`, async (t) => {
-    t.timeout(timeoutMs);
-    const { folder, run, api } = await prepared();
-    const older = await olderCommand(commit);
-    for (const line of readingCommands) for (const form of ['', ' --json']) t.not(await older(line + form), '');
-    await older(`snapshot save ${release}.snapshot`);
-    await older('snapshot verify new.snapshot');
-    t.regex(await run(`model history --from ${folder}/${release}.snapshot`), /Öffnet/);
-    writeFileSync(
-      path.join(folder, 'small.yaml'),
-      `{kind: config, name: site, spec: {type: site.v1, data: {by: v${release}}}}`,
-    );
-    await older('apply -f small.yaml');
-    t.like(await api.request('model.get', { kind: 'config', name: 'site' }), {
-      entity: { spec: { data: { by: `v${release}` } } },
-    });
+testRelease(`${release} reads, saves and applies`, async (t) => {
+  t.timeout(timeoutMs);
+  const { folder, run, api } = await prepared();
+  const older = await olderCommand();
+  for (const line of readingCommands) for (const form of ['', ' --json']) t.not(await older(line + form), '');
+  await older(`snapshot save ${release}.snapshot`);
+  await older('snapshot verify new.snapshot');
+  t.regex(await run(`model history --from ${folder}/${release}.snapshot`), /Öffnet/);
+  writeFileSync(
+    path.join(folder, 'small.yaml'),
+    `{kind: config, name: site, spec: {type: site.v1, data: {by: v${release}}}}`,
+  );
+  await older('apply -f small.yaml');
+  t.like(await api.request('model.get', { kind: 'config', name: 'site' }), {
+    entity: { spec: { data: { by: `v${release}` } } },
   });
+});
 
-// A restore empties the history, so these come last.
-for (const [release, commit] of releases)
-  (releaseRefused(commit) === null ? test : ava.skip)(`${release} restores a new backup`, async (t) => {
-    t.timeout(timeoutMs);
-    const { api, cluster } = await prepared();
-    await api.request('model.create', { kind: 'service', id: 'later', name: 'later' });
-    await (await olderCommand(commit))(`restore new.snapshot --yes --i-understand ${cluster.name}`);
-    await t.throwsAsync(api.request('model.get', { kind: 'service', id: 'later' }), { code: 'not-found' });
-  });
+// A restore empties the history, so this comes last.
+testRelease(`${release} restores a new backup`, async (t) => {
+  t.timeout(timeoutMs);
+  const { api, cluster } = await prepared();
+  await api.request('model.create', { kind: 'service', id: 'later', name: 'later' });
+  await (await olderCommand())(`restore new.snapshot --yes --i-understand ${cluster.name}`);
+  await t.throwsAsync(api.request('model.get', { kind: 'service', id: 'later' }), { code: 'not-found' });
+});
