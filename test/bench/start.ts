@@ -7,8 +7,8 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { packRelease } from '../project/hosts/packages.js';
-import { succeed } from '../project/package/installed.js';
+import { olderBuildOf } from '../project/released/older-build.js';
+import { commits, latestRelease } from '../project/released/sources.js';
 import { checkoutRoot } from '../support/checkout.js';
 import { startCluster } from '../support/cluster.js';
 import { readOptions } from '../support/options.js';
@@ -24,7 +24,7 @@ const given = readOptions(
     examples: [['--rounds 3 --sites 300', 'a quick look']],
   },
   {
-    release: { type: 'string', default: 'a26d95e1', describe: 'the commit to compare with' },
+    release: { type: 'string', default: commits[latestRelease], describe: 'the commit to compare with' },
     rounds: { type: 'string', number: 'whole', default: '9', describe: 'of which the median counts' },
     sites: {
       type: 'string',
@@ -37,14 +37,7 @@ const given = readOptions(
 const timeoutMs = 600_000;
 const settleMs = 20_000;
 const cwd = temporaryDirectory('start');
-const archive = await packRelease(given.release);
-await succeed(
-  'sh',
-  ['-c', 'tar -xzf "$1" && ln -s "$2/node_modules" package', 'sh', archive, checkoutRoot],
-  timeoutMs,
-  cwd,
-);
-const builds = [path.join(cwd, 'package'), checkoutRoot].map((folder, at) => ({
+const builds = [path.dirname(olderBuildOf(given.release)), checkoutRoot].map((folder, at) => ({
   program: path.join(folder, 'dist/packed/quorate.js'),
   cache: path.join(cwd, `cache-${at}`),
 }));

@@ -3,6 +3,7 @@
  * in a real fleet each has its own processor. The cost of a change is what it adds to the cost of being idle.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { latestRelease } from '../../project/released/sources.js';
 import { toolPath } from '../../support/checkout.js';
 import { readOptions } from '../../support/options.js';
 import { cpuMsOf, forEachInFlight, patienceMs, quantile } from '../fleet/common.js';
@@ -18,7 +19,7 @@ const given = readOptions(
     examples: [['--systems this,etcd --reports', 'with routers that report each applied change']],
   },
   {
-    systems: { type: 'string', default: 'this,0.6.0,etcd', describe: '`this`, `etcd`, releases or commits' },
+    systems: { type: 'string', default: `this,${latestRelease},etcd`, describe: '`this`, `etcd`, releases or commits' },
     routers: { type: 'string', number: 'whole', default: '1000', describe: 'size of the fleet' },
     rounds: { type: 'string', number: 'whole', default: '3', describe: 'of each measurement; the median counts' },
     reports: { type: 'boolean', default: false, describe: 'routers report each change that they have applied' },

@@ -1,5 +1,6 @@
 /** `npm run bench reconnect`: how long a fleet takes to return after a restart of NATS, and what it does meanwhile. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { latestRelease } from '../../project/released/sources.js';
 import { readOptions } from '../../support/options.js';
 import { eventually } from '../../support/wait.js';
 import { cpuMsOf, patienceMs } from '../fleet/common.js';
@@ -9,7 +10,7 @@ const given = readOptions(
   {
     command: 'npm run bench reconnect',
     purpose: 'The time until all routers are live again after a restart of NATS, with default settings.',
-    examples: [['--systems this,0.6.0 --routers 2500,5000', 'beside a release']],
+    examples: [[`--systems this,${latestRelease} --routers 2500,5000`, 'beside the latest release']],
   },
   {
     systems: { type: 'string', default: 'this', describe: '`this`, releases or commits' },
