@@ -11,6 +11,8 @@ import {
   startOperation,
   type TestCluster,
 } from '../../support/cluster.js';
+import { startQuorate } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { releaseRefused } from '../hosts/packages.js';
 import { olderBuildOf } from './older-build.js';
@@ -111,10 +113,12 @@ test('a standalone controller of 0.5.0 accepts the first change after its upgrad
 });
 
 test('a new cluster from a snapshot of 0.5.0 accepts its first change', async (t) => {
-  const earlier = await startEarlier(t, '0.5.0', { controllers: 1 });
-  const { path: file } = await earlier.api.request('snapshot.create', { name: 'kept' }, { node: 'n1' });
-  const cluster = await startCluster({ controllers: 1, nodeArguments: ['--restore-from', file] });
-  t.teardown(() => cluster.end());
+  const cluster = await startEarlier(t, '0.5.0', { controllers: 1 });
+  const { path: file } = await cluster.api.request('snapshot.create', { name: 'kept' }, { node: 'n1' });
+  await cluster.stop('n1');
+  const where = ['--cluster', cluster.name, '--nats', cluster.natsUrl, '--data-dir', temporaryDirectory('new')];
+  const successor = await startQuorate(['node', '--id', 'n1', ...where, '--restore-from', file]);
+  t.teardown(() => successor.kill());
   await create(cluster, 'later');
   t.deepEqual(await namesOn(cluster, 'n1'), ['before', 'later']);
 });
