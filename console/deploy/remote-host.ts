@@ -173,11 +173,7 @@ export class RemoteHost {
   async install(bundle: string, staged: PackageFile | null, healthyIncarnation: number | undefined): Promise<void> {
     const result = await this.#run('switch', [String(healthyIncarnation ?? ''), staged?.sha256 ?? ''], bundle);
     this.mayBeChanged ||= result.code !== refusedExitCode;
-    // The step tells the installation that the host was changed, but releases up to 0.11.0 ignore that.
-    const stderr = this.mayBeChanged
-      ? result.stderr.replaceAll(/; nothing was changed|Nothing was changed\. ?/g, '')
-      : result.stderr;
-    if (result.failure !== null) throw failed('the installation did not succeed', { ...result, stderr });
+    if (result.failure !== null) throw failed('the installation did not succeed', result);
   }
 
   /** Deletes the files of the earlier bundle. The next command deletes them if this fails. */

@@ -54,24 +54,16 @@ export class HostReservation {
   }
 
   /**
-   * Waits up to `timeoutMs` for other operations. Takes nothing if there is no quorum to protect, or if the leader is
-   * too old to grant reservations.
+   * Waits up to `timeoutMs` for other operations. Takes nothing if there is no quorum to protect.
    * @throws QuorateError if the leader refuses
    */
   async take(timeoutMs: number): Promise<void> {
     if (!(await this.#isNeeded())) return;
     const { signal } = this.#session;
-    const isUnsupported = (error: unknown): boolean =>
-      ['unknown-verb', 'gate-closed'].includes(toQuorateError(error).code);
-    const isTransient = (error: unknown): boolean => !isUnsupported(error) && !isBusy(error);
+    const isTransient = (error: unknown): boolean => !isBusy(error);
     const ask = () =>
       retryWhile(() => this.#ask('stop.reserve'), isTransient, { ...settling, timeoutMs: requestMaxMs, signal });
-    try {
-      await retryWhile(ask, isBusy, { timeoutMs, everyMs: 500, signal });
-    } catch (error) {
-      if (isUnsupported(error)) return;
-      throw error;
-    }
+    await retryWhile(ask, isBusy, { timeoutMs, everyMs: 500, signal });
     const state = await pollLast(ask, (each) => each !== 'preparing', {
       ...settling,
       timeoutMs: reservationLeaseMs,

@@ -51,9 +51,7 @@ function wordsAt(text: string, start: number): readonly string[] {
   for (pattern.lastIndex = start; ; pattern.lastIndex += 1) {
     const [word] = pattern.exec(text) ?? [];
     if (word === undefined) return words;
-    // Before an option, the full stop belongs to a name, which an earlier release has not quoted.
-    if (isBare && endOfClause.test(word) && !text.startsWith(' -', pattern.lastIndex))
-      return [...words, word.slice(0, -1)];
+    if (isBare && endOfClause.test(word)) return [...words, word.slice(0, -1)];
     words.push(word);
     if (text[pattern.lastIndex] !== ' ') return words;
   }

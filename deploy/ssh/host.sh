@@ -380,7 +380,7 @@ save() {
   mv $saved.new $saved
 }
 
-# Uses only options that every release has. The command has already verified that this is the host of the bundle.
+# Uses only options that every supported release has. The command has already verified that this is the host of the bundle.
 install_with() {
   program=$1/$main its_node=$(node_of "$1")
   shift
@@ -423,11 +423,7 @@ check() {
   if [ -n "$1" ] && mountpoint -q "$package"; then
     refuse "$package is a mount point, which an upgrade cannot rename" 'Install Quorate in a folder below it.'
   fi
-  option=$("$(node_of "$next")" "$next/$main" deploy install --help | grep -o -m 1 -e --accept-downtime || :)
-  output=$(install_with "$next" --dry-run $option) || refuse "$output"
-  # Releases before 0.5.0 do not check the settings themselves.
-  output=$(settings_problem "$next" $settings)
-  [ -z "$output" ] || refuse "$output"
+  output=$(install_with "$next" --dry-run --accept-downtime) || refuse "$output"
   # An interrupted final step may have left a package behind, to which no later rollback must return.
   [ -n "$2" ] || [ -f $pending ] || [ -f $saved/go-back ] || discard_previous
 }

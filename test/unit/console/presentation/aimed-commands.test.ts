@@ -20,7 +20,6 @@ const remedies = [
   '`quorate bootstrap --recover-from FILE+`, `quorate deploy remove n2+`',
   'See: quorate status+. Then wait.',
   'Apply it: quorate apply -f .+',
-  'Release it: quorate model update service Inc. --tag a-+',
   '`quorate status --cluster other+`',
   ...names.flatMap((name) => [
     `See: quorate model get service ${shellWord(name)}+`,
