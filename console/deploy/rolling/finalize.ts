@@ -22,11 +22,14 @@ export function probationProblem(ids: readonly string[], first: Members, now: Me
   return now.takesWrites ? null : 'the cluster accepts no writes';
 }
 
-/** Only the state machine finds that an entity is missing, so this refusal proves a commit, and changes nothing. */
+/**
+ * Only the state machine finds that an entity is missing, so this refusal proves a commit, and changes nothing. A cluster
+ * without the baseline of gates refuses every change until the upgrade is final, so that refusal must not prevent it.
+ */
 async function commitProbe({ client, signal }: ClusterSession): Promise<void> {
   await client
     .request('model.delete', { kind: 'service', id: newRequestId() }, { signal })
-    .catch(ignoring('not-found'));
+    .catch(ignoring('not-found', 'gate-closed'));
 }
 
 /** Watches the cluster for `durationMs`, and writes to it. @throws QuorateError */
