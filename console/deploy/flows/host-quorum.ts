@@ -3,6 +3,7 @@
 import { addressOf } from '../../../messaging/nats/address.js';
 import { requestPeer } from '../../../messaging/nats/requests/peer-request.js';
 import { natsServersOf } from '../../../messaging/rules/health/judge/nats-servers.js';
+import { statusesOf } from '../../../messaging/rules/health/judge/places.js';
 import { fail } from '../../../messaging/rules/operations/finding.js';
 import { pollLast } from '../../../messaging/util/poll.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
@@ -15,6 +16,7 @@ import type { Change } from '../changes.js';
 import { units } from '../layout.js';
 import { answeredFinding, downtimeAdvice, unansweredFinding, withAcceptedDowntime } from '../quorum-check.js';
 import { HostReservation } from '../reservation.js';
+import { earlierMembersFinding } from '../rolling/upgrade-path.js';
 import { unitState } from '../system.js';
 
 export interface HostContext extends CommandContext {
@@ -31,6 +33,8 @@ const stoppedBy = (changes: readonly Change[]): readonly string[] =>
 export interface Stop {
   readonly id: string;
   readonly changes: readonly Change[];
+  /** Whether the controller starts again, with the version of this program. */
+  readonly restarts: boolean;
   readonly acceptsDowntime: boolean;
   readonly dryRun: boolean;
   /** How long to wait for another operation to end. */
@@ -40,10 +44,11 @@ export interface Stop {
 /** Reserves the right to stop this host's voter, checks the quorum, and calls `work` with the findings and the changes. */
 export async function withReservation(
   context: HostContext,
-  { id, changes, acceptsDowntime, dryRun, timeoutMs }: Stop,
+  stop: Stop,
   work: (findings: readonly Finding[], changes: readonly Change[]) => Promise<void>,
 ): Promise<void> {
-  const quorum = () => quorumFindings(context, id, changes, acceptsDowntime);
+  const { id, changes, acceptsDowntime, dryRun, timeoutMs } = stop;
+  const quorum = () => quorumFindings(context, stop);
   const before = unitState(units.controller);
   if (dryRun || !before.isActive || stoppedBy(changes).length === 0) return work(await quorum(), changes);
   const given = context.asHostController(id);
@@ -96,13 +101,11 @@ function refusalFinding(error: unknown, id: string, acceptsDowntime: boolean): F
 /** Returns no finding if the changes stop nothing that is running. */
 export async function quorumFindings(
   context: HostContext,
-  id: string,
-  changes: readonly Change[],
-  acceptsDowntime: boolean,
+  { id, changes, restarts, acceptsDowntime }: Omit<Stop, 'dryRun' | 'timeoutMs'>,
 ): Promise<readonly Finding[]> {
   const stopped = stoppedBy(changes);
   if (stopped.length === 0) return [];
-  const finding = await askCluster(context, id, stopped.includes(units.nats)).catch((error: unknown) =>
+  const finding = await askCluster(context, id, restarts, stopped.includes(units.nats)).catch((error: unknown) =>
     unansweredFinding(error, {
       nats: unitState(units.nats).isActive,
       controller: unitState(units.controller).isActive,
@@ -125,7 +128,7 @@ async function otherServers({ client }: Session, { cluster, nats }: ClientSettin
     : [...new Set([...configured, ...found.map(({ address }) => `tls://${address}`)])];
 }
 
-function askCluster(context: HostContext, id: string, stopsNats: boolean): Promise<Finding> {
+function askCluster(context: HostContext, id: string, restarts: boolean, stopsNats: boolean): Promise<Finding> {
   const given = context.asHostController(id);
   return withSession(context, given, async (session) => {
     const { client } = session;
@@ -134,7 +137,11 @@ function askCluster(context: HostContext, id: string, stopsNats: boolean): Promi
     const stopsLastServer = stopsNats && others.length > 0 && !(await reachesOther());
     const look = async (): Promise<Finding> => {
       const view = await readCluster(client, given.cluster);
-      return answeredFinding(id, view, { isRunning: unitState(units.controller).isActive, stopsLastServer });
+      const peers = restarts ? statusesOf(view.facts).filter(({ node }) => node !== id) : [];
+      return (
+        earlierMembersFinding(peers) ??
+        answeredFinding(id, view, { isRunning: unitState(units.controller).isActive, stopsLastServer })
+      );
     };
     return pollLast(look, ({ outcome }) => outcome === 'ok', { timeoutMs: patienceMs, everyMs: 0 });
   });

@@ -78,7 +78,8 @@ async function checkAndInstall(context: HostContext, given: InstallOptions): Pro
   const changes = changesFor([first, controllerService(bundle)]);
   // Replacing all keys cannot avoid an interruption, because hosts with different keys do not reach each other.
   const replacesKeys = given.newKeys && readRecord()?.account !== bundle.account;
-  const stop = { ...given, id: bundle.id, changes, acceptsDowntime: given.acceptsDowntime || replacesKeys };
+  const acceptsDowntime = given.acceptsDowntime || replacesKeys;
+  const stop = { ...given, id: bundle.id, changes, restarts: true, acceptsDowntime };
   await withReservation(context, stop, async (findings, reserved) => {
     report.check(findings);
     report.apply(reserved);
@@ -121,7 +122,8 @@ export async function uninstall(
   report.require(systemFindings());
   const aside = given.setsAside ? asideOf(id, Date.now()) : null;
   const changes = [...unitRemovals(), ...(deletesData ? deletions() : []), ...(aside ? movesAside(aside) : [])];
-  let quorum = await quorumFindings(context, id, changes, given.acceptsDowntime);
+  const stop = { ...given, id, changes, restarts: false, timeoutMs: otherOperationMaxMs };
+  let quorum = await quorumFindings(context, stop);
   const linked = linkedData();
   const mounted = (deletesData || aside ? mountsInData() : []).map((path) =>
     warn('mount-kept', `${path} is a mount point, so its files stay`, 'Delete those that you no longer need yourself.'),
@@ -132,24 +134,20 @@ export async function uninstall(
     const purpose = `uninstall ${id}, and ${deletesData ? 'delete' : 'keep'} its data`;
     const recheck = async () => {
       const shown = quorum;
-      quorum = await quorumFindings(context, id, changes, given.acceptsDowntime);
+      quorum = await quorumFindings(context, stop);
       report.require(quorum.filter(({ outcome }) => outcome === 'fail'));
       return worseFindings(shown, quorum);
     };
     const inScript = deletesData ? namedInScript(id) : '--yes';
     await replanning(() => confirm(context, { action: 'uninstall', word: id, purpose, yes, inScript, recheck }));
   }
-  await withReservation(
-    context,
-    { ...given, id, changes, timeoutMs: otherOperationMaxMs },
-    async (findings, reserved) => {
-      report.require(findings.filter(({ outcome }) => outcome === 'fail'));
-      report.apply(reserved.filter(({ stops }) => stops !== undefined));
-      // The key is needed for this, and is deleted with the data.
-      if (!given.dryRun && changes.length > 0) await announceRemoval(context, id);
-      report.apply(reserved);
-    },
-  );
+  await withReservation(context, stop, async (findings, reserved) => {
+    report.require(findings.filter(({ outcome }) => outcome === 'fail'));
+    report.apply(reserved.filter(({ stops }) => stops !== undefined));
+    // The key is needed for this, and is deleted with the data.
+    if (!given.dryRun && changes.length > 0) await announceRemoval(context, id);
+    report.apply(reserved);
+  });
   const kept = aside ? asideClause(aside) : `its data stays in ${at.dataFolder}, and its keys in ${at.configFolder}`;
   const deleted =
     linked === undefined

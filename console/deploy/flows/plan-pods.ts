@@ -15,6 +15,7 @@ import { operatorMode } from '../../auth/keys.js';
 import { type KubernetesPlan, type Plan, votersMax } from '../../auth/plan-file.js';
 import type { AuthStore } from '../../auth/store.js';
 import { factsOf } from '../../session/cluster-view.js';
+import { earlierMembersFinding } from '../rolling/upgrade-path.js';
 import type { Heard } from '../sightings.js';
 
 export const defaultNatsImage = `docker.io/library/nats:${natsServerVersionShipped}`;
@@ -47,6 +48,12 @@ export function restartWarnings(heard: Heard): readonly string[] {
   return [
     `the cluster survives no failure${cause}. ${risk} Unless this plan is the repair, follow \`quorate status\` first.`,
   ];
+}
+
+/** Applying a plan replaces the pods one at a time. The tag of an image need not be a version, so this can only warn. */
+export function releaseWarnings(heard: Heard): readonly string[] {
+  const finding = earlierMembersFinding(heard === 'unknown' ? [] : heard);
+  return finding === undefined ? [] : [`${finding.sentence}. ${finding.remedy}`];
 }
 
 /** The steps for controllers that the plan no longer has, for as long as their keys are valid. */

@@ -38,7 +38,7 @@ import {
   warnOfAuthority,
 } from './folder.js';
 import { heardStatuses, Installer } from './install-planned.js';
-import { imageWarnings, restartWarnings, retirementLines } from './plan-pods.js';
+import { imageWarnings, releaseWarnings, restartWarnings, retirementLines } from './plan-pods.js';
 import type { Procedure } from './relocate.js';
 
 export interface PlanOptions extends FolderOptions, ConfirmFlags {
@@ -61,8 +61,8 @@ export async function planDeployment(context: CommandContext, given: PlanOptions
   const wanted = given.planOf(stored);
   if (!store.exists()) refuseForeignContext(context, store, cluster);
   // Ask at the address of the stored plan, because a new one is not in the certificate yet.
-  const ofRestarts =
-    stored?.platform === 'kubernetes' && store.exists() ? restartWarnings(await heardStatuses(accessOf(given))) : [];
+  const heard = stored?.platform === 'kubernetes' && store.exists() ? await heardStatuses(accessOf(given)) : null;
+  const ofRestarts = heard === null ? [] : [...releaseWarnings(heard), ...restartWarnings(heard)];
   const installer = installerOf(context, store, cluster, given);
   const relocated = await relocate(context, stored, { ...given, isReachable, installer });
   const plan = relocated?.plan ?? wanted;

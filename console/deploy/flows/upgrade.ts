@@ -13,8 +13,8 @@ import { requireChecks } from '../../terminal/refusal.js';
 import type { PackageFile } from '../package-file.js';
 import { plannedHost } from '../plan.js';
 import type { RemoteHost } from '../remote-host.js';
-import { inRollingOrder, reversibilityFindings } from '../rolling/checks.js';
-import { abandonedOperation, cancelOperation, readMembers } from '../rolling/restart.js';
+import { inRollingOrder } from '../rolling/checks.js';
+import { abandonedOperation, cancelOperation, type Members, readMembers } from '../rolling/restart.js';
 import {
   adoptAuthority,
   changeAll,
@@ -28,6 +28,7 @@ import {
   type RollingRun,
   StoppedWithAdvice,
 } from '../rolling/run.js';
+import { upgradePathFinding } from '../rolling/upgrade-path.js';
 import { concludeUpgrade, confirmAndFinalize, finalPurpose } from './finalize.js';
 import { currentPlan, folderAccess, refuseOtherCluster, refuseUnwritableFolder } from './folder.js';
 import { commandTo, lockHost, progressOn, type RemoteOptions } from './remote.js';
@@ -93,6 +94,27 @@ async function withHosts(
   }
 }
 
+/** An upgrade is judged by all hosts, even with --node. A renewal changes no version, so only its own hosts count. */
+async function checkPath(
+  { session, plan, hosts, target }: RollingRun,
+  { statuses }: Members,
+  finalizeCommand: string,
+): Promise<Finding> {
+  const { members } = await session.client.request('members.list', {});
+  const versions = idsOf(target === null ? hosts : plan.hosts).map((id) => {
+    const status = statuses.get(id);
+    const facts = hosts.find((host) => host.id === id)?.facts;
+    return {
+      id,
+      running: (status ?? members.find((member) => member.id === id))?.version,
+      installed: facts?.version ?? undefined,
+      isPending: facts?.isPending ?? status?.upgradePending === true,
+    };
+  });
+  const raised = plan.hosts.flatMap(({ id }) => statuses.get(id)?.gates ?? []);
+  return upgradePathFinding({ hosts: versions, target: target?.version ?? null, raised, finalizeCommand });
+}
+
 async function checkAndChange(
   context: CommandContext,
   given: RemoteOptions,
@@ -102,15 +124,15 @@ async function checkAndChange(
   const { session, target, hosts } = run;
   const { out } = context;
   const members = await readMembers(session, idsOf(hosts));
+  const path = await checkPath(run, members, commandTo('finalize', context, given, run.store));
+  if (isFailed(path)) requireChecks(out, [path], given.verbose);
   const due = inRollingOrder(
     hosts.filter((host) => isDue(run, host, members)),
     members,
   );
   const abandoned = await abandonedOperation(session, idsOf(hosts));
   const checked = await out.during('Running the checks', findingsOf(run, due, members));
-  const from = due.flatMap(({ facts }) => facts.version ?? []);
-  const reversibility = target === null ? [] : reversibilityFindings(target.version, from, given.noFinalize === true);
-  const findings = [planChecked, ...checked, ...reversibility].filter(
+  const findings = [planChecked, path, ...checked].filter(
     ({ check }) => abandoned === undefined || check !== 'no-operation-running',
   );
   requireChecks(out, findings, given.verbose);

@@ -9,7 +9,6 @@ import { featureGateNames, understandsGate } from '../../../messaging/wire/featu
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { HostsPlan } from '../../auth/plan-file.js';
-import { isNewer } from '../../presentation/versions.js';
 import { type PackageKind, upgradeRefusal } from '../archive.js';
 import type { RemoteHost } from '../remote-host.js';
 import type { Members } from './restart.js';
@@ -92,25 +91,6 @@ export function lastServerFindings(
 function lastExpiryOf(certificates: string): number {
   const expiryOf = (pem: string): number => tryOr(() => Date.parse(new X509Certificate(pem).validTo), 0);
   return Math.max(...certificates.split(/(?=-----BEGIN )/).map(expiryOf));
-}
-
-/** Earlier releases ignore a pending upgrade. */
-const firstReversible = '0.5.0';
-
-/** Says if an upgrade from the versions `from` becomes final without being asked to. */
-export function reversibilityFindings(
-  version: string,
-  from: readonly string[],
-  mustStayOpen: boolean,
-): readonly Finding[] {
-  if (!isNewer(firstReversible, version) || !from.some((each) => isNewer(version, each))) return [];
-  return [
-    (mustStayOpen ? fail : warn)(
-      'reversible',
-      `version ${version} enables its features as soon as the last host runs it, and cannot be rolled back after that`,
-      `Upgrade directly to ${firstReversible} or later${mustStayOpen ? ', or leave out --no-finalize' : ''}.`,
-    ),
-  ];
 }
 
 /** A controller refuses to start on a log that uses a feature that it does not know. */

@@ -1,5 +1,5 @@
 /**
- * Upgrades three hosts from the packed release 0.4.0 with the commands of docs/guides/upgrades.md, through a real sshd,
+ * Upgrades three hosts from the latest release with the commands of docs/guides/upgrades.md, through a real sshd,
  * npm and systemd. A client writes all the time, and routers of the old release stay connected.
  */
 import path from 'node:path';
@@ -16,8 +16,9 @@ import { blocksOf, Reader } from '../hosts/manual.js';
 import { packRelease, releaseRefused, writeWithDependencies } from '../hosts/packages.js';
 import { sshRefused } from '../hosts/sshd.js';
 import { pack } from '../package/installed.js';
+import { commits, latestRelease } from '../released/sources.js';
 
-const release = '0180e59e';
+const release = commits[latestRelease];
 const refused = machinesRefused('systemd') ?? sshRefused() ?? releaseRefused(release);
 const step = scenario(refused === null ? test.serial : (title, run) => test.serial.skip(`${title} (${refused})`, run));
 const packageFile = `quorate-${softwareVersion}.tgz`;
@@ -26,7 +27,7 @@ const settings = '/etc/quorate/quorate.yaml';
 const stepMaxMs = 600_000;
 /** The rollback always runs, because the manual describes it. Each further host that it takes back costs a minute. */
 const failingPlaces = runsAll ? [0, 1, 2] : [1];
-const drill = sampledByName(['wrong settings', 'second upgrade', 'downgrade'], 1, step);
+const drill = sampledByName(['wrong settings', 'second upgrade'], 1, step);
 const thinkMs = runsAll ? 50 : 250;
 let machines: Machines;
 let operator: Machine;
@@ -59,7 +60,7 @@ async function refuses(t: ExecutionContext, line: string, expected: RegExp): Pro
 
 test.after.always(() => machines?.end());
 
-step('release 0.4.0 deploys three hosts and two routers', async (t) => {
+step('the latest release deploys three hosts and two routers', async (t) => {
   t.timeout(stepMaxMs);
   const old = await packRelease(release);
   machines = await Machines.create(old);
@@ -75,14 +76,13 @@ step('release 0.4.0 deploys three hosts and two routers', async (t) => {
     await (await machines.at(`10.0.0.${number}`)).succeed(`quorate deploy router --token ${token}`);
   }
   await operator.succeed('quorate auth add operator writer --access admin');
-  await writeWithDependencies(old, operator.pathOf('old.tgz'));
   await writeWithDependencies(await pack(), operator.pathOf(packageFile));
   await operator.succeed(`npm install --global --ignore-scripts ./${packageFile}`);
   const program = path.join(checkoutRoot, 'dist', 'test', 'project', 'hosts', 'writer.js');
   const words = [...operator.network, process.execPath, program, operator.pathOf('quorate-auth'), String(thinkMs)];
   writer = await startProcess('nsenter', words, { name: 'writer' });
   await writer.waitForLog('written-1\n', 60_000);
-  t.is(await versionOn('ctrl1'), 'quorate 0.4.0');
+  t.is(await versionOn('ctrl1'), `quorate ${latestRelease}`);
 });
 
 drill('wrong settings')('a mistake in the settings of the last NATS server is found before any restart', async (t) => {
@@ -101,21 +101,21 @@ for (const place of failingPlaces)
   step(`the upgrade stops at host ${place + 1}, and the printed command takes all hosts back`, async (t) => {
     t.timeout(stepMaxMs);
     const override = '/etc/systemd/system/quorate-controller.service.d/only-old.conf';
-    const onlyOld = 'ExecStartPre=grep -q version.:..0.4.0 /usr/local/lib/node_modules/quorate/package.json';
+    const onlyOld = `ExecStartPre=grep -q version.:..${latestRelease} /usr/local/lib/node_modules/quorate/package.json`;
     const ids = await dueHosts();
     const failing = await hostOf(ids[place] ?? '');
     await failing.succeed(`printf '[Service]\\n${onlyOld}\\n' >${override}`);
     const said = await refuses(t, upgrade, new RegExp(`stopped at ${ids[place]}`));
     t.regex(said, /3\. ctrl\d on .*, the leader\n/);
     const rollback = `${/To go back on all hosts: `(.*)`/.exec(said)?.[1] ?? 'false'} --yes`;
-    await failing.succeed(`sed -i '/^node:/a\\  fullHeartbeats: true' ${settings}`);
-    await refuses(t, rollback, /would not start with version 0\.4\.0.*node\.fullHeartbeats.*nothing was changed/);
-    await failing.succeed(`sed -i '/fullHeartbeats/d; s/keep: 28/keep: 99/' ${settings}`);
+    await failing.succeed(`sed -i '/^node:/a\\  laterSetting: true' ${settings}`);
+    await refuses(t, rollback, /would not start with version [\d.]+: .*node\.laterSetting.*nothing was changed/);
+    await failing.succeed(`sed -i '/laterSetting/d; s/keep: 28/keep: 99/' ${settings}`);
     // Nothing listens on that port, so the rollback has to ask the hosts.
     show(await operator.succeed(`${rollback} --nats tls://10.0.0.1:4223 2>&1`));
     t.regex(await failing.succeed(`cat ${settings}`), /keep: 99/, 'an edit of the operator stays');
     await healthy();
-    t.deepEqual(await Promise.all(ids.map(versionOn)), Array(3).fill('quorate 0.4.0'));
+    t.deepEqual(await Promise.all(ids.map(versionOn)), Array(3).fill(`quorate ${latestRelease}`));
     await failing.succeed(`rm ${override}; systemctl daemon-reload`);
   });
 
@@ -166,15 +166,8 @@ step('the commands of the manual finish the upgrade, and no write fails or is lo
   await (await hostOf('ctrl1')).sees('quorate status', /3 of 3 voters/);
 });
 
-drill('downgrade')('a downgrade is refused before any restart once the new features are enabled', async (t) => {
+step('a final upgrade cannot be rolled back', async (t) => {
   t.timeout(stepMaxMs);
-  await operator.sees('quorate status --verbose', /rollout-policy/);
-  for (const flag of ['--dry-run', '--yes'])
-    await refuses(
-      t,
-      `quorate deploy upgrade old.tgz --ssh root ${flag}`,
-      /0\.4\.0 does not support[\s\S]*Done: no host/,
-    );
   await refuses(t, 'quorate deploy rollback --ssh root --yes', /it is final/);
   t.deepEqual(await dueHosts(), []);
 });

@@ -132,9 +132,7 @@ export class Machines {
     const bridge = 'ip link add switch type bridge && ip link set switch up && echo ready && exec sleep infinity';
     const holder = await startProcess('unshare', ['--net', 'sh', '-c', bridge], { name: 'switch' });
     await holder.waitForLog('ready');
-    // Releases up to 0.7.0 do not start on every supported Node, so they get that of the checkout.
-    const node = archive === undefined ? process.execPath : path.join(checkoutRoot, 'node_modules/.bin/node');
-    return new Machines(await installSoftware(archive ?? (await pack()), node), holder);
+    return new Machines(await installSoftware(archive ?? (await pack())), holder);
   }
 
   /** The machine with this address in 10.0.0.0/24, which is started if there is none. */
@@ -207,7 +205,7 @@ export class Machines {
 }
 
 /** A folder for /usr/local, with Node, npm, nats-server, sshd and the package, and without links into the checkout. */
-async function installSoftware(archive: string, node: string): Promise<string> {
+async function installSoftware(archive: string): Promise<string> {
   const prefix = temporaryDirectory('prefix');
   await unpack(archive, prefix);
   const script = `set -e; mkdir bin; cp -rL "$1/lib" lib; cp "$2" bin/node; cp "$3" bin/nats-server
@@ -217,7 +215,7 @@ async function installSoftware(archive: string, node: string): Promise<string> {
     fi
     ln -s ../lib/node_modules/quorate/dist/packed/quorate.js bin/quorate; chmod -R a+rX .`;
   const folder = temporaryDirectory('software');
-  const programs = [node, realpathSync(toolPath('nats-server'))];
+  const programs = [process.execPath, realpathSync(toolPath('nats-server'))];
   await succeed('sh', ['-c', script, 'sh', prefix, ...programs], commandMaxMs, folder);
   if (sshRefused() === null) await installSshd(folder);
   return folder;

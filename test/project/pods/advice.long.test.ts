@@ -1,5 +1,5 @@
 import test from 'ava';
-import { restartWarnings } from '../../../console/deploy/flows/plan-pods.js';
+import { releaseWarnings, restartWarnings } from '../../../console/deploy/flows/plan-pods.js';
 import { factsOf } from '../../../console/session/cluster-view.js';
 import { remedyFor } from '../../../messaging/rules/health/advise/causes.js';
 import { mayEmptyVolume } from '../../../messaging/rules/health/judge/pod-replacement.js';
@@ -15,6 +15,12 @@ test('a plan warns unless the cluster is known to survive a failure', (t) => {
   t.regex(restartWarnings([statusOf('n1', { raft: { progress } }), statusOf('n2')]).join(), /no failure without n3/);
   t.regex(restartWarnings([statusOf('n2')]).join(), /no failure without n1 and n3/);
   for (const heard of ['unknown', []] as const) t.regex(restartWarnings(heard).join(), /could not ask/);
+});
+
+test('a plan warns of pods that cannot be replaced one at a time', (t) => {
+  const running = (version: string) => releaseWarnings([statusOf('n1', { version })]).join();
+  t.regex(running('0.11.0'), /n1 has version 0\.11\.0.*two ways forward/);
+  t.is(running('0.12.0'), '');
 });
 
 test('a volume is deleted only while there is a leader, and a pod is forced only if its node is off', (t) => {

@@ -6,7 +6,7 @@ import { quorateMain } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { packRelease } from '../hosts/packages.js';
 import { pack, unpack } from '../package/installed.js';
-import { commits } from '../released/sources.js';
+import { commits, latestRelease } from '../released/sources.js';
 import { Operator } from './operator.js';
 
 const {
@@ -14,7 +14,6 @@ const {
   QUORATE_TEST_IMAGE: image = '',
   QUORATE_TEST_RELEASED_IMAGE: releasedImage,
 } = process.env;
-const lastRelease = Object.values(commits).at(-1) ?? '';
 const lacking = kubeconfig && image ? null : 'QUORATE_TEST_KUBECONFIG and QUORATE_TEST_IMAGE';
 const named = (name: string) => ({ confirm: `--yes --i-understand ${name}` });
 
@@ -53,7 +52,7 @@ async function damage(pod: string): Promise<string> {
 step('a plan installs a cluster', async () => {
   operator = new Operator(kubeconfig ?? '');
   const prefix = temporaryDirectory('released');
-  if (releasedImage) await unpack(await packRelease(lastRelease), prefix);
+  if (releasedImage) await unpack(await packRelease(commits[latestRelease]), prefix);
   operator.use(releasedImage ? path.join(prefix, 'bin/quorate') : quorateMain);
   const plan = await operator.succeed(
     `quorate deploy plan --cluster lab --kubernetes --kube-namespace ${operator.namespace} --image ${releasedImage || image}`,

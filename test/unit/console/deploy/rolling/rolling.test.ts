@@ -20,7 +20,6 @@ import {
   inRollingOrder,
   lastServerFindings,
   planFinding,
-  reversibilityFindings,
 } from '../../../../../console/deploy/rolling/checks.js';
 import { probationProblem } from '../../../../../console/deploy/rolling/finalize.js';
 import { recordRenewed, renewedHosts } from '../../../../../console/deploy/rolling/renewal.js';
@@ -229,16 +228,6 @@ test("a host keeps its read-only key, and never gets an administrator's key of t
   t.is(await hostOperatorCreds(store, 'a', now), creds);
   await addIdentity(store, { role: 'operator', name: 'root-b', access: 'admin' }, now);
   t.is(await hostOperatorCreds(store, 'b', now), undefined);
-});
-
-test('an upgrade to a release that cannot hold its features back promises no way back', (t) => {
-  const judged = (from: string, to: string, mustStayOpen = true) =>
-    reversibilityFindings(to, [from], mustStayOpen)[0]?.outcome;
-  t.deepEqual([judged('0.3.0', '0.4.0'), judged('0.3.0', '0.4.0', false)], ['fail', 'warn']);
-  t.deepEqual(
-    [judged('0.3.0', '0.5.0'), judged('0.5.0', '0.4.0'), judged('0.9.0', '0.10.0')],
-    Array(3).fill(undefined),
-  );
 });
 
 test("a folder takes the renewal of its own authority from a host's file, and no other certificate", (t) => {
