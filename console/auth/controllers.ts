@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
-import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import type { ApiParams, ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { statusesNearLeader } from '../leader-search/search.js';
@@ -20,8 +20,8 @@ export interface ControllerFacts {
   /** See `KeyLoss`. */
   readonly revoked: readonly string[];
   readonly serverVersion: string;
-  /** The controller's answer to `key.get`. It is `older` if the controller's version does not support that verb. */
-  readonly key: ApiResult<'key.get'> | 'older' | 'unknown';
+  /** The controller's answer to `key.get`. */
+  readonly key: ApiResult<'key.get'> | 'unknown';
 }
 
 /** How long to collect statuses on the first attempt. Controllers usually answer within one round trip. */
@@ -35,8 +35,8 @@ const switchMaxMs = 30_000;
 
 export async function askControllers(access: Access, id: string): Promise<ControllerFacts> {
   const facts = await askAs(access, id, registrar);
-  // NATS servers with the accounts of an earlier release do not allow the registrar to request statuses, so fall back
-  // to an operator's key.
+  // Until the next `auth push`, NATS servers may have stored accounts that do not allow the registrar to request
+  // statuses, so fall back to an operator's key.
   const operator = access.deployment.identities.find(
     (each) => each.role === 'operator' && existsSync(keyPathOf(access, each)),
   );
@@ -49,11 +49,9 @@ async function askAs(access: Access, id: string, who: typeof registrar): Promise
     access,
     async (client, connection): Promise<ControllerFacts> => {
       const statuses = await collectStatuses(client);
-      const key: ControllerFacts['key'] = statuses.some(({ node }) => node === id)
-        ? await client
-            .request('key.get', {}, { node: id })
-            .catch((error: unknown) => (toQuorateError(error).code === 'unknown-verb' ? 'older' : 'unknown'))
-        : 'unknown';
+      const isHeard = statuses.some(({ node }) => node === id);
+      const asking = isHeard ? client.request('key.get', {}, { node: id }) : Promise.resolve(undefined);
+      const key = (await asking.catch(() => undefined)) ?? 'unknown';
       const revoked = statuses
         .map(({ node }) => node)
         .filter((name) => wasRevoked(access.deployment, { role: 'controller', name }));

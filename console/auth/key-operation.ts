@@ -38,6 +38,7 @@ export async function planKeyOperation(
 ): Promise<OperationPlan | string | QuorateError> {
   const members = statuses.filter(({ state }) => state === 'member' || state === 'standalone');
   if (members.length === 0) return 'no member of a cluster answers';
+  // A key must be revocable at any time, also while the cluster cannot record the operation.
   if (!members.some(({ gates }) => gates.includes(keysGate))) return `the feature ${keysGate} is not enabled yet`;
   // If a quorum answers, the request below waits for an election. Without a quorum, waiting would only delay an
   // emergency revocation.

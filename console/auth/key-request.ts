@@ -135,9 +135,6 @@ async function requestJwt(connection: NatsConnection, subject: string, request: 
     return await retryWhile(attempt, isTransient, { timeoutMs: answerMaxMs, everyMs: retryAfterMs });
   } catch (error) {
     const failure = asRequestError(error, 'the new key');
-    // Controllers of release 0.3.0 accept only small requests, and have no use for the JWT.
-    if (failure.code === 'too-large' && request.jwt !== undefined)
-      return requestJwt(connection, subject, { ...request, jwt: undefined });
     throw ['timeout', 'no-responders'].includes(failure.code) ? unanswered() : failure;
   }
 }

@@ -117,14 +117,14 @@ function deliveryToPod(access: Access): string | null {
   return `Run \`quorate deploy plan${flagsOf(access).dir}\` and \`${kubectlApply(manifestsFileOf(access.store))}\`. Give the pod two minutes to receive its Secret`;
 }
 
-const keyInFile = ({ key }: ControllerFacts): string | null => (typeof key === 'string' ? null : key.publicKey);
+const keyInFile = ({ key }: ControllerFacts): string | null => (key === 'unknown' ? null : key.publicKey);
 
 const storesItsKey = (access: Access, { key }: ControllerFacts): boolean =>
-  modeOf(access).signsKeys && typeof key !== 'string' && key.mayReplace;
+  modeOf(access).signsKeys && key !== 'unknown' && key.mayReplace;
 
 /** With static keys, a controller that reads its seed from this folder has the new key as soon as it is written. */
 function readsFolder(access: Access, who: Who, { key }: ControllerFacts): boolean {
-  if (modeOf(access).signsKeys || typeof key === 'string') return false;
+  if (modeOf(access).signsKeys || key === 'unknown') return false;
   return key.fileId !== undefined && key.fileId === fileIdOf(keyPathOf(access, who));
 }
 
@@ -144,22 +144,10 @@ function lossFindings(access: Access, id: string, facts: ControllerFacts): reado
       ? `Use ${rotate('--keep-old')}. ${deliver}, and then use --drop-old.`
       : `${deliver}, and then run ${rotate('--drop-old')}.`;
   const isCutOffForGood = modeOf(access).reloadsServers && facts.statuses.some(({ node }) => node === id);
-  const findings = [
+  return [
     ...keyLossFindings({ ...facts, id, remedy }),
     ...(isCutOffForGood ? reloadFindings(id, facts.serverVersion, deployment.hosts.length, remedy) : []),
   ];
-  if (facts.key !== 'older') return findings;
-  // A controller of an older version may already have the new file, but cannot report that, so failures become
-  // warnings. It reconnects only when it is restarted or cut off.
-  return findings.map((each) =>
-    each.outcome === 'ok'
-      ? each
-      : {
-          ...each,
-          outcome: 'warn',
-          remedy: `Copy the new file to ${id}, and restart it, before its old key is revoked.`,
-        },
-  );
 }
 
 function planFor(

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { hostsOfMembers } from '../../../messaging/rules/health/judge/places.js';
 import { changedHosts, pushedEntry } from '../../../messaging/rules/registers/host-register.js';
-import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { ignoring, QuorateError } from '../../../messaging/wire/errors.js';
 import type { HostEntry, HostRegister } from '../../../messaging/wire/schemas/hosts.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type Access, withControllers } from '../access.js';
@@ -25,13 +25,12 @@ import {
 import type { AuthStore } from '../store.js';
 import { readAccount } from './account.js';
 import { isIssuedTwice, warnOfUnusedKeys, withdrawDisplacedHosts } from './host-conflicts.js';
-import { isBeforeRegister } from './register.js';
 import { refusedIn } from './revocations.js';
 import { witnessKey } from './signing-keys.js';
 
 interface ClusterHosts {
   readonly leader: NodeStatus;
-  /** Absent if the controllers or the permissions are those of a release without the register. */
+  /** Absent if NATS does not permit reading it before the next `auth push`. */
   readonly register: HostRegister | undefined;
   /** Those of the NATS servers, which also show removals that are newer than a restored register. */
   readonly revocations?: Access['serverRevocations'];
@@ -42,11 +41,7 @@ const once = { retry: false } as const;
 
 async function readHosts(client: ApiClient): Promise<ClusterHosts> {
   const leader = await client.request('status.get', {}, { ...once, node: 'leader' });
-  if (!leader.gates.includes('host-register')) return { leader, register: undefined };
-  const register = await client.request('host.list', {}, once).catch((error: unknown) => {
-    if (!isBeforeRegister(toQuorateError(error))) throw error;
-    return undefined;
-  });
+  const register = await client.request('host.list', {}, once).catch(ignoring('nats-refused'));
   return { leader, register };
 }
 

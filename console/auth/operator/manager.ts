@@ -137,7 +137,7 @@ async function recordConnected(access: Access, now: number): Promise<void> {
 }
 
 async function list(access: Access, now: number): Promise<Deployment> {
-  const entries = await knownEntries(access);
+  const entries = knownEntries(access);
   if (access.registerError !== undefined)
     access.warn?.(
       `this list may be incomplete, because the register could not be read: ${whyUnreached(access, access.registerError)}`,
@@ -197,7 +197,7 @@ const returnPoll = { timeoutMs: 15_000, everyMs: 500 };
 /** Pushes all revocations with up-to-date permissions, and revokes the keys that routers have replaced. */
 async function synchronise(opened: Access, now: number): Promise<Pushed> {
   let access = opened;
-  // The permissions are those of an earlier release, or the servers have lost the account.
+  // The servers have stored permissions that lack the register, or have lost the account.
   if (access.registerError?.code === 'nats-refused') {
     await push(access, { renewsScopes: true }, now);
     const isFinal = (error: QuorateError | undefined): boolean => error === undefined || !isRetryable(error);
@@ -205,7 +205,7 @@ async function synchronise(opened: Access, now: number): Promise<Pushed> {
     access = await exchangeHosts(access, now);
   }
   if (access.registerError === undefined) await recordConnected(access, now);
-  const entries = await knownEntries(access);
+  const entries = knownEntries(access);
   const { revocable, kept } = replacedKeysIn(entries instanceof QuorateError ? [] : entries);
   const replaced = revocable.map((key) => ({ ...key, revokedAt: now }));
   const { applied } = await push(access, { renewsScopes: true, revokes: () => replaced }, now).catch(

@@ -11,10 +11,8 @@ import {
   isRevoked,
   listKeys,
 } from '../../../messaging/rules/registers/key-register.js';
-import { entriesInTags } from '../../../messaging/rules/registers/revocation.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { type KeyEntry, type KeyHolder, keyPageMax } from '../../../messaging/wire/schemas/keys.js';
-import { allOfKind } from '../../model-access/read-routers.js';
 import { type Access, flagsOf, withControllers } from '../access.js';
 import { isQuorumHeard } from '../controller-checks.js';
 import { systemUser } from '../deployment.js';
@@ -94,21 +92,13 @@ export function systemEntries(store: AuthStore): readonly KeyEntry[] {
   });
 }
 
-/** Whether the controllers, or the permissions on the NATS servers, are those of a release without the register. */
-export const isBeforeRegister = ({ code }: QuorateError): boolean =>
-  ['gate-closed', 'unknown-verb', 'unsupported-version', 'nats-refused'].includes(code);
+/** All entries, or the reason why the folder may lack some. */
+export const knownEntries = ({ registerError, store }: Access): readonly KeyEntry[] | QuorateError =>
+  registerError ?? entriesOf(store.read());
 
-export const predatesRegister = ({ registerError }: Access): boolean =>
-  registerError !== undefined && isBeforeRegister(registerError);
-
-/** The entries in the folder and, for a cluster without the register, those in the tags of its routers. */
-export async function knownEntries(access: Access): Promise<readonly KeyEntry[] | QuorateError> {
-  const held = access.store.read();
-  if (!predatesRegister(access)) return access.registerError ?? entriesOf(held);
-  return await withControllers(access, async (client) =>
-    entriesOf(held, entriesInTags(await allOfKind(client, 'router'), entriesOf(held))),
-  );
-}
+/** Whether the controllers may answer other requests: only the register was refused, by NATS or by the leader. */
+export const mayAskControllers = ({ registerError }: Access): boolean =>
+  registerError === undefined || ['nats-refused', 'gate-closed'].includes(registerError.code);
 
 export function whyUnreached(access: Access, { code, message }: QuorateError): string {
   if (code === 'nats-refused')

@@ -14,7 +14,7 @@ import { markRevoked } from '../model-mark.js';
 import { unknownKeys } from './connected-keys.js';
 import { removeLeafFiles } from './leaf-folder.js';
 import { push } from './push.js';
-import { knownEntries, predatesRegister, systemEntries, whyUnreached } from './register.js';
+import { mayAskControllers, systemEntries, whyUnreached } from './register.js';
 import { findRouter, routerIdIn } from './routers.js';
 
 const unlisted = 'not every NATS server listed its connections, which could show further keys';
@@ -24,8 +24,9 @@ export async function find(access: Access, { role, name }: Target): Promise<Targ
   if (role === 'key') return findKey(entries, name);
   if (role === 'router') {
     // Without the controllers, only the connections can show whether the router exists.
-    const isAway = access.registerError !== undefined && !predatesRegister(access);
-    const found = isAway ? null : await withControllers(access, (client) => findRouter(client, entries, name));
+    const found = mayAskControllers(access)
+      ? await withControllers(access, (client) => findRouter(client, entries, name))
+      : null;
     if (found instanceof QuorateError || found === null) return { role, name: routerIdIn(entries, name) };
     if (found.entity !== null || found.id !== name) return { role, name: found.id };
   }
@@ -64,7 +65,7 @@ export async function revoke(access: Access, { role, name }: Target, now: number
   const revoked =
     role === 'router'
       ? await revokeRouter(access, name, now)
-      : { ...(await revokeIdentity(access, { role, name }, [], now)), marked: null };
+      : { ...(await revokeIdentity(access, { role, name }, now)), marked: null };
   if (role === 'leaf') removeLeafFiles(access.store, name);
   else access.store.removeKey({ role, name });
   return revoked;
@@ -85,39 +86,24 @@ async function revokeKey(access: Access, publicKey: string, now: number): Promis
 }
 
 async function revokeRouter(access: Access, name: string, now: number): Promise<Revoked> {
-  const holder = { role: 'router', name } as const;
-  const mark = () => withControllers(access, (client) => markRevoked(client, name, now));
-  // Without the register, only the mark keeps the router from obtaining another key after its keys were read.
-  const early = predatesRegister(access) ? await mark() : undefined;
-  const known = await knownEntries(access);
-  const applied = await revokeIdentity(
-    access,
-    holder,
-    known instanceof QuorateError || early === undefined ? [] : heldBy(known, holder),
-    now,
-  );
-  const marked = known instanceof QuorateError ? known : (early ?? (await mark()));
-  return {
-    ...(marked instanceof QuorateError ? doubted(applied, 'only the controllers know all of its keys.') : applied),
-    marked,
-  };
+  const { registerError } = access;
+  const applied = await revokeIdentity(access, { role: 'router', name }, now);
+  const marked =
+    registerError === undefined || mayAskControllers(access)
+      ? await withControllers(access, (client) => markRevoked(client, name, now))
+      : registerError;
+  const isComplete = registerError === undefined && !(marked instanceof QuorateError);
+  return { ...(isComplete ? applied : doubted(applied, 'only the controllers know all of its keys.')), marked };
 }
 
-async function revokeIdentity(
-  access: Access,
-  holder: KeyHolder,
-  tagged: readonly KeyEntry[],
-  now: number,
-): Promise<Applied> {
-  // Tags have no generations, so the end of a generation would also revoke the key of the router's next enrolment.
-  const end = holder.role === 'router' && predatesRegister(access) ? { revokedAt: now } : { identityRevokedAt: now };
+async function revokeIdentity(access: Access, holder: KeyHolder, now: number): Promise<Applied> {
   const revokeWith = (further: readonly KeyEntry[], through: Access) => {
     const revokes = (entries: readonly KeyEntry[]) =>
-      [...heldBy(entries, holder), ...further].map((entry) => ({ ...entry, ...end }));
+      [...heldBy(entries, holder), ...further].map((entry) => ({ ...entry, identityRevokedAt: now }));
     return push(through, { revokes, holder, usesReserve: true }, now);
   };
   const wasRestored = heldBy(entriesOf(access.deployment), holder).some((each) => each.restored === true);
-  const first = await revokeWith(tagged, access);
+  const first = await revokeWith([], access);
   if (!first.applied.reload.done) return first.applied;
   const connected = await unknownKeys(access);
   const strays = heldBy(connected.entries, holder);

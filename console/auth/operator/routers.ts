@@ -15,7 +15,7 @@ import { isIdentifier } from '../../../messaging/wire/identifiers.js';
 import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { allOfKind } from '../../model-access/read-routers.js';
-import { type Access, withControllers } from '../access.js';
+import { type Access, flagsOf, withControllers } from '../access.js';
 import { trustOf } from '../deployment.js';
 import { nothingToApply } from '../effect.js';
 import { routerHasKey } from '../folder-flags.js';
@@ -24,7 +24,7 @@ import type { IssuedToken, NewToken } from '../key-manager.js';
 import { routerEntity } from '../model-mark.js';
 import { readAccount } from './account.js';
 import { requireDerivedRole } from './derived-roles.js';
-import { knownEntries, save, whyUnreached } from './register.js';
+import { save } from './register.js';
 import { signingSeed } from './signing-keys.js';
 
 /** The id of the router that has this id in the register, or had this name when it was enrolled. */
@@ -65,8 +65,12 @@ export async function issueToken(
   now: number,
 ): Promise<IssuedToken> {
   const { store, registerError } = access;
-  const entries = await knownEntries(access);
-  if (entries instanceof QuorateError) throw entries;
+  if (registerError?.code === 'nats-refused')
+    throw new QuorateError('nats-refused', `a token needs the register of keys: ${registerError.message}`, {
+      remedy: `Renew the permissions on the NATS servers with \`quorate auth push${flagsOf(access).dirAndNats}\`, and run the same command again.`,
+    });
+  if (registerError !== undefined) throw registerError;
+  const entries = entriesOf(store.read());
   const { account, revocations, signingKeys } = readAccount(trustOf(access.deployment).accountJwt);
   const { publicKey, seed } = createKeyPair();
   const issued = await withControllers(access, async (client) => {
@@ -79,11 +83,6 @@ export async function issueToken(
     const kind = 'router' as const;
     const id = entity?.id ?? router;
     const scope = nextScope(heldBy(entries, { role: kind, name: id }), wanted);
-    if (scope !== undefined && registerError !== undefined)
-      throw new QuorateError(
-        'gate-closed',
-        `a key with a scope needs the register: ${whyUnreached(access, registerError)}`,
-      );
     if (scope !== undefined) requireDerivedRole('own-router', signingKeys);
     const jwt = await signScopedUser(
       { name: id, publicKey, expiresAt },
@@ -93,12 +92,11 @@ export async function issueToken(
     const order = nextOrder(heldBy(entries, holder));
     const token: KeyEntry = { ...holder, ...order, kind: 'token', publicKey, issuedAt: now, expiresAt };
     const record = async (entry: KeyEntry): Promise<void> => {
-      if (registerError !== undefined) return;
       await client.request('key.record', { entries: [entry] });
       await save(store, [entry], now);
     };
     await record(token);
-    // An older controller would accept a token in the tags, and sign a key without the scope.
+    // Tags cannot express a scope, and a cluster that is restored from them must not sign a key without it.
     const tags: Entity['tags'] = scope === undefined ? { [tokenTag]: formatTokenTag({ publicKey, expiresAt }) } : {};
     const patch = { tags: { [tokenTag]: null, ...tags, [keyTag]: null, [replacedKeysTag]: null } };
     try {

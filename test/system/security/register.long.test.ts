@@ -177,19 +177,22 @@ test('a router gets no key until the baseline of gates is raised', async (t) => 
   t.like(await rotate(), { code: 0 });
 });
 
-test('with the permissions of an earlier release, routers still enrol, and a push opens the register', async (t) => {
+test('with permissions that lack the register, a router is revoked, and a token needs a push', async (t) => {
   t.timeout(120_000);
   const { a, works } = await world();
+  const first = read((await enrol(await tokenFor('edge-3'))).creds);
   const now = readAccount(trustOf(a.read()).accountJwt);
   const signingKeys = JSON.parse(JSON.stringify(now.signingKeys).replace(/\.key\.(list|record)"/g, '.none.$1"'));
   const state = { ...now, signingKeys, issuedAt: now.issuedAt + 8 * 3_600 };
   const earlier = signAccount({ name: 'quorate-demo', publicKey: now.account }, state, signingSeed(a, 'operator'));
   await withResolvers(accessTo(a, undefined), (resolvers) => resolvers.lookUp().then(() => resolvers.send(earlier)));
   t.regex((await auth(a, 'list')).stderr, /before `quorate auth push/);
-  const first = read((await enrol(await tokenFor('edge-3'))).creds);
-  t.is((await auth(a, 'revoke router edge-3')).code, 0);
-  const second = read((await enrol(await tokenFor('edge-3'))).creds);
+  t.regex((await auth(a, 'enrol router edge-33')).stderr, /needs the register[\s\S]*`quorate auth push/);
+  const revoked = await auth(a, 'revoke router edge-3');
+  t.regex(revoked.stdout, /only the controllers know all of its keys[\s\S]*the controllers refuse it too/);
+  t.deepEqual([revoked.code, await works(first)], [1, false]);
   t.like(await auth(a, 'push'), { code: 0 });
+  const second = read((await enrol(await tokenFor('edge-3'))).creds);
   t.notRegex((await auth(a, 'list')).stderr, /warning|error/);
   t.deepEqual([await works(first), await works(second)], [false, true]);
 });
