@@ -60,7 +60,7 @@ const trustSchema = z.object({
    * Whether the servers open that port only while a leaf node has a valid key. Folders of 0.3.0 lack this field, because
    * another copy of such a folder may have created a leaf node that no register knows.
    */
-  leafPortOnDemand: z.boolean().optional(),
+  leafPortOnDemand: z.boolean().default(false),
   /**
    * The path at which each host's folder will be installed on that host. Null means the path at which the folder is
    * created. It is absent unless `quorate auth` keeps a folder for each host.
@@ -88,8 +88,7 @@ export type Leaf = z.infer<typeof leafSchema>;
 
 export const deploymentSchema = z.object({
   /**
-   * Version 1 has static keys, which are listed in the configuration of nats-server. Version 2 is operator mode, which
-   * earlier releases must not modify.
+   * Version 1 has static keys, which are listed in the configuration of nats-server. Version 2 is operator mode.
    */
   version: z.literal([1, 2]),
   cluster: identifierSchema,

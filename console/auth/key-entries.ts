@@ -1,55 +1,28 @@
 /** The folder's copy of the register of keys, and how its lists of identities and leaf nodes follow that copy. Pure. */
 import {
-  entryIdOf,
   firstOrder,
   holderIdOf,
   isCurrent,
   isInAccount,
-  isRevoked,
   isValidKey,
   mergeEntries,
 } from '../../messaging/rules/registers/key-register.js';
 import type { KeyEntry, KeyHolder } from '../../messaging/wire/schemas/keys.js';
 import type { Deployment, Identity, Leaf, Revocation } from './deployment.js';
 
-/** The entry for a key that was issued without the register. */
-export function earlierEntry({ role, name }: KeyHolder, publicKey: string, issuedAt: number): KeyEntry {
+/** The entry for a key of which no order is known. */
+export function firstEntry({ role, name }: KeyHolder, publicKey: string, issuedAt: number): KeyEntry {
   return { role, name, publicKey, kind: 'key', ...firstOrder, issuedAt };
 }
 
-/** Every entry that the folder knows, merged with `added`. This includes what earlier releases recorded in the folder. */
-export function entriesOf(deployment: Deployment, added: readonly KeyEntry[] = []): readonly KeyEntry[] {
-  const { identities, leaves = [], revoked, register = [], trust } = deployment;
-  const cached = new Map(register.map((entry) => [entryIdOf(entry), entry]));
-  const keysOf = (holder: KeyHolder, current: string, previous: readonly string[], at: number): KeyEntry[] => [
-    earlierEntry(holder, current, at),
-    ...previous.map((key) => ({ ...earlierEntry(holder, key, at), serial: 0, replacedAt: at })),
-  ];
-  const listed = [
-    ...identities.flatMap(({ access, deploy, publicKey, previousKey, createdAt, ...holder }) =>
-      keysOf(holder, publicKey, previousKey === null ? [] : [previousKey], createdAt).map((key) => ({
-        ...key,
-        access,
-        ...(deploy && { deploy }),
-      })),
-    ),
-    ...leaves.flatMap(({ name, linkKey, previousKeys, createdAt }) =>
-      keysOf({ role: 'leaf', name }, linkKey, previousKeys, createdAt),
-    ),
-    ...revoked.map(({ publicKey, revokedAt, ...holder }) => ({
-      ...earlierEntry(holder, publicKey, revokedAt),
-      revokedAt,
-    })),
-  ].filter((entry) => {
-    const held = cached.get(entryIdOf(entry));
-    return held === undefined || (isRevoked(entry) && !isRevoked(held));
-  });
-  const own = [...added, ...listed].filter((entry) => isInAccount(entry, trust?.account));
+/** Every entry that the folder knows, merged with `added`. */
+export function entriesOf({ register = [], trust }: Deployment, added: readonly KeyEntry[] = []): readonly KeyEntry[] {
+  const own = added.filter((entry) => isInAccount(entry, trust?.account));
   const all = mergeEntries(
     register,
     own.map((entry) => ({ ...entry, account: trust?.account })),
   );
-  // Before the register, anybody who could write to the model could put another identity's key into a router's tag.
+  // A register may have taken a router's key from its tag, into which any writer could put another identity's key.
   const ofOthers = new Set(
     all.filter(({ role }) => role !== 'router' && role !== 'unknown').map(({ publicKey }) => publicKey),
   );
@@ -108,7 +81,7 @@ export function withLinks(
 function revocationOf(keys: readonly KeyEntry[]): readonly Revocation[] {
   const [newest] = keys;
   if (newest === undefined || keys.some(isValidKey)) return [];
-  // The key has a successor that only the tags of a cluster without the register show.
+  // The key has a successor that this folder does not know.
   if (newest.replacedAt !== undefined && newest.identityRevokedAt === undefined) return [];
   const { role, name, publicKey, refusedAt = 0, revokedAt = refusedAt } = newest;
   return role === 'registrar' || role === 'system' || role === 'unknown' ? [] : [{ role, name, publicKey, revokedAt }];

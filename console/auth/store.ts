@@ -27,6 +27,7 @@ import {
   withoutExpired,
 } from './deployment.js';
 import { accountsConfiguration, fileNames, serverConfiguration } from './nats-config.js';
+import { upgradedDeployment } from './upgrade-folder.js';
 
 const secretMode = 0o600;
 const lockMaxMs = 10_000;
@@ -152,7 +153,7 @@ export class AuthStore {
         cause: error,
       });
     }
-    return validate(deploymentSchema, found, 'invalid-config', this.#recordFile);
+    return upgradedDeployment(validate(deploymentSchema, found, 'invalid-config', this.#recordFile), this);
   }
 
   /**

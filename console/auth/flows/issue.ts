@@ -7,7 +7,7 @@ import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { type Access, flagsOf, keyPathOf, withControllers } from '../access.js';
-import { known, type ManagedRole, nameSchemaOf, serversOf } from '../deployment.js';
+import { known, type ManagedRole, nameSchemaOf, serversOf, wasRevoked } from '../deployment.js';
 import { appliedJson } from '../effect.js';
 import { entriesOf } from '../key-entries.js';
 import type { Who } from '../key-manager.js';
@@ -58,8 +58,9 @@ function warnOfDefaultAccess(out: CommandContext['out'], folder: Access, name: s
   const [last] = heldBy(entriesOf(folder.deployment), { role: 'operator', name }).toSorted(
     (a, b) => b.serial - a.serial,
   );
-  if (last === undefined || accessIn(last) === 'read-only') return;
-  const before = accessIn(last);
+  const before = last && accessIn(last);
+  const isNew = last === undefined && !wasRevoked(folder.deployment, { role: 'operator', name });
+  if (isNew || before === 'read-only') return;
   const { dirAndNats } = flagsOf(folder);
   const again = ` --access ${before ?? 'LEVEL'}${dirAndNats}`;
   out.warn(

@@ -67,7 +67,7 @@ export async function configureLeaf({ out }: CommandContext, given: LeafOptions)
     out.warn(
       `the leaf node dials names that exist only inside Kubernetes. If it runs outside, run \`quorate deploy plan --external-hosts HOST${folderFlags(access.store).dir}\`, apply the manifests, and repeat this command`,
     );
-  if (trust.leafPortOnDemand === true) {
+  if (trust.leafPortOnDemand) {
     addLeafPort(access.store);
     out.warn(
       `the NATS servers open port ${trust.leafPort} only for planned leaf nodes. Unless they have one already, ${howToOpenPort(access)}`,

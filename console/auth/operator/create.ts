@@ -72,7 +72,10 @@ export async function createOperatorDeployment(
   return { ...store.read(), trust };
 }
 
-async function createTrust(store: AuthStore, cluster: string): Promise<Omit<Trust, 'clusterPort' | 'leafPort'>> {
+async function createTrust(
+  store: AuthStore,
+  cluster: string,
+): Promise<Omit<Trust, 'clusterPort' | 'leafPort' | 'leafPortOnDemand'>> {
   // No command reads these three identities again, so the folder `offline/` can be moved to a safer place.
   const identity = (name: string, kind: 'operator' | 'account') => {
     const pair = createKeyPair(kind);

@@ -2,10 +2,11 @@
 import { rmdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { keepAside } from '../../../messaging/files/keep-aside.js';
-import { type NamedText, presentTexts, WrittenFiles } from '../../../messaging/files/written-files.js';
+import { type NamedText, presentTexts } from '../../../messaging/files/written-files.js';
 import { ignoringErrors } from '../../../messaging/util/try-or.js';
 import { fileNames } from '../nats-config.js';
 import type { AuthStore } from '../store.js';
+import { writtenLeafFiles } from '../upgrade-folder.js';
 
 export const linkFile = 'link.creds';
 
@@ -14,10 +15,8 @@ const keyNames = [linkFile, fileNames.systemLink, fileNames.certificate, fileNam
 
 const textsIn = (folder: string, names: readonly string[]) => presentTexts(names, (name) => join(folder, name));
 
-/** Releases up to 0.9.0 kept no list. In their folders, only the configuration is likely to have been edited. */
-function writtenIn(folder: string, isNew: boolean): WrittenFiles {
-  return WrittenFiles.read(join(folder, listName)) ?? new WrittenFiles().with(isNew ? [] : textsIn(folder, keyNames));
-}
+const writtenIn = (folder: string, isNew: boolean) =>
+  writtenLeafFiles(join(folder, listName), isNew ? [] : textsIn(folder, keyNames));
 
 /** @param isNew whether the key folder has not known this leaf node */
 export function writeLeafFiles(store: AuthStore, leaf: string, files: readonly NamedText[], isNew = false): void {

@@ -18,10 +18,10 @@ import { type Deployment, known, trustOf } from '../deployment.js';
 import { type Applied, isConfirmed, nothingToApply, testedSentence } from '../effect.js';
 import { entriesOf, withEntries } from '../key-entries.js';
 import type { KeyManager, NextKey, Purpose, Pushed, Who } from '../key-manager.js';
+import { unmarkedDeployKeys } from '../upgrade-folder.js';
 import { type AccountState, mergeAccounts, readAccount } from './account.js';
 import { unknownKeys } from './connected-keys.js';
 import { createOperatorDeployment } from './create.js';
-import { restoredDeployKeys } from './deploy-marks.js';
 import { renewCertificates } from './host-folders.js';
 import { exchangeHosts } from './host-register.js';
 import { addIdentity, keyWasRevoked, recordIdentity, recordKey, writeKeyFile } from './identities.js';
@@ -71,14 +71,12 @@ const revocationsIn = (deployment: Deployment) => readAccount(trustOf(deployment
 
 async function open(folder: Access, purpose: Purpose, now: number): Promise<Access> {
   const { store, deployment } = folder;
-  const restored = restoredDeployKeys(store);
   if (purpose === 'read') {
     const remote = await withControllers(folder, (client) => readRegister(client));
     return remote instanceof QuorateError
-      ? { ...folder, deployment: withEntries(deployment, restored), registerError: remote }
-      : { ...folder, deployment: withEntries(deployment, [...remote, ...restored]) };
+      ? { ...folder, registerError: remote }
+      : { ...folder, deployment: withEntries(deployment, remote) };
   }
-  if (restored.length > 0) await save(store, restored, now);
   const access = await exchangeHosts({ ...folder, registerError: await exchange(folder, now) }, now);
   if (purpose === 'revoke') return { ...access, deployment: store.read() };
   const accounts = access.registerError?.code === 'nats-unreachable' ? [] : await accountsOnServers(access);
@@ -128,7 +126,7 @@ async function catchUp(access: Access, accounts: readonly AccountState[], now: n
 
 async function recordConnected(access: Access, now: number): Promise<void> {
   const connected = await unknownKeys(access);
-  const entries = [...connected.entries, ...restoredDeployKeys(access.store, connected.jwts)];
+  const entries = [...connected.entries, ...unmarkedDeployKeys(access.store.read(), access.store, connected.jwts)];
   if (entries.length === 0) return;
   // Read the register again first: it has the complete entry of a router that has enrolled meanwhile.
   await deliver(access, now);

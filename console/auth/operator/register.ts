@@ -15,8 +15,7 @@ import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/wi
 import { type KeyEntry, type KeyHolder, keyPageMax } from '../../../messaging/wire/schemas/keys.js';
 import { type Access, flagsOf, withControllers } from '../access.js';
 import { isQuorumHeard } from '../controller-checks.js';
-import { systemUser } from '../deployment.js';
-import { earlierEntry, entriesOf, withEntries } from '../key-entries.js';
+import { entriesOf, withEntries } from '../key-entries.js';
 import type { AuthStore } from '../store.js';
 import { refreshBundles } from './stored-bundles.js';
 
@@ -44,10 +43,10 @@ export async function readRegister(client: ApiClient, holder?: KeyHolder): Promi
  */
 export async function exchange(access: Access, now: number, holder?: KeyHolder): Promise<QuorateError | undefined> {
   const { store } = access;
-  const all = entriesOf(store.read(), systemEntries(store));
+  const all = entriesOf(store.read());
   const failure = await withControllers(access, async (client) => {
     const remote = await readRegister(client, holder);
-    await save(store, [...remote, ...systemEntries(store)], now);
+    await save(store, remote, now);
     // Tokens and enrolled keys are recorded in the register first. If it lacks one, it has lost part of its history.
     const known = new Set(remote.map(entryIdOf));
     const isLost = (entry: KeyEntry): boolean =>
@@ -82,15 +81,6 @@ export async function save(store: AuthStore, entries: readonly KeyEntry[], now: 
 }
 
 export const claimsIn = (file: string) => (existsSync(file) ? userClaimsOf(readTextFile(file)) : null);
-
-/** The users of the system account, which earlier releases recorded only in their creds files. */
-export function systemEntries(store: AuthStore): readonly KeyEntry[] {
-  const ofLeaves = (store.read().leaves ?? []).map(({ name }) => ({ name, file: store.systemLinkFile(name) }));
-  return [{ name: systemUser.name, file: store.credsFile(systemUser) }, ...ofLeaves].flatMap(({ name, file }) => {
-    const claims = claimsIn(file);
-    return claims === null ? [] : earlierEntry({ role: 'system', name }, claims.sub, claims.iat * 1_000);
-  });
-}
 
 /** All entries, or the reason why the folder may lack some. */
 export const knownEntries = ({ registerError, store }: Access): readonly KeyEntry[] | QuorateError =>

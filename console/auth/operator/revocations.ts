@@ -10,7 +10,7 @@ export type Revocations = Readonly<Record<string, number>>;
 
 /** A time in the year 9999, which revokes a key permanently. */
 const forever = 253_402_300_799;
-/** Release 0.3.0 marks its test keys with this time. Their seeds are discarded after the test. */
+/** The servers may still hold test keys that release 0.3.0 has marked with this time. Nobody has their seeds. */
 const earlierProbeMark = forever - 1;
 /** A time in the year 8307. A key's expiry is added to it, so that any copy of the folder can tell when to drop the key. */
 const expiryBase = 200_000_000_000;

@@ -8,19 +8,19 @@ import type { KeyEntry, KeyHolder } from '../../../messaging/wire/schemas/keys.j
 import { type Access, flagsOf, withControllers } from '../access.js';
 import { type Applied, isConfirmed } from '../effect.js';
 import { notInFolder } from '../folder-flags.js';
-import { earlierEntry, entriesOf, unexplainedKey } from '../key-entries.js';
+import { entriesOf, firstEntry, unexplainedKey } from '../key-entries.js';
 import type { Revoked, Target } from '../key-manager.js';
 import { markRevoked } from '../model-mark.js';
 import { unknownKeys } from './connected-keys.js';
 import { removeLeafFiles } from './leaf-folder.js';
 import { push } from './push.js';
-import { mayAskControllers, systemEntries, whyUnreached } from './register.js';
+import { mayAskControllers, whyUnreached } from './register.js';
 import { findRouter, routerIdIn } from './routers.js';
 
 const unlisted = 'not every NATS server listed its connections, which could show further keys';
 
 export async function find(access: Access, { role, name }: Target): Promise<Target> {
-  const entries = entriesOf(access.deployment, systemEntries(access.store));
+  const entries = entriesOf(access.deployment);
   if (role === 'key') return findKey(entries, name);
   if (role === 'router') {
     // Without the controllers, only the connections can show whether the router exists.
@@ -74,7 +74,7 @@ export async function revoke(access: Access, { role, name }: Target, now: number
 async function revokeKey(access: Access, publicKey: string, now: number): Promise<Applied> {
   const revokes = (entries: readonly KeyEntry[]): readonly KeyEntry[] => {
     const known = entries.filter((each) => each.publicKey === publicKey);
-    const keys = known.length > 0 ? known : [earlierEntry({ role: 'unknown', name: 'unknown' }, publicKey, now)];
+    const keys = known.length > 0 ? known : [firstEntry({ role: 'unknown', name: 'unknown' }, publicKey, now)];
     return keys.map((key) => ({ ...key, revokedAt: now }));
   };
   const { applied, undelivered } = await push(access, { revokes, usesReserve: true }, now);

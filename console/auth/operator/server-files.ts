@@ -163,7 +163,7 @@ function hostConfiguration(deployment: OperatorDeployment, server: NatsHost): st
 }
 
 export function opensLeafPort(deployment: OperatorDeployment): boolean {
-  if (deployment.trust.leafPortOnDemand !== true) return true;
+  if (!deployment.trust.leafPortOnDemand) return true;
   return entriesOf(deployment).some((entry) => entry.role === 'leaf' && isValidKey(entry));
 }
 

@@ -6,7 +6,12 @@ import { ownScopeSigningSeed } from '../../../messaging/nats/credentials/own-sco
 import type { Speaker } from '../../../messaging/nats/credentials/permissions.js';
 import { witnessOf } from '../../../messaging/rules/registers/revocation-level.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import type { AuthStore } from '../store.js';
+
+/** The part of `AuthStore` that is needed here. The store itself reads signing keys when it opens an old folder. */
+export interface KeyFolder {
+  readonly directory: string;
+  write(path: string, text: string): void;
+}
 
 /** The roles whose signing keys are stored. Those of `own-router` and `deploy` are derived. */
 export const speakers = [
@@ -21,19 +26,19 @@ export const speakers = [
 /** `operator` signs accounts, `system` the users of the system account, and `leaf` the links of leaf nodes. */
 export type SigningKeyName = Speaker | 'operator' | 'system' | 'leaf';
 
-export function signingKeyFile(store: AuthStore, name: SigningKeyName): string {
+export function signingKeyFile(store: KeyFolder, name: SigningKeyName): string {
   return join(store.directory, 'signing', `${name}.seed`);
 }
 
 /** Creates and stores a signing key, and returns its public key. */
-export function createSigningKey(store: AuthStore, name: SigningKeyName): string {
+export function createSigningKey(store: KeyFolder, name: SigningKeyName): string {
   const { seed, publicKey } = createKeyPair(name === 'operator' ? 'operator' : 'account');
   store.write(signingKeyFile(store, name), `${seed}\n`);
   return publicKey;
 }
 
 /** @throws QuorateError `invalid-config` */
-export function signingSeed(store: AuthStore, name: SigningKeyName): string {
+export function signingSeed(store: KeyFolder, name: SigningKeyName): string {
   if (name === 'own-router') return ownScopeSigningSeed(signingSeed(store, 'router'));
   if (name === 'deploy') return deriveSeed(signingSeed(store, 'admin'), 'quorate deploy');
   const remedy = `Restore it from a backup of ${store.directory}.`;
@@ -42,4 +47,4 @@ export function signingSeed(store: AuthStore, name: SigningKeyName): string {
   throw new QuorateError('invalid-config', `there is no signing key in ${signingKeyFile(store, name)}`, { remedy });
 }
 
-export const witnessKey = (store: AuthStore): string => witnessOf(signingSeed(store, 'router')).publicKey;
+export const witnessKey = (store: KeyFolder): string => witnessOf(signingSeed(store, 'router')).publicKey;

@@ -1,0 +1,107 @@
+/**
+ * Reads what earlier releases have stored in the key folder, so that other code sees only today's form. Nothing here
+ * writes: each read repeats the steps, and the next change saves their result. A step only adds, and the lists
+ * `identities` and `revoked` stay, because other copies of the folder may be used with the previous release.
+ */
+
+import { readTextFile } from '../../messaging/files/text-file.js';
+import { type NamedText, WrittenFiles } from '../../messaging/files/written-files.js';
+import { userClaimsOf } from '../../messaging/nats/credentials/creds.js';
+import { publicKeyOf } from '../../messaging/nats/credentials/nkeys.js';
+import { accessIn, entryIdOf, isRevoked } from '../../messaging/rules/registers/key-register.js';
+import { tryOr } from '../../messaging/util/try-or.js';
+import type { KeyEntry, KeyHolder } from '../../messaging/wire/schemas/keys.js';
+import { type Deployment, isOperatorMode, systemUser } from './deployment.js';
+import { entriesOf, firstEntry, withEntries } from './key-entries.js';
+import { type KeyFolder, signingSeed } from './operator/signing-keys.js';
+
+/** The paths of `AuthStore`, which calls this module. */
+interface KeyFiles extends KeyFolder {
+  credsFile(who: { readonly role: 'operator' | 'system'; readonly name: string }): string;
+  jwtFile(who: { readonly role: 'operator'; readonly name: string }): string;
+  systemLinkFile(leaf: string): string;
+}
+
+/** Completes the register of a folder in operator mode. A folder with static keys has none. */
+export function upgradedDeployment(stored: Deployment, store: KeyFiles): Deployment {
+  if (!isOperatorMode(stored)) return stored;
+  const registered = withAny(stored, unregistered(stored, [...listedKeys(stored), ...systemKeys(stored, store)]));
+  return withAny(registered, unmarkedDeployKeys(registered, store));
+}
+
+const withAny = (deployment: Deployment, entries: readonly KeyEntry[]): Deployment =>
+  entries.length === 0 ? deployment : withEntries(deployment, entries);
+
+/** The keys and revocations that the register lacks. */
+function unregistered({ register = [] }: Deployment, found: readonly KeyEntry[]): readonly KeyEntry[] {
+  const byId = new Map(register.map((entry) => [entryIdOf(entry), entry]));
+  return found.filter((entry) => {
+    const held = byId.get(entryIdOf(entry));
+    return held === undefined || (isRevoked(entry) && !isRevoked(held));
+  });
+}
+
+/** Release 0.3.0 has recorded its keys only in the lists of identities, leaf nodes and revocations. */
+function listedKeys({ identities, leaves = [], revoked }: Deployment): readonly KeyEntry[] {
+  const keysOf = (holder: KeyHolder, current: string, previous: readonly string[], at: number): KeyEntry[] => [
+    firstEntry(holder, current, at),
+    ...previous.map((key) => ({ ...firstEntry(holder, key, at), serial: 0, replacedAt: at })),
+  ];
+  return [
+    ...identities.flatMap(({ access, deploy, publicKey, previousKey, createdAt, ...holder }) =>
+      keysOf(holder, publicKey, previousKey === null ? [] : [previousKey], createdAt).map((key) => ({
+        ...key,
+        access,
+        ...(deploy && { deploy }),
+      })),
+    ),
+    ...leaves.flatMap(({ name, linkKey, previousKeys, createdAt }) =>
+      keysOf({ role: 'leaf', name }, linkKey, previousKeys, createdAt),
+    ),
+    ...revoked.map(({ publicKey, revokedAt, ...holder }) => ({
+      ...firstEntry(holder, publicKey, revokedAt),
+      revokedAt,
+    })),
+  ];
+}
+
+const textIn = (file: string): string => tryOr(() => readTextFile(file), '');
+
+/** A user of the system account may be recorded only in its creds file. */
+function systemKeys({ leaves = [] }: Deployment, store: KeyFiles): readonly KeyEntry[] {
+  const ofLeaves = leaves.map(({ name }) => ({ name, file: store.systemLinkFile(name) }));
+  return [{ name: systemUser.name, file: store.credsFile(systemUser) }, ...ofLeaves].flatMap(({ name, file }) => {
+    const claims = userClaimsOf(textIn(file));
+    return claims === null ? [] : firstEntry({ role: 'system', name }, claims.sub, claims.iat * 1_000);
+  });
+}
+
+/**
+ * Releases before 0.10.0 have dropped the field `deploy` from the entries that they stored, which leaves `read-only`. NATS
+ * grants the access by the signer of the key's JWT, so the JWT restores the field. Returns the corrected entries.
+ * @param jwts further JWTs, besides those in the folder
+ */
+export function unmarkedDeployKeys(
+  deployment: Deployment,
+  store: KeyFiles,
+  jwts: readonly string[] = [],
+): readonly KeyEntry[] {
+  const readOnly = entriesOf(deployment).filter((entry) => accessIn(entry) === 'read-only');
+  if (readOnly.length === 0) return [];
+  const signer = tryOr(() => publicKeyOf(signingSeed(store, 'deploy')), null);
+  const inFolder = readOnly
+    .flatMap(({ name }) => [store.credsFile({ role: 'operator', name }), store.jwtFile({ role: 'operator', name })])
+    .map(textIn);
+  const signed = new Set(
+    [...inFolder, ...jwts].map(userClaimsOf).flatMap((claims) => (claims?.iss === signer ? claims.sub : [])),
+  );
+  return readOnly.filter(({ publicKey }) => signed.has(publicKey)).map((entry) => ({ ...entry, deploy: true }));
+}
+
+/**
+ * The list of the files that Quorate has written for a known leaf node. Releases up to 0.9.0 kept none. In their folders,
+ * only the configuration is likely to have been edited, so the keys count as written.
+ */
+export function writtenLeafFiles(listFile: string, keys: readonly NamedText[]): WrittenFiles {
+  return WrittenFiles.read(listFile) ?? new WrittenFiles().with(keys);
+}
