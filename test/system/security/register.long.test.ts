@@ -177,6 +177,28 @@ test('a router gets no key until the baseline of gates is raised', async (t) => 
   t.like(await rotate(), { code: 0 });
 });
 
+test('keys are revoked before the baseline of gates is raised, and the register learns of it afterwards', async (t) => {
+  t.timeout(240_000);
+  const { a, b, admin, works, killController, startController } = await startRegisterWorld(1);
+  await auth(a, 'add operator leaver');
+  const { creds } = await enrol((await auth(a, 'enrol router edge-10')).stdout.trim());
+  const keys = [credsIn(a, 'leaver'), read(creds)];
+  const backup = path.join(temporaryDirectory('backup'), 'saved.snapshot');
+  await admin(`snapshot save ${backup}`);
+  await killController();
+  await startController(backup, { QUORATE_PROTOCOL_MAX: '13' });
+  t.deepEqual(await Promise.all(keys.map(works)), [true, true]);
+  t.like(await auth(a, 'revoke operator leaver'), { code: 0 });
+  t.regex((await auth(a, 'revoke router edge-10')).stdout, /only the controllers know all of its keys/);
+  t.deepEqual(await Promise.all(keys.map(works)), [false, false]);
+  t.like(await auth(a, 'enrol router edge-11'), { code: 1 });
+  await killController();
+  await startController();
+  t.like(await auth(a, 'revoke router edge-10'), { code: 0 });
+  const { revoked } = JSON.parse((await auth(b, 'list --json')).stdout);
+  t.deepEqual(revoked.map(({ name }: { name: string }) => name).sort(), ['edge-10', 'leaver']);
+});
+
 test('with permissions that lack the register, a router is revoked, and a token needs a push', async (t) => {
   t.timeout(120_000);
   const { a, works } = await world();
