@@ -25,10 +25,10 @@ export function baselineRefusal({ raised, members, operation }: GateFacts): Quor
   const closed = (cause: string, remedy: string): QuorateError =>
     new QuorateError('gate-closed', `the cluster accepts no changes, because ${cause}`, { remedy });
   // The operation comes first, because no member can be removed while it runs.
-  if (operation !== undefined)
+  if (operation !== undefined && !operation.endsAtOnce)
     return closed(
-      `its features are enabled only after the operation ${operation}`,
-      `Wait for the operation to end (\`quorate operations\`), or cancel it: \`quorate operations cancel ${shellOperands(operation)}\`.`,
+      `its features are enabled only after the operation ${operation.id}`,
+      `Wait for the operation to end (\`quorate operations\`), or cancel it: \`quorate operations cancel ${shellOperands(operation.id)}\`.`,
     );
   const older = members.filter(({ described, said }) => ((said ?? described)?.max ?? 0) < peerVersionMin);
   const [first] = older;

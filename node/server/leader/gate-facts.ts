@@ -1,6 +1,7 @@
 /** What a controller knows about the feature gates, and about everything that can keep one from being raised. */
 import type { VersionRange } from '../../../messaging/wire/protocol.js';
-import { isUnderWay } from '../../model/index.js';
+import { isAsked } from '../../../messaging/wire/schemas/operations.js';
+import { isUnderWay, storedOperations } from '../../model/operations.js';
 import { membersOf } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
@@ -20,8 +21,8 @@ export interface GateFacts {
     /** True if the member may still be rolled back to its previous version. */
     readonly isUpgradePending?: boolean;
   }[];
-  /** The id of the operation that is under way. */
-  readonly operation?: string;
+  /** The operation that is under way. One that has begun the timeline only has to be verified, so it `endsAtOnce`. */
+  readonly operation?: { readonly id: string; readonly endsAtOnce?: boolean };
 }
 
 /** This reads the records of all operations, which delays writes, so call it only while a gate is not raised. */
@@ -32,6 +33,7 @@ export function gatherGateFacts({ storage, clock, nodeId, protocol, config }: Co
   const heard = new Map(
     board.all().map(({ status, heardAtMs }) => [status.node, now - heardAtMs <= heardWithinMs ? status : null]),
   );
+  const running = storedOperations(model).find(isUnderWay);
   return {
     raised: model.records('gate').map(({ key }) => key),
     members: (configuration === undefined ? [] : membersOf(configuration)).map((id) => ({
@@ -40,6 +42,6 @@ export function gatherGateFacts({ storage, clock, nodeId, protocol, config }: Co
       said: id === nodeId ? protocol : (heard.get(id)?.protocol ?? null),
       isUpgradePending: (id === nodeId ? config.isUpgradePending?.() : heard.get(id)?.upgradePending) === true,
     })),
-    operation: model.records('operation').find(({ value }) => isUnderWay(value.operation))?.key,
+    operation: running && { id: running.id, endsAtOnce: !isAsked(running.parameters) },
   };
 }

@@ -56,7 +56,8 @@ export function isGateDue(facts: GateFacts, isStarting: boolean): boolean {
     const described = member.said ?? member.described;
     return { ...member, described, said: isStarting ? described : member.said };
   });
-  return gatesToRaise({ ...facts, members }).length > 0;
+  const operation = facts.operation?.endsAtOnce ? undefined : facts.operation;
+  return gatesToRaise({ ...facts, members, operation }).length > 0;
 }
 
 interface Wait {

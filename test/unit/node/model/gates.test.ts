@@ -128,7 +128,7 @@ test('the leader proposes a gate only if both the record and the status of every
   t.is(gateToRaise(facts(both(newer), both(newer))), 'model-import');
   t.is(gateToRaise({ ...facts(both(newer)), raised: ['model-import'] }), 'model-restore');
   t.is(gateToRaise({ ...facts(both(newer)), raised: featureGateNames }), null);
-  t.is(gateToRaise({ ...facts(both(newer)), operation: 'op-1' }), null);
+  t.is(gateToRaise({ ...facts(both(newer)), operation: { id: 'op-1' } }), null);
   t.is(gateToRaise(facts()), null);
   for (const one of [both(old), both(null), { described: newer, said: old }, { described: old, said: null }])
     t.is(gateToRaise(facts(both(newer), one)), null);

@@ -24,7 +24,7 @@ function outcomeOf({ raised = baselineGates.slice(0, -1), operation, ...member }
 const rows: Readonly<Record<string, readonly [Given, RegExp]>> = {
   'the baseline is raised': [{ raised: baselineGates }, /^open$/],
   'nothing closes a raised baseline': [
-    { raised: baselineGates, operation: 'op-1', said: null, isUpgradePending: true },
+    { raised: baselineGates, operation: { id: 'op-1' }, said: null, isUpgradePending: true },
     /^open$/,
   ],
   'a member of an earlier release is away': [
@@ -34,10 +34,14 @@ const rows: Readonly<Record<string, readonly [Given, RegExp]>> = {
   'a member of an earlier release runs': [{ described: old, said: old }, /^gate-closed: .*Start b with/],
   'a member was taken back to an earlier release': [{ said: old }, /^gate-closed: .*Start b with/],
   'a member has no record, and is away': [{ described: null, said: null }, /^gate-closed: .*members remove b/],
-  'an operation runs': [{ operation: 'op-1' }, /^gate-closed: .*operations cancel op-1/],
+  'an operation runs': [{ operation: { id: 'op-1' } }, /^gate-closed: .*operations cancel op-1/],
   'an operation keeps an old member from being removed': [
-    { operation: 'op-1', described: old, said: null },
+    { operation: { id: 'op-1' }, described: old, said: null },
     /^gate-closed: .*operations cancel op-1/,
+  ],
+  'the operation that began a new cluster is being verified': [
+    { operation: { id: 'op-1', endsAtOnce: true } },
+    /^behind/,
   ],
   'an upgrade is not final': [{ isUpgradePending: true }, /^gate-closed: .*upgrade of b.*deploy finalize/],
   'the record of an upgraded member is about to be updated': [{ described: old }, /^behind/],
@@ -62,14 +66,15 @@ test('the barrier tells a client to try again exactly if the leader opens it wit
       .subarray([...baselineGates], { maxLength: 20 })
       .map((gates) => gates.filter((gate) => gate !== 'undo-marks')),
     members: fc.array(member, { minLength: 1, maxLength: 3 }),
-    operation: fc.constantFrom(undefined, undefined, 'op-1'),
+    operation: fc.constantFrom(undefined, { id: 'op-1', endsAtOnce: true }, { id: 'op-1', endsAtOnce: false }),
   });
   const codes = new Set<string | undefined>();
   await fc.assert(
     fc.property(drawn, (facts) => {
       // The leader updates each record from the member's status.
       const members = facts.members.map((each) => ({ ...each, described: each.said ?? each.described }));
-      const raised = [...facts.raised, ...gatesToRaise({ ...facts, members })];
+      const operation = facts.operation?.endsAtOnce ? undefined : facts.operation;
+      const raised = [...facts.raised, ...gatesToRaise({ ...facts, members, operation })];
       const code = baselineRefusal(facts)?.code;
       codes.add(code);
       return code === (baselineRefusal({ ...facts, raised }) === undefined ? 'behind' : 'gate-closed');

@@ -138,7 +138,8 @@ test('a gate is due only if nobody has to act before it is raised', (t) => {
     { member: { described: old, said: null }, isStarting: true, isDue: false },
     { member: { described: now, said: old }, isStarting: true, isDue: false },
     { member: { described: now, said: now, isUpgradePending: true }, isDue: false },
-    { member: { described: now, said: now }, operation: 'op-1', isDue: false },
+    { member: { described: now, said: now }, operation: { id: 'op-1' }, isDue: false },
+    { member: { described: now, said: now }, operation: { id: 'op-1', endsAtOnce: true }, isDue: true },
     { member: { described: now, said: now }, raised: featureGateNames, isDue: false },
   ];
   for (const row of rows) {
