@@ -2,6 +2,7 @@
 
 import { sizedCache } from '../../../../messaging/util/caches.js';
 import { cached, memoized } from '../../../../messaging/util/memoize.js';
+import { featureGates } from '../../../../messaging/wire/feature-gates.js';
 import { byKindAndId, EntityHash, hashedText } from '../../../../messaging/wire/model/entity-hash.js';
 import { formatSum, termOf } from '../../../../messaging/wire/model/entity-sum.js';
 import type { ModelGraph } from '../../../../messaging/wire/model/graph.js';
@@ -10,7 +11,6 @@ import type { ModelReport, ModelSum, RouterView } from '../../../../messaging/wi
 import { serviceLimits as limits } from '../limits.js';
 import { type Layer, layersOf } from '../sync/layers.js';
 import { inSlices } from '../sync/slices.js';
-import { mayPredateConfigs, pythonHashOf } from './older-hashes.js';
 
 /** A router's report of its contents, with either a hash or a sum of its entities. */
 export type ContentsReport = ModelReport | ModelSum;
@@ -23,7 +23,6 @@ export class ExpectedContents {
   readonly #texts = sizedCache<Entity, string>(limits.digestsCacheBytes, ({ length }) => length);
   readonly #sorted = memoized((layer: Layer) => layer.toSorted(byKindAndId));
   readonly #wholeHash = memoized((layer: Layer) => hashOf(this.#sorted(layer), hashedText));
-  readonly #pythonHash = memoized((layer: Layer) => pythonHashOf([...layer]));
   readonly #sum = memoized(async (layer: Layer) => {
     let sum = 0n;
     await inSlices(layer, (entity) => {
@@ -39,13 +38,11 @@ export class ExpectedContents {
   ): Promise<(report: ContentsReport) => Promise<boolean>> {
     const own = router.scope === 'own' ? router.id : undefined;
     const layers = await layersOf(graph, own);
-    const older = mayPredateConfigs(router) ? await layersOf(graph, own, false) : null;
-    return async (report) => {
-      if (await this.#isReported(layers, report)) return true;
-      if (older === null) return false;
-      if (own !== undefined) return this.#isReported(older, report);
-      return !('entitiesSum' in report) && report.entitiesSha256 === (await this.#pythonHash(older[0] ?? []));
-    };
+    // A router of an early protocol version may or may not ask for the configs of its part, so both are accepted.
+    const mayLackConfigs = own !== undefined && (router.protocolVersion ?? 0) < featureGates['typed-config'].since;
+    const withoutConfigs = mayLackConfigs ? await layersOf(graph, own, false) : null;
+    return async (report) =>
+      (await this.#isReported(layers, report)) || (withoutConfigs !== null && this.#isReported(withoutConfigs, report));
   }
 
   async #isReported(layers: readonly Layer[], report: ContentsReport): Promise<boolean> {
