@@ -5,12 +5,10 @@ import type { Heartbeat } from '../../../../messaging/wire/schemas/router.js';
 
 /** A hello has only the first two fields. */
 export type Sign = Pick<Heartbeat, 'position' | 'incarnation'> &
-  Partial<Pick<Heartbeat, 'loadedBytes' | 'link' | 'protocolVersion' | 'counters'>>;
+  Partial<Pick<Heartbeat, 'loadedBytes' | 'link' | 'counters'>>;
 
 /** A longer silence is an absence, and counts only with this much. */
 const gapMaxMs = 20_000;
-/** The protocol version from which routers adapt to their link, and report their progress. */
-const adaptsSince = 10;
 /** A load may have to begin again once for each controller that restarts. */
 const setbacksMax = 5;
 
@@ -77,7 +75,6 @@ export class StallWatch {
     if (hasRisen('badReplies') || hasRisen('undecodable')) return "it cannot read the controllers' answers";
     if (isLooping(this.#stall)) return 'its load breaks off and begins again';
     if (last.link === 'congested') return 'its link is full';
-    if ((last.protocolVersion ?? 0) < adaptsSince) return 'its link may be too slow for a release before 0.5.0';
     return 'its link breaks off, or drops large packets';
   }
 

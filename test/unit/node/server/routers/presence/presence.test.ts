@@ -389,7 +389,7 @@ const stalls: readonly (readonly [string, (second: number) => Partial<Heartbeat>
   ['begins its load again and again', (second) => ({ ...loading, loadedBytes: second % 5 }), /breaks off/],
   ['never gets a missing change', () => ({ ...loading, position: at(9) }), /drops large packets/],
   ['has a full link', () => ({ ...loading, link: 'congested' }), /link is full/],
-  ['runs an older release', () => ({ position: null }), /before 0.5.0/],
+  ['reports no progress', () => ({ position: null }), /link breaks off/],
   ['restarts', (incarnation) => ({ ...loading, incarnation }), /keeps restarting/],
   ['gets unreadable answers', (badReplies) => ({ ...loading, counters: { badReplies } }), /cannot read/],
 ];
