@@ -437,7 +437,7 @@ class Router:
         try:
             if new["v"] != 1:
                 return "unsupported-version"
-            is_adopted = held and held["clusterId"] in new.get("succeeds", [held["clusterId"]])
+            is_adopted = held and held["clusterId"] in new.get("succeeds", [])
             is_successor = is_adopted and new["position"]["timeline"]["epoch"] > held["position"]["timeline"]["epoch"]
             if new["cluster"] != self.options.cluster or (held and new["clusterId"] != held["clusterId"] and not is_successor):
                 return "other-cluster"

@@ -173,7 +173,7 @@ export const errorTable = {
   ),
   'policy-violation': entry(
     'The change would reach more routers at once than the rollout policy allows.',
-    'Make the change in stages with `quorate apply -f FILE --stages LIST --bake TIME`, or for fewer routers in each bake time. A new leader briefly counts routers that it has never heard, so after an election, try again. With quorate 0.5.0 or later, see `quorate rollout policy show`, or add `--i-understand CLUSTER` in an emergency.',
+    'Make the change in stages with `quorate apply -f FILE --stages LIST --bake TIME`, or for fewer routers in each bake time. A new leader briefly counts routers that it has never heard, so after an election, try again. See `quorate rollout policy show`, or add `--i-understand CLUSTER` in an emergency.',
   ),
   'import-incomplete': entry(
     'Some entities of the file were not imported.',

@@ -77,6 +77,16 @@ export const routerLogCodes = {
       'The controllers do not accept this router: it is disabled or revoked, or its protocol version is not supported.',
     remedy: 'The log line states the reason. The router retries automatically.',
   },
+  'router.hello.ignored': {
+    meaning:
+      'A controller refuses this router as disabled, but does not name its cluster. The router keeps serving its model, and asks again.',
+    remedy: 'If this repeats, check the versions with `quorate members`, and upgrade the controllers.',
+  },
+  'router.controller.outdated': {
+    meaning:
+      'A controller runs a release that this router does not support. The router follows it anyway, but may miss that it is disabled, or that another cluster has adopted it.',
+    remedy: 'Upgrade the controllers.',
+  },
   'router.file.original': {
     meaning:
       'The agent cannot put back a file that it took over: the rule was renamed or deleted, the file has left the rule or its folder, or its link points elsewhere.',

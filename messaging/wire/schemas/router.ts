@@ -33,10 +33,7 @@ export const endpointListSchema = z.object({
   v: messageVersionSchema,
   cluster: z.string(),
   clusterId: z.string(),
-  /**
-   * Ids of earlier clusters whose routers this cluster has adopted. Older controllers do not send the field; a router then
-   * accepts the list if its epoch is higher, whatever its cluster id.
-   */
+  /** Ids of earlier clusters whose routers this cluster has adopted. A saved list may lack the field, which means none. */
   succeeds: z.array(z.string()).optional(),
   position: positionSchema,
   controllers: z
@@ -49,15 +46,15 @@ export type EndpointList = z.infer<typeof endpointListSchema> & {
   readonly controllers: readonly [Endpoint, ...Endpoint[]];
 };
 
-/** The cluster id in the router's list of controllers. Absent if the router has no list, or runs an older version. */
+/** The cluster id in the router's list of controllers. Absent if the router has no list. */
 const followedCluster = { clusterId: z.string().max(64).optional() };
-/** The mark of the last change in the router's model. Absent from older routers. */
+/** The mark of the last change in the router's model. Absent if the router keeps no marks. */
 const heldHistory = { history: historyMarkSchema.optional() };
 /** The kept models that no operator has dealt with yet. Absent if the router cannot keep a model. */
 const keptModels = { kept: z.array(keptModelSchema).max(keptReportedMax).optional() };
 /** The mark of the last change up to `position`. */
 const historyOfPosition = { history: historyMarkSchema.optional() };
-/** Number of entities that the router holds. Absent from older routers. */
+/** Number of entities that the router holds. */
 const heldEntities = { entities: z.int().min(0).optional() };
 /**
  * How far the router's program has applied changes, and which ones it rejected. Absent if the program does not report
@@ -101,7 +98,7 @@ export const helloRequestSchema = z.object({
 export type HelloRequest = z.infer<typeof helloRequestSchema>;
 
 const leaderless = {
-  /** True if the controller knows no leader. Absent otherwise, and before 0.9.0. */
+  /** True if the controller knows no leader. Absent otherwise. */
   leaderless: z.boolean().optional(),
 };
 
@@ -211,14 +208,6 @@ export const keepaliveSchema = z.object({
 });
 export type Keepalive = z.infer<typeof keepaliveSchema>;
 
-/** The protocol version that introduced keepalives. */
-const keepalivesSince = 10;
-
-/** Every controller tracks every router, so all of them must understand keepalives. */
-export function understandKeepalives(controllers: readonly Pick<Endpoint, 'protocol'>[]): boolean {
-  return controllers.every(({ protocol }) => protocol.max >= keepalivesSince);
-}
-
 /** The number and the checksum of the entities in the pages that a router has received. */
 const receivedPagesSchema = z.object({ entities: z.int().min(1), entitiesSum: z.string().regex(/^[0-9a-f]{64}$/) });
 export type ReceivedPages = z.infer<typeof receivedPagesSchema>;
@@ -256,9 +245,9 @@ export const syncRequestSchema = z.object({
   piece: z.object({ of: z.string().max(64).optional(), offset: z.int().min(0).optional() }).optional(),
   /** With `piece`: `br` if the router takes an answer that is compressed with Brotli. Other values are ignored. */
   encoding: z.string().max(16).optional(),
-  /** If present, the answer is `{ v, automatic }`. Older controllers ignore the field, and answer `want`. */
+  /** If present, the answer is `{ v, automatic }`. */
   undo: undoQuestionSchema.optional(),
-  /** If true, the answer is `{ v, controller, leader, by }`. Older controllers ignore the field, and answer `want`. */
+  /** If true, the answer is `{ v, controller, leader, by }`. */
   leadership: z.boolean().optional(),
   want: z.discriminatedUnion('what', [
     z.object({ what: z.literal('changes'), after: positionSchema }),
@@ -271,8 +260,8 @@ export const syncRequestSchema = z.object({
        */
       scope: z.enum(['whole', 'own']).optional(),
       /**
-       * With the scope `own`, whether the part includes configs and their types. Older routers do not ask for them, and
-       * would not keep them up to date.
+       * With the scope `own`, whether the part includes configs and their types. A router that does not keep them up to
+       * date leaves it out.
        */
       configs: z.boolean().optional(),
       /** For the first page, the lowest position of the model that the router can use. */

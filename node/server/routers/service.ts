@@ -377,8 +377,7 @@ export class RouterService {
 
   /** The reason for a new hello of a router that has fallen back to the events of all entities, if it need not any more. */
   #offer(): string | null {
-    const { protocol, endpoints } = this.#options;
-    return offersDirected({ protocol, endpoints: endpoints() }) ? 'directed delivery is available' : null;
+    return offersDirected(this.#options) ? 'directed delivery is available' : null;
   }
 
   #nudge(router: string, reason: string, lostEndpoints?: Position): void {

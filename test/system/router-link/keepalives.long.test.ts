@@ -4,7 +4,6 @@ import { realClock } from '../../../messaging/clients/router/clock.js';
 import { CheckSchedule } from '../../../messaging/clients/router/connection/check-schedule.js';
 import { HeartbeatFilter } from '../../../messaging/clients/router/connection/heartbeat-filter.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { supportedVersions } from '../../../messaging/wire/protocol.js';
 import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
 import { type Heartbeat, heartbeatSchema } from '../../../messaging/wire/schemas/router.js';
 import { keepaliveAddressee, subjectsOf } from '../../../messaging/wire/subjects.js';
@@ -155,16 +154,6 @@ test('the answer to a keepalive saves a quiet router its hello', async (t) => {
   // The first keepalive after an accepted answer does not ask for another.
   await eventually(() => sent.join().includes('heard,keepalive,keepalive,keepalive'), { what: 'an answer' });
   t.is(client.counters.hellos, 1);
-});
-
-test('a router sends whole heartbeats for as long as one controller is older', async (t) => {
-  const { cluster, sendsOnly } = await observed(t);
-  await liveRouter(t, cluster);
-  await sendsOnly('keepalive');
-  cluster.setMembers(['n1', 'n2', 'n3'], undefined, (id) => (id === 'n3' ? { min: 1, max: 9 } : supportedVersions));
-  await t.notThrowsAsync(sendsOnly('whole'));
-  cluster.setMembers(['n1', 'n2', 'n3']);
-  await t.notThrowsAsync(sendsOnly('keepalive'));
 });
 
 test('controllers can insist on whole heartbeats', async (t) => {

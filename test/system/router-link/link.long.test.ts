@@ -12,7 +12,7 @@ import {
 import { RouterLink } from '../../../messaging/clients/router/connection/link.js';
 import type { LinkOptions } from '../../../messaging/clients/router/connection/link-options.js';
 import { routesOf } from '../../../messaging/clients/router/connection/servers.js';
-import { contactIn, isWorthMoving, obeys } from '../../../messaging/clients/router/connection/trials.js';
+import { contactIn, isWorthMoving, judgeRefusal } from '../../../messaging/clients/router/connection/trials.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
@@ -187,27 +187,26 @@ test('only its own cluster makes a router move', (t) => {
   }
 });
 
-test('a router obeys a refusal only from its own cluster or a successor, on a timeline that it trusts', async (t) => {
+test('a router obeys a refusal only from its own cluster or a successor, on a timeline that it trusts', (t) => {
   const at = (id: string, epoch: number) => ({ timeline: { id, epoch }, indexType: 'raft', index: 1 }) as const;
   const origin = { clusterId: 'c', position: at('a', 2) };
   const rows = [
-    ['its own cluster', { clusterId: 'c', succeeds: [], position: at('a', 2) }, 'none', true],
-    ['its own cluster after a restore', { clusterId: 'c', succeeds: [], position: at('b', 3) }, 'none', true],
-    ['a successor', { clusterId: 'd', succeeds: ['c'], position: at('b', 3) }, 'none', true],
-    ['another cluster', { clusterId: 'd', succeeds: [], position: at('b', 3) }, 'refused', false],
-    ['a copy from before a migration', { clusterId: 'c', succeeds: [], position: at('z', 1) }, 'refused', false],
-    ['a rival timeline', { clusterId: 'c', succeeds: [], position: at('b', 2) }, 'refused', false],
-    ['a released controller that confirms it', undefined, 'refused', true],
-    ['a released controller of another cluster', undefined, 'foreign', false],
-    ['a released controller that then is silent', undefined, 'none', false],
-    ['a released controller that then is overloaded', undefined, 'own', false],
+    ['its own cluster', { clusterId: 'c', succeeds: [], position: at('a', 2) }, 'obey'],
+    ['its own cluster after a restore', { clusterId: 'c', succeeds: [], position: at('b', 3) }, 'obey'],
+    ['a successor', { clusterId: 'd', succeeds: ['c'], position: at('b', 3) }, 'obey'],
+    ['another cluster', { clusterId: 'd', succeeds: [], position: at('b', 3) }, 'ignore'],
+    ['another cluster that names no predecessors', { clusterId: 'd', position: at('b', 3) }, 'ignore'],
+    ['a copy from before a migration', { clusterId: 'c', succeeds: [], position: at('z', 1) }, 'ignore'],
+    ['a rival timeline', { clusterId: 'c', succeeds: [], position: at('b', 2) }, 'ignore'],
+    ['a controller that names no cluster', undefined, 'warn'],
   ] as const;
-  for (const [who, by, trial, isObeyed] of rows) {
+  for (const [who, by, verdict] of rows) {
     const error = new QuorateError('hello-refused', 'disabled', { details: { disabled: true, by } }).toWire();
-    t.is(await obeys(error, origin, async () => trial), isObeyed, who);
+    t.is(judgeRefusal(error, origin), verdict, who);
     const answer = Buffer.from(JSON.stringify({ v: 1, what: 'refused', error }));
-    if (by !== undefined) t.is(contactIn(answer, origin), isObeyed ? 'refused' : 'foreign', who);
+    if (by !== undefined) t.is(contactIn(answer, origin), verdict === 'obey' ? 'refused' : 'foreign', who);
   }
+  t.is(judgeRefusal(new QuorateError('unsupported-version').toWire(), origin), 'obey', 'it stops no program');
 });
 
 for (const place of ['its own server', 'another server'] as const)

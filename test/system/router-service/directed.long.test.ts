@@ -187,25 +187,16 @@ test('a router fetches a change that is too large for one message', async (t) =>
   t.is(first.client.counters.resyncs, 2);
 });
 
-test('a router follows the events of all entities while any controller is older, and not afterwards', async (t) => {
-  const { cluster, first, write, agree, settle, views } = await fleetOf(t, 2);
-  for (const [max, subject] of [
-    [8, subjects.event('entityChange.>')],
-    [9, subjects.routerDirect('router0')],
-  ] as const) {
-    const { hellos } = first.client.counters;
-    cluster.setMembers(['n1', 'n2', 'n3'], undefined, (id) => ({ min: 1, max: id === 'n3' ? max : 9 }));
-    const hasSwitched = async (): Promise<boolean> => {
-      await settle();
-      write('router0');
-      await agree();
-      return first.wire.received.join() === subject;
-    };
-    await eventually(hasSwitched, { what: `changes on ${subject}` });
-    t.true(first.client.counters.hellos > hellos);
-    await eventually(() => (views()[0]?.directed === true) === (max === 9), { what: 'the leader to show it' });
-  }
-  t.is(first.client.counters.resyncs, 1);
+test('the record of an outdated member does not keep routers from directed delivery', async (t) => {
+  const cluster = await clusterFor(t);
+  cluster.setMembers(['n1', 'n2', 'n3'], undefined, (id) => ({ min: 1, max: id === 'n3' ? 8 : 14 }));
+  const connection = await openConnection({ servers: [cluster.url], name: 'r1' });
+  t.teardown(() => connection.close());
+  const [protocol, indexTypes] = [{ min: 1, max: 1 }, ['legacy', 'raft']];
+  const hello = { router: 'r1', version: '1', protocol, indexTypes, position: null, incarnation: 1 };
+  const body = JSON.stringify({ ...hello, directed: true, keepaliveMs: 60_000 });
+  const answer = await connection.request(subjects.routerRequest('r1', 'hello'), body, { timeout: 30_000 });
+  t.like(answer.json(), { ok: true, directed: true, keepaliveMs: 60_000 });
 });
 
 test('a router whose key has the scope own does not fall back, and says why', async (t) => {

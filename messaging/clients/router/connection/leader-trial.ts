@@ -6,7 +6,7 @@ import { senderOf, strangerRule } from '../sync/endpoints.js';
 
 /**
  * - `none`: controllers of the router's cluster answer, but no leader does.
- * - `unknown`: none of them answers, or one that cannot say, as before 0.9.0.
+ * - `unknown`: none of them answers, or one answers without naming its cluster and its leader.
  */
 export type LeaderContact = { readonly leader: string } | 'none' | 'unknown';
 

@@ -227,7 +227,7 @@ export class RouterLink {
     return contactIn(await this.#answerTo(this.#subjectOf('sync'), request, limits.helloTimeoutMs), origin);
   }
 
-  /** Undefined if no controller says. An older one refuses the trial request that carries the question. */
+  /** Undefined if no controller says. */
   async isUndoAutomatic(undo: UndoQuestion): Promise<boolean | undefined> {
     const request = { ...trialRequest(this.#options.router, this.#trials.origin()), undo };
     return (await this.request('sync', request, undoAnswerSchema, limits.helloTimeoutMs))?.automatic;

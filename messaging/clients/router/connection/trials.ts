@@ -13,15 +13,15 @@ import type { Route } from './servers.js';
 /**
  * Who has answered a trial request.
  * - `own`: the router's cluster or its successor. Only this is contact.
- * - `refused`: such a cluster, in which the router is disabled. Controllers before 0.7.0 do not show their timeline.
+ * - `refused`: such a cluster, in which the router is disabled.
  * - `foreign`: another cluster of the same name, or an older or rival timeline.
  * - `none`: no controller; `unreachable`: not even a NATS server.
  */
 export type Contact = 'own' | 'refused' | 'foreign' | 'none' | 'unreachable';
 
 /**
- * Unlike a hello, this request leaves the router's session alone. Its index type is wrong on purpose: controllers of
- * every release then judge only the cluster and the timeline, and send no changes.
+ * Unlike a hello, this request leaves the router's session alone. Its index type is wrong on purpose: controllers
+ * then judge only the cluster and the timeline, and send no changes.
  */
 export function trialRequest(router: string, origin: Origin | undefined): SyncRequest {
   const { timeline = { id: 'none', epoch: 1 }, indexType } = origin?.position ?? {};
@@ -39,8 +39,8 @@ export function contactIn(answer: Uint8Array | null, origin: Origin | undefined)
   return origin !== undefined && (code === 'behind' || code === 'timeline-conflict') ? 'foreign' : 'own';
 }
 
-/** Who has refused the router. It is unknown if the refusal does not say, as before 0.7.0. */
-export function authorOf(refusal: WireError, origin: Origin | undefined): 'own' | 'stranger' | 'unknown' {
+/** Who has refused the router. It is unknown if the refusal does not say, because its controller has no list. */
+function authorOf(refusal: WireError, origin: Origin | undefined): 'own' | 'stranger' | 'unknown' {
   if (origin === undefined) return 'own';
   const sender = senderOf(refusal.details?.['by']);
   if (sender === undefined) return 'unknown';
@@ -48,17 +48,13 @@ export function authorOf(refusal: WireError, origin: Origin | undefined): 'own' 
 }
 
 /**
- * Whether the router obeys a refused hello. A refusal as disabled stops its program, so one of an unknown author must be
- * confirmed by a trial request, which controllers of every release refuse in the same way only for their own routers.
+ * What the router does with a refused hello. A refusal as disabled stops its program, so its author must be known. Other
+ * refusals only keep the router from following.
  */
-export async function obeys(
-  refusal: WireError,
-  origin: Origin | undefined,
-  trial: () => Promise<Contact>,
-): Promise<boolean> {
+export function judgeRefusal(refusal: WireError, origin: Origin | undefined): 'obey' | 'ignore' | 'warn' {
   const author = authorOf(refusal, origin);
-  if (author !== 'unknown') return author === 'own';
-  return refusal.details?.['disabled'] !== true || (await trial()) === 'refused';
+  if (author === 'unknown' && refusal.details?.['disabled'] === true) return 'warn';
+  return author === 'stranger' ? 'ignore' : 'obey';
 }
 
 /** A router also moves to a cluster that has disabled it, because it must then stop serving. */

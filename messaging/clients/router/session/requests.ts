@@ -1,6 +1,7 @@
 /** Greets the controllers, asks them for the model, and passes their answers to the state machine. */
 
 import * as z from 'zod';
+import type { WireError } from '../../../wire/errors.js';
 import { protocolVersion } from '../../../wire/protocol.js';
 import { partReplySchema } from '../../../wire/schemas/directed.js';
 import {
@@ -10,13 +11,12 @@ import {
   syncReplySchema,
 } from '../../../wire/schemas/router.js';
 import type { RouterLink } from '../connection/link.js';
-import { obeys } from '../connection/trials.js';
+import { judgeRefusal } from '../connection/trials.js';
 import { routerLimits as limits } from '../limits.js';
 import type { LocalModel } from '../program/local-model.js';
 import type { Dispute } from '../sync/reload.js';
 import { disputeInAnswer } from '../sync/reload.js';
 import type { DiskInput, RouterInput, RouterState } from '../sync/router-state.js';
-import { refusedAsDisabled } from '../sync/router-state.js';
 import { originOf, wantsDirected } from '../sync/turn.js';
 import { deliveryOf } from './heartbeats.js';
 import { requiringDirected } from './key-scope.js';
@@ -60,9 +60,7 @@ export class Requests {
       controller ?? undefined,
     );
     let reply = this.link.subscriptions.hasOwnKey ? requiringDirected(answer) : answer;
-    // A router that is disabled already needs no further proof.
-    const trial = async () => (refusedAsDisabled(state()) ? 'refused' : this.link.contact());
-    if (reply?.ok === false && !(await obeys(reply.error, originOf(state()), trial))) reply = null;
+    if (reply?.ok === false && !this.#obeys(reply.error)) reply = null;
     const newest = state().hello;
     const { directed } = deliveryOf(state(), this.link);
     if (reply?.ok && request === newest.request && directed === (reply.directed !== true)) {
@@ -76,6 +74,16 @@ export class Requests {
     if (reply === null || state().session === null) this.link.search.afterHello(body).catch(() => {});
     if (!isClosing() && (state().session !== null || reply?.ok === false))
       this.link.leaderSearch.afterHello(reply === null || reply.leaderless === true);
+  }
+
+  #obeys(refusal: WireError): boolean {
+    const verdict = judgeRefusal(refusal, originOf(this.asker.state()));
+    if (verdict === 'warn') {
+      const message = `a refusal is ignored, because its controller does not name its cluster: ${refusal.message}`;
+      const alarm = { code: 'router.hello.ignored', kind: '', severity: 'warning', message } as const;
+      this.asker.dispatch({ input: 'alarm', alarm: { ...alarm, details: [] } });
+    }
+    return verdict === 'obey';
   }
 
   async ask(request: number, want: SyncRequest['want'], controller: string | null): Promise<void> {

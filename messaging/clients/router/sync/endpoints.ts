@@ -135,8 +135,8 @@ export function senderOf(given: unknown): Sender | undefined {
 export function strangerRule(own: Origin, { clusterId, succeeds, position: { timeline } }: Sender): Skipped | null {
   const known = own.position.timeline;
   // Accept another cluster of the same name only if an operator has made it adopt this cluster's routers, and if its
-  // timeline has a higher epoch. Lists of older controllers have no `succeeds`, so only their epoch is checked.
-  const isSuccessor = (succeeds?.includes(own.clusterId) ?? true) && timeline.epoch > known.epoch;
+  // timeline has a higher epoch.
+  const isSuccessor = succeeds?.includes(own.clusterId) === true && timeline.epoch > known.epoch;
   if (own.clusterId !== clusterId && !isSuccessor)
     return {
       rule: 'other-cluster',

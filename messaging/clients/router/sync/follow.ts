@@ -28,7 +28,7 @@ import type { ReceivedPages, SyncReply, SyncRequest } from '../../../wire/schema
 import { routerLimits as limits } from '../limits.js';
 import { type Change, toChange, type WireChange } from './change.js';
 import { type ChangeBuffer, noChanges } from './change-buffer.js';
-import { contains, type Part, partAfterAll, partOf } from './part.js';
+import { type Part, partAfterAll, partOf } from './part.js';
 
 export type FollowMode =
   /** The router receives the events of all entities, and holds them all. */
@@ -408,9 +408,7 @@ function take(
   out.push({ effect: 'count', counter: 'resyncs' });
   if (follow.held !== null && comparable(follow.held, position) && follow.held.index >= position.index) return follow;
   const part = follow.mode.name === 'filtered' ? partOf(follow.mode.router, entities) : null;
-  // An older controller sends the whole model, so filter it.
-  const taken = part === null ? entities : entities.filter((entity) => contains(part, entity));
-  out.push({ effect: 'replace', entities: taken, position, part });
+  out.push({ effect: 'replace', entities, position, part });
   return { ...follow, held: position, history, mode: withPart(follow.mode, part) };
 }
 

@@ -7,8 +7,7 @@ import { backoffMs } from '../../../util/backoff.js';
 import { isRetryable, QuorateError, type WireError } from '../../../wire/errors.js';
 import { identifierSchema } from '../../../wire/identifiers.js';
 import { type Position, relateTimelines } from '../../../wire/position.js';
-import { agreeVersion } from '../../../wire/protocol.js';
-import { supportsDirected } from '../../../wire/schemas/directed.js';
+import { agreeVersion, peerReleaseMin, peerVersionMin } from '../../../wire/protocol.js';
 import {
   controllersMax,
   type EndpointList,
@@ -16,7 +15,6 @@ import {
   type HelloRequest,
   keepaliveMaxMs,
   predecessorsMax,
-  understandKeepalives,
 } from '../../../wire/schemas/router.js';
 import { routerLimits as limits } from '../limits.js';
 import { decideEndpoints, type EndpointRule, type Skipped, senderOf } from './endpoints.js';
@@ -103,6 +101,7 @@ function onAccepted(turn: Turn, reply: Welcome): void {
     ...(reply.keepaliveMs !== undefined && { keepaliveMs: Math.min(reply.keepaliveMs, keepaliveMaxMs) }),
   };
   turn.state = { ...turn.state, session, hello: { ...turn.state.hello, attempt: 0, refusal: null, others: null } };
+  if (reply.protocolVersion !== before?.protocolVersion) warnIfOutdated(turn, reply);
   if (!isFirst) {
     // If a different controller has accepted the router, send an early heartbeat, so that all controllers learn of
     // that.
@@ -113,6 +112,18 @@ function onAccepted(turn: Turn, reply: Welcome): void {
   timer(turn, 'heartbeat', 0, heartbeatMs);
   follow(turn, following.resume);
   sendAlert(turn);
+}
+
+/** The router follows such a controller anyway, because an upgrade in the wrong order must not cut it off. */
+function warnIfOutdated(turn: Turn, { controller, protocolVersion }: Welcome): void {
+  if (protocolVersion >= Math.min(peerVersionMin, turn.state.settings.protocol.max)) return;
+  raise(turn, {
+    code: 'router.controller.outdated',
+    kind: '',
+    severity: 'warning',
+    message: `the controller ${controller} is older than ${peerReleaseMin}, which this router does not support`,
+    details: ['Upgrade the controllers.'],
+  });
 }
 
 /**
@@ -226,7 +237,6 @@ export function takeEndpoints(
       reportSkipped(turn, decision.skipped);
       onNewHistory(turn, decision.list.position);
       onRemoved(turn, decision.list);
-      if (changesAgreement(state, decision.list)) helloSoon(turn);
       turn.state = {
         ...turn.state,
         endpoints: decision.list,
@@ -246,14 +256,6 @@ export function reportSkipped(turn: Turn, skipped: readonly Skipped[] = []): voi
     message: `a part of the list of controllers is skipped: ${first.sentence}`,
     details: [...new Set(skipped.map(({ rule }) => rule))],
   });
-}
-
-/** Whether the versions of the controllers have changed so that a hello would get another answer. */
-function changesAgreement({ session, follow, endpoints }: RouterState, { controllers }: EndpointList): boolean {
-  if (session === null) return false;
-  // An older controller would send nothing to a directed router if it became the leader.
-  if (follow.mode.name === 'directed' && !controllers.every(supportsDirected)) return true;
-  return endpoints !== null && understandKeepalives(endpoints.controllers) !== understandKeepalives(controllers);
 }
 
 function wasOvertaken(rule: EndpointRule): boolean {

@@ -30,8 +30,7 @@ export function disputeInRequest(state: RouterState, { lost }: RouterDirect & { 
   const { held, history } = state.follow;
   if (state.session === null || held === null) return null;
   if (lost !== undefined) return isSameMark(lost, history) ? { doubt: 'lost', mustKeep: true } : null;
-  // Only an older leader asks a router without a mark to reload, and it offers the operator no other remedy.
-  return history === undefined ? { doubt: 'unverified', mustKeep: false } : { doubt: 'differs', mustKeep: true };
+  return { doubt: 'differs', mustKeep: true };
 }
 
 /** Fetches the whole model, although it may be at a lower index than the router's own. */

@@ -25,8 +25,8 @@ export interface EndpointSource {
 }
 
 /**
- * Builds the list from the members that have an address. Returns null if there are none, and no list is sent then. Older
- * members record their addresses unchecked, and older routers refuse a whole list for one bad entry.
+ * Builds the list from the members that have an address. Returns null if there are none, and no list is sent then. A
+ * stored member record may hold an unusable address, and a router may refuse a whole list for one bad entry.
  */
 export function makeEndpointList(source: EndpointSource): EndpointList | null {
   const all = advertisedOf(source.members.flatMap(({ addresses }) => addresses)).addresses;

@@ -18,7 +18,6 @@ import {
   type HelloReply,
   type HelloRequest,
   keepaliveMaxMs,
-  understandKeepalives,
 } from '../../../../messaging/wire/schemas/router.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { RouterModelReader } from '../model-reader.js';
@@ -122,12 +121,9 @@ export function namesOthers(refusal: WireError): boolean {
   return Array.isArray(others) && others.length > 0;
 }
 
-/** Directed delivery is offered only if every controller supports it, because any of them may become the leader. */
-export function offersDirected({
-  protocol = supportedVersions,
-  endpoints,
-}: Pick<HelloFacts, 'protocol' | 'endpoints'>): boolean {
-  return supportsDirected({ protocol }) && endpoints?.controllers.every(supportsDirected) === true;
+/** False only for a controller that `QUORATE_PROTOCOL_MAX` limits. */
+export function offersDirected({ protocol = supportedVersions }: Pick<HelloFacts, 'protocol'>): boolean {
+  return supportsDirected({ protocol });
 }
 
 /** The interval at which a router is heard that has asked for `wantedMs`. */
@@ -137,10 +133,10 @@ export function grantedIntervalMs(heartbeatMs: number, wantedMs = 0): number {
 
 function keepalivesFor(
   { keepaliveMs }: HelloRequest,
-  { protocol = supportedVersions, endpoints, heartbeatMs, fullHeartbeats }: HelloFacts,
+  { heartbeatMs, fullHeartbeats }: HelloFacts,
 ): { readonly keepaliveMs?: number } {
-  const isOffered = fullHeartbeats !== true && understandKeepalives([{ protocol }, ...(endpoints?.controllers ?? [])]);
-  return isOffered && keepaliveMs !== undefined ? { keepaliveMs: grantedIntervalMs(heartbeatMs, keepaliveMs) } : {};
+  if (fullHeartbeats === true || keepaliveMs === undefined) return {};
+  return { keepaliveMs: grantedIntervalMs(heartbeatMs, keepaliveMs) };
 }
 
 export function answerHello(hello: HelloRequest, facts: HelloFacts): HelloReply {

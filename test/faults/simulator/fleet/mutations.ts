@@ -61,7 +61,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   {
     name: 'routers follow any higher epoch',
     file: 'messaging/clients/router/sync/endpoints.js',
-    find: 'succeeds?.includes(own.clusterId) ?? true',
+    find: 'succeeds?.includes(own.clusterId) === true',
     replace: 'true',
     why: 'Routers drop their model for that of another cluster.',
   },

@@ -20,6 +20,7 @@ export function anyList(random: Random): unknown {
     v: random.pick([1, 1, 1, 2]),
     cluster: random.pick(['test', 'test', 'other']),
     clusterId: random.pick(['cluster-id', 'cluster-id', 'other']),
+    ...random.pick([{}, { succeeds: [] }, { succeeds: ['cluster-id'] }, { succeeds: ['other'] }]),
     position: {
       timeline: { id: random.pick(['A', 'B']), epoch: random.between(1, 4) },
       indexType: random.pick(['raft', 'legacy']),
@@ -42,7 +43,7 @@ export function isGoodAfter(held: EndpointList | null, incoming: unknown): boole
   if (!controllers.some(isReachable)) return false;
   if (held === null) return true;
   const [now, was] = [position, held.position];
-  if (now.timeline.epoch > was.timeline.epoch) return true;
+  if (now.timeline.epoch > was.timeline.epoch) return [clusterId, ...(list.succeeds ?? [])].includes(held.clusterId);
   if (clusterId !== held.clusterId || now.timeline.epoch < was.timeline.epoch) return false;
   return now.timeline.id === was.timeline.id && (now.indexType !== was.indexType || now.index >= was.index);
 }

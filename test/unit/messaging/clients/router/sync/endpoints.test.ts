@@ -50,6 +50,11 @@ const table: readonly Case[] = [
     is: 'other-cluster',
   },
   {
+    what: 'of another cluster with a higher epoch, which names no predecessors',
+    incoming: { ...good, clusterId: 'new', succeeds: undefined, position: ofTimeline('B', 1_003) },
+    is: 'other-cluster',
+  },
+  {
     what: 'of another cluster that has adopted them',
     incoming: { ...good, clusterId: 'new', succeeds: ['id'], position: ofTimeline('B', 1_003) },
     is: 'accept',
