@@ -49,7 +49,7 @@ const recordSchema = z.object({
   good: contentSchema.nullable(),
   /** Newer data that is in place, but is still on probation. */
   latest: contentSchema.nullable(),
-  /** The key of `latest`, if an agent has put it in place but it has never passed a health check. */
+  /** The key of `latest`, if it is in place but has never passed a health check. */
   unverified: z.string().optional(),
   /** The keys of data, and of its changed configs, that an agent has tried on a healthy program, and that has not passed. */
   triedWhileHealthy: z.array(z.string()).optional(),

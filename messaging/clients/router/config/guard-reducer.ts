@@ -4,7 +4,7 @@
  *
  * New data is first *tried*: it must be applied, pass a health check, and leave the controllers reachable. It is then
  * reported as applied and is *on probation*, after which it becomes the *last good* data. If a test fails, blame.ts
- * decides. An agent keeps data that is not to blame as *unverified*: it is not applied until health passes.
+ * decides. Data that is not to blame stays as *unverified*: it is not applied until health passes.
  * Before each call of `apply`, the file names the data as the suspect, so that a restart can count a death against it.
  */
 
@@ -271,8 +271,7 @@ function pass(given: GuardState, trial: Trial, health: RouterHealth | undefined,
   const kept = verifiedTrials(withoutWithdrawn(given, content)).filter((each) => each.content.key !== content.key);
   const isGood = content.key === given.record.good?.key;
   const hasPassedBefore = content.key === given.resumed?.key && content.key !== given.record.unverified;
-  // For other handlers, release 0.4.0 promises that an unhealthy router accepts any change.
-  const isUnverified = context.renders && health?.healthy === false && !hasPassedBefore && !isGood;
+  const isUnverified = health?.healthy === false && !hasPassedBefore && !isGood;
   const outcome = isUnverified
     ? { reason: `in place, but the health check still fails (${health.reason})`, unverified: true }
     : null;

@@ -69,13 +69,29 @@ test('data that fails during its probation is taken back one step', async (t) =>
   t.like(program.outcomeOf('third'), { reverted: true });
 });
 
-for (const trouble of ['sick', 'blocks'] as const)
-  test(`a router that already has the trouble "${trouble}" accepts data that does not end it`, async (t) => {
-    const program = await settledProgram();
-    program[trouble].add('good');
-    await program.want(trouble, 120_000);
-    t.deepEqual([program.calls, program.outcomeOf(trouble)], [[trouble], null]);
-  });
+test('a router without contact accepts data that does not restore it', async (t) => {
+  const program = await settledProgram();
+  program.blocks.add('good');
+  await program.want('blocks', 120_000);
+  t.deepEqual([program.calls, program.outcomeOf('blocks')], [['blocks'], null]);
+});
+
+test('an unhealthy router keeps data that does not cure it, as unverified until its health passes', async (t) => {
+  const program = await settledProgram();
+  program.sick.add('good');
+  await program.want('sick', 120_000);
+  t.like(program.outcomeOf('sick'), { unverified: true, reverted: undefined });
+  program.sick.clear();
+  await program.pass(10_000);
+  t.deepEqual([program.calls, program.outcomeOf('sick')], [['sick'], null]);
+});
+
+test('an unhealthy router accepts data that cures it', async (t) => {
+  const program = await settledProgram();
+  program.sick.add('good');
+  await program.want('fix');
+  t.deepEqual([program.calls, program.outcomeOf('fix')], [['fix'], null]);
+});
 
 test('data is not tried again while the controllers stay unreachable, and runs once they are back', async (t) => {
   const program = await settledProgram();
