@@ -1,6 +1,6 @@
 /**
- * The formats of JSON Schema that are checked. Releases have read them in two ways: as the RFCs define them, and as
- * browsers do. Data is valid under either reading, because a stricter check would strand what a release has stored.
+ * The formats of JSON Schema that are checked. A new value has one reading. Stored values have passed under others, which
+ * stay valid for them, because a stricter check would strand what a cluster holds.
  */
 import type { Format } from 'ajv';
 import { fullFormats } from 'ajv-formats/dist/formats.js';
@@ -26,11 +26,20 @@ type Reading = (format: FormatName, text: string) => boolean;
 /** None of these formats has white space in its RFC, but the library allows any between a date and a time. */
 const byRfc: Reading = (format, text) => !/\s/.test(text) && matches(fullFormats[format], text);
 
+const byBrowsers: Reading = (format, text) => webFormats[format].safeParse(text).success;
+const byEither: Reading = (format, text) => byRfc(format, text) || byBrowsers(format, text);
+
 /** A browser drops or encodes these in a URL, but a router would write them into its files, where they can end a value. */
 const unsafeInFiles = /[\p{Cc}\s"'`]/u;
 
+/** Formats follow their RFCs, except for URLs, which people copy from a browser. */
+const forNewValues: Reading = (format, text) =>
+  format === 'uri'
+    ? byBrowsers(format, text) && (!unsafeInFiles.test(text) || byRfc(format, text))
+    : byRfc(format, text);
+
 export class Formats {
-  #reading = byRfc;
+  #reading = forNewValues;
 
   /** The definitions for Ajv. */
   readonly definitions = Object.fromEntries(
@@ -38,22 +47,18 @@ export class Formats {
   );
 
   /**
-   * Whether a validation that uses the definitions succeeds under any reading. Each is also tried alone, because with
-   * `oneOf` or `not`, a format that accepts more can make the data invalid.
-   * @param stored data that a cluster already holds; its URLs may have any character that a browser accepts
+   * Whether a validation that uses the definitions succeeds. Each reading of stored values is also tried alone, because
+   * with `oneOf` or `not`, a format that accepts more can make the data invalid.
+   * @param stored data that a cluster already holds
    */
   accepts(validate: () => boolean, stored: unknown): boolean {
-    let storedTexts: ReadonlySet<string> | undefined;
-    const isStored = (text: string): boolean => {
-      storedTexts ??= new Set(textsIn(stored));
-      return storedTexts.has(text);
-    };
-    const byBrowsers: Reading = (format, text) =>
-      (format !== 'uri' || !unsafeInFiles.test(text) || isStored(text)) && webFormats[format].safeParse(text).success;
-    // This reading comes last, so that the reported error is not about a value that one of the others accepts.
-    const byEither: Reading = (format, text) => byRfc(format, text) || byBrowsers(format, text);
-    return [byRfc, byBrowsers, byEither].some((reading) => {
-      this.#reading = reading;
+    this.#reading = forNewValues;
+    if (validate()) return true;
+    const storedTexts = new Set(textsIn(stored));
+    if (storedTexts.size === 0) return false;
+    // The widest reading comes last, so that the reported error is not about a value that one of the others accepts.
+    return [byRfc, byBrowsers, byEither].some((forStored) => {
+      this.#reading = (format, text) => (storedTexts.has(text) ? forStored : forNewValues)(format, text);
       return validate();
     });
   }

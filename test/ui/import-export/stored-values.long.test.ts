@@ -8,18 +8,19 @@ import { outputOf, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
-test('a stored URL with spaces, quotes and a line break survives an update, an apply, an undo, an export and an import', async (t) => {
+test('stored values that are invalid as new ones survive an update, an apply, an undo, an import and a restore', async (t) => {
   const cluster = await startCluster({ controllers: 1 });
   await cluster.waitUntil((all) => all.get('n1')?.gates.includes('typed-config') === true, 'typed configs');
   const { api } = cluster;
   const succeeds = (...words: string[]) => outputOf(quorateOn(cluster)(...words));
   const url = 'https://example.org/a "b"\n';
-  const specWith = (port: number) => ({ type: 'app', data: { url, port } });
-  const schema = { properties: { url: { format: 'uri' } } };
+  const specWith = (port: number) => ({ type: 'app', data: { url, mail: 'a@b-.org', port } });
+  const schema = { properties: { url: { format: 'uri' }, mail: { format: 'email' } } };
   await api.request('model.create', { kind: 'configType', name: 'app', spec: { schema } });
-  await t.throwsAsync(api.request('model.create', { kind: 'config', name: 'new', spec: specWith(1) }), {
-    code: 'invalid-entity',
-  });
+  for (const data of [{ url }, { mail: 'a@b-.org' }])
+    await t.throwsAsync(api.request('model.create', { kind: 'config', name: 'new', spec: { type: 'app', data } }), {
+      code: 'invalid-entity',
+    });
   await api.request('model.import', { entity: { ...entity('config', 'web'), name: 'web', spec: specWith(1) } });
 
   await succeeds('model', 'update', 'config', 'web', '--set', 'data.port=2');
@@ -35,4 +36,9 @@ test('a stored URL with spaces, quotes and a line break survives an update, an a
     await succeeds('import', exported, '--yes');
     t.deepEqual((await api.request('model.get', { kind: 'config', id: 'web' })).entity.spec, specWith(3));
   }
+  await succeeds('snapshot', 'save', `${file}.snapshot`);
+  await api.request('model.delete', { kind: 'config', id: 'web' });
+  await succeeds('restore', `${file}.snapshot`, '--yes', '--i-understand', cluster.name);
+  await succeeds('model', 'update', 'config', 'web', '--set', 'data.port=4');
+  t.deepEqual((await api.request('model.get', { kind: 'config', id: 'web' })).entity.spec, specWith(4));
 });

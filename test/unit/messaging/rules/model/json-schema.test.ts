@@ -1,4 +1,5 @@
 import test from 'ava';
+import * as fc from 'fast-check';
 import { SchemaChecker, type SchemaProblem } from '../../../../../messaging/rules/model/json-schema.js';
 import { document, type JsonMap, schemaDocument } from '../../../../../messaging/wire/kinds/document.js';
 import { canonicalJson } from '../../../../../messaging/wire/model/entity-hash.js';
@@ -73,17 +74,50 @@ test('no checked format accepts white space, and other formats are ignored', (t)
   t.is(value({ format: 'duration' }, '30s'), 'ok');
 });
 
-test('a value that any release accepted is valid, also beside one that only another release accepted', (t) => {
-  const accepted = {
-    uri: ['https://example.org/?filter[site]=berlin', 'https://bücher.example/ü', 'http://a/{id}|b', 'http://a:99999'],
-    email: ['a@b-.org', 'a=b@example.org'],
-    uuid: ['urn:uuid:2ac91e36-4828-43ad-93d4-3d9914132ba1'],
-    'date-time': ['2026-01-01t00:00:00z', '2026-01-01T00:00:00+01:00'],
-  };
-  for (const [format, texts] of Object.entries(accepted)) t.is(value({ items: { format } }, texts), 'ok', format);
-  for (const text of ['http://a/[b]', 'http://a:99999'])
-    t.is(value({ oneOf: [{ format: 'uri' }, { pattern: '^http' }] }, text), 'ok', text);
-  t.regex(value({ items: { format: 'uri' } }, [...accepted.uri, 'no url']), /^data\.v\.4: /);
+/** Each text is valid by its RFC or for a browser, and is listed by whether it is also valid as a new value. */
+const formatted = [
+  [
+    'uri',
+    ['https://example.org/?filter[site]=berlin', 'https://bücher.example/ü', 'http://a/{id}|b'],
+    ['http://a:99999'],
+  ],
+  ['email', ['a=b@example.org'], ['a@b-.org']],
+  ['uuid', ['urn:uuid:2ac91e36-4828-43ad-93d4-3d9914132ba1'], []],
+  ['date-time', ['2026-01-01t00:00:00z', '2026-01-01T00:00:00+01:00'], []],
+] as const;
+
+test('a new value has one reading of its format, and a stored value stays valid beside any other', (t) => {
+  for (const [format, valid, onlyStored] of formatted) {
+    const schema = { additionalProperties: { items: { format } } };
+    t.is(checker.checkData(schema, { v: valid }), null, format);
+    t.is(checker.checkData(schema, { v: [...valid, ...onlyStored] }, { old: onlyStored }), null, format);
+    for (const text of onlyStored)
+      for (const stored of [undefined, { v: valid }])
+        t.like(checker.checkData(schema, { v: [...valid, text] }, stored), { field: `data.v.${valid.length}` }, text);
+  }
+});
+
+test('with oneOf, a value that passed under any reading stays valid once it is stored', (t) => {
+  const schema = { additionalProperties: { oneOf: [{ format: 'uri' }, { pattern: '^http' }] } };
+  t.like(checker.checkData(schema, { v: 'http://a/[b]' }), { rule: 'oneOf' });
+  for (const v of ['http://a/[b]', 'http://a:99999']) t.is(checker.checkData(schema, { v }, { v }), null, v);
+});
+
+test('whatever is accepted as new data is accepted as stored data, also beside more new data', (t) => {
+  const texts = fc.constantFrom(
+    ...formatted.flatMap(([, valid, onlyStored]) => [...valid, ...onlyStored]),
+    'x',
+    "a:'b",
+  );
+  const leaves = fc.constantFrom(...formatted.map(([format]) => ({ format })), { pattern: '^http' });
+  const rules = fc.oneof(leaves, fc.record({ not: leaves }), fc.record({ oneOf: fc.tuple(leaves, leaves) }));
+  const staysValid = fc.property(rules, rules, texts, texts, (a, b, first, second) => {
+    const schema = { properties: { a, b } };
+    const isValid = (data: object, stored?: object) => checker.checkData(schema, data, stored) === null;
+    const both = { a: first, b: second };
+    return !isValid({ a: first }) || !isValid({ b: second }) || (isValid(both, { a: first }) && isValid(both, both));
+  });
+  t.notThrows(() => fc.assert(staysValid, { seed: 1, numRuns: 300 }));
 });
 
 test('control characters, spaces and quotes are refused in a new URL, but not in a stored one', (t) => {
