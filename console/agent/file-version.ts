@@ -3,6 +3,7 @@ import assert from 'node:assert';
 import { createHash } from 'node:crypto';
 import { chmodSync, existsSync, lstatSync, promises, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import * as z from 'zod';
 import { replaceFile, syncFolder } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { mountPoints } from '../../messaging/files/mounts.js';
@@ -141,3 +142,11 @@ export function differingPaths(wanted: FileSet, present: FileSet): readonly stri
 export function hasOtherContents(wanted: FileSet, present: FileSet): boolean {
   return Object.keys(wanted).some((path) => wanted[path]?.sha256 !== present[path]?.sha256);
 }
+
+/** A version as a record stores it. */
+export const fileVersionSchema = z
+  .object({ sha256: z.hex().optional(), base64: z.string().optional(), mode: z.int(), uid: z.int(), gid: z.int() })
+  .transform(({ sha256, base64, ...access }): FileVersion => {
+    const bytes = base64 === undefined ? undefined : Buffer.from(base64, 'base64');
+    return { sha256: sha256 ?? (bytes === undefined ? '' : sha256Of(bytes)), bytes, ...access };
+  });

@@ -31,7 +31,6 @@ import {
 import { Holdings } from './holdings.js';
 import {
   emptyRecord,
-  legacyKeyOf,
   lostPath,
   type RuleRecord,
   readRecord,
@@ -41,6 +40,7 @@ import {
 } from './record.js';
 import type { ApplyRule } from './rule.js';
 import type { Ending } from './shell.js';
+import { legacyKeyOf } from './upgrade-record.js';
 
 type Call = ApplyCall & { readonly signal: AbortSignal };
 
@@ -161,7 +161,7 @@ export class ManagedFiles {
           throw error;
         });
       if ([files, this.#filesOf(this.#loaded())].every((each) => differingPaths(each, present).length === 0)) return;
-      // The form is that of release 0.5.0, so that a rendering which it has given up is not tried again.
+      // This hash is stored. With another form, a rendering that was given up would be tried again.
       const encoded = ({ sha256, bytes, ...access }: FileVersion) => ({ base64: bytes?.toString('base64'), ...access });
       return sha256Of(JSON.stringify([revision, files], (_key, value) => (value?.bytes ? encoded(value) : value)));
     });
@@ -221,7 +221,7 @@ export class ManagedFiles {
       isReloadDue: isNew || this.#record.isReloadDue,
       suspects: wasRunning ? suspects : known,
     });
-    // Release 0.4.0 did not record what it had written, so a set without a revision may contain an edit.
+    // A set without a revision was read from the disk, so it may contain an edit.
     if (loaded?.revision === '') this.#keeper.distrust(loaded.files);
     const reload = () => commands.reload({ signal, revision });
     try {
@@ -462,7 +462,7 @@ export class ManagedFiles {
   }
 }
 
-/** Sets from release 0.4.0 have no revision and other keys, so they stay while a content that has passed lacks its own set. */
+/** Sets from an upgraded record have no revision and other keys, so they stay while a content that has passed lacks its own set. */
 function setsToKeep(sets: RuleRecord['sets'], passed: readonly string[]): RuleRecord['sets'] {
   const isMissing = passed.some((key) => key !== noConfig.key && sets[key] === undefined);
   return Object.fromEntries(

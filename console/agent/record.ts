@@ -1,6 +1,6 @@
 /**
  * The sets of files that the agent may return to. Large contents are files, named by their hash. Small ones are in the
- * record itself, where they need no sync of their own, and where release 0.5.0 finds them.
+ * record itself, where they need no sync of their own.
  */
 import { promises } from 'node:fs';
 import { join } from 'node:path';
@@ -8,16 +8,11 @@ import * as z from 'zod';
 import { isNotFound, replaceFile } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { parseOrUndefined } from '../../messaging/util/try-or.js';
-import { type FileSet, type FileVersion, readSet, sha256Of } from './file-version.js';
+import { type FileSet, type FileVersion, fileVersionSchema, readSet, sha256Of } from './file-version.js';
+import { legacyRecordName, upgradeRecord } from './upgrade-record.js';
 
 export const inlineBytesMax = 64 * 1024;
 
-const fileVersionSchema = z
-  .object({ sha256: z.hex().optional(), base64: z.string().optional(), mode: z.int(), uid: z.int(), gid: z.int() })
-  .transform(({ sha256, base64, ...access }): FileVersion => {
-    const bytes = base64 === undefined ? undefined : Buffer.from(base64, 'base64');
-    return { sha256: sha256 ?? (bytes === undefined ? '' : sha256Of(bytes)), bytes, ...access };
-  });
 const fileSetSchema = z.record(z.string(), fileVersionSchema.nullable());
 const savedSetSchema = z.object({
   revision: z.string(),
@@ -60,38 +55,17 @@ export type RuleRecord = Readonly<z.infer<typeof recordSchema>>;
 
 export const emptyRecord: RuleRecord = { originals: {}, sets: {}, loaded: null, isReloadDue: false };
 
-/** The record of release 0.4.0, which has one file. It is read until the first new record is written, and never changed. */
-const legacySchema = z.object({
-  path: z.string(),
-  original: fileVersionSchema.nullable(),
-  hash: z.string().nullable(),
-  previous: z.object({ hash: z.string().nullable(), file: fileVersionSchema.nullable() }).nullable(),
-  isReloadDue: z.boolean(),
-});
-
-/** The key under which a set from that record is found. */
-export function legacyKeyOf(data: unknown): string {
-  return sha256Of(JSON.stringify(data));
-}
-
 export async function readRecord(folder: string, paths: readonly string[]): Promise<RuleRecord> {
   const read = (name: string) =>
     promises.readFile(join(folder, name), 'utf8').catch((error: unknown) => {
       if (!isNotFound(error)) throw error;
     });
-  const text = (await read('files.json')) ?? (await read('record.json'));
+  const text = (await read('files.json')) ?? (await read(legacyRecordName));
   if (text === undefined) return emptyRecord;
-  const stored = recordSchema.or(legacySchema).safeParse(parseOrUndefined(text)).data;
+  const value = parseOrUndefined(text);
+  const stored = recordSchema.safeParse(value).data ?? (await upgradeRecord(value, paths));
   // A damaged record may have said that a reload is due. The present files are then the only ones to return to.
-  if (stored === undefined) return { ...emptyRecord, originals: await readSet(paths), isReloadDue: true };
-  if ('sets' in stored) return stored;
-  const { path, original, hash, previous, isReloadDue } = stored;
-  if (!paths.includes(path)) return emptyRecord;
-  const sets: Record<string, SavedSet> = {};
-  if (previous?.hash != null) sets[previous.hash] = { revision: '', files: { [path]: previous.file } };
-  const loaded = isReloadDue ? null : hash;
-  if (loaded !== null) sets[loaded] = { revision: '', files: await readSet([path]) };
-  return { originals: { [path]: original }, sets, loaded, isReloadDue };
+  return stored ?? { ...emptyRecord, originals: await readSet(paths), isReloadDue: true };
 }
 
 /** Writes the contents before the record that names them, and then removes all others. Returns the record as stored. */
