@@ -84,7 +84,7 @@ export function openDatabase(path: string, schema: Schema, options: OpenOptions)
       database.pragma(`wal_autocheckpoint = ${checkpointPages}`);
       database.pragma(`journal_size_limit = ${walBytesMax}`);
       database.transaction(() => bringUpToDate(database, path, schema)).immediate();
-      if (options.layOutLog === true) layOutLog(database, path);
+      if (options.layOutLog === true) layOutLog(path);
       return database;
     });
   } catch (error) {
@@ -98,9 +98,7 @@ export function openDatabase(path: string, schema: Schema, options: OpenOptions)
  * roughly doubles the time of a sync. SQLite overwrites the zeros and never mistakes them for
  * data, because each valid frame carries the salt of the log.
  */
-function layOutLog(database: Connection, path: string): void {
-  // Earlier builds preallocated the log by writing to this table, and a killed process may have left it behind.
-  database.exec('DROP TABLE IF EXISTS layout');
+function layOutLog(path: string): void {
   const log = `${path}-wal`;
   const begins = sizeOf(log);
   if (begins >= logBytes || freeBytesAt(dirname(path)) < freeBytesForLayoutMin) return;

@@ -21,7 +21,7 @@ import {
 } from '../database.js';
 import { blankHardState, mayDrop } from '../log/log-rules.js';
 import { type StateKey, StateRows, type StateValue } from '../log/state-rows.js';
-import { damagedEntriesOf, isFalseMark } from '../log/verify-log.js';
+import { damagedAfterUpgrade, isFalseMark } from '../log/upgrade.js';
 import { stagingFolderName } from '../model-swap/install.js';
 import { modelSchema, raftSchema } from '../schema.js';
 import { countByKindOf, metaOf } from '../snapshots/inspect.js';
@@ -90,7 +90,7 @@ function withDamagedEntries(directory: string, raft: RaftFacts, { meta }: ModelF
   let damaged: readonly Index[];
   try {
     damaged = reading(join(directory, raftFileName), (database) =>
-      tableNames(database).has('entries') ? damagedEntriesOf(database, bounds) : [],
+      tableNames(database).has('entries') ? damagedAfterUpgrade(database, bounds) : [],
     );
   } catch (error) {
     throwIfOfTheMachine(error, join(directory, raftFileName));

@@ -4,7 +4,7 @@
  */
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { invariant } from '../../raft/invariant.js';
-import type { Entry, HardState, Index, KnownPast, RequiredLogEnd } from '../../raft/types.js';
+import type { Entry, HardState, Index, RequiredLogEnd } from '../../raft/types.js';
 import type { CompactionPoint, Identity } from '../types.js';
 
 export const blankHardState: HardState = { term: 0, vote: '', commit: 0 };
@@ -75,21 +75,6 @@ export function requiredLogEndAfter(
 /** See `RaftStore.incarnation`. */
 export function incarnationAfter(before: number, now: number): number {
   return Math.max(before + 1, Math.floor(now));
-}
-
-/**
- * Returns the stored `KnownPast` records that are still valid at a start. If the last process ran a version that does
- * not maintain them, the member's record about itself is outdated, and would make an intact disk look like an older
- * copy. That record is then dropped, and the member's term and log are used instead.
- */
-export function pastsAtStart(stored: {
-  readonly pasts: readonly KnownPast[];
-  readonly pastsKeptBy: number | undefined;
-  readonly incarnation: number;
-  readonly identity: Identity | null;
-}): readonly KnownPast[] {
-  const { pasts, incarnation, pastsKeptBy = incarnation, identity } = stored;
-  return pastsKeptBy === incarnation ? pasts : pasts.filter(({ id }) => id !== identity?.nodeId);
 }
 
 /**

@@ -17,13 +17,13 @@ import {
   checkEntries,
   checkHardState,
   incarnationAfter,
-  pastsAtStart,
   refuseOther,
   requiredLogEndAfter,
 } from './log-rules.js';
 import { RaftFile } from './raft-file.js';
 import type { Notes, StateRows, StateValue } from './state-rows.js';
-import { damagedEntriesOf, type LogBounds, repairEmptyEntries } from './verify-log.js';
+import { upgradeRaftFile } from './upgrade.js';
+import { damagedEntriesOf, type LogBounds } from './verify-log.js';
 
 export interface RaftStoreOptions {
   /** Whether to preallocate the write-ahead log. See `layOutLog` in database.ts. */
@@ -88,15 +88,10 @@ export class SqliteRaftStore implements RaftStore {
     this.#removed = this.#state.get('removed') ?? null;
     this.#notes = this.#state.get('notes') ?? {};
     this.#lastIndex = this.#entries.lastIndexAfter(this.#point.index);
-    this.file.write(() => repairEmptyEntries(this.file.database, this.#state, this.#bounds()));
+    this.file.write(() => upgradeRaftFile(this.file.database, this.#state, this.#bounds()));
     this.#incarnationBefore = this.#state.get('incarnation') ?? 0;
     this.#incarnation = incarnationAfter(this.#incarnationBefore, this.#now());
-    this.#pasts = pastsAtStart({
-      pasts: this.#state.get('pasts') ?? [],
-      pastsKeptBy: this.#state.get('pastsKeptBy'),
-      incarnation: this.#incarnationBefore,
-      identity: this.#identity,
-    });
+    this.#pasts = this.#state.get('pasts') ?? [];
     this.beginAfter(this.#incarnation);
   }
 

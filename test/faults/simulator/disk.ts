@@ -27,10 +27,10 @@ import {
   checkEntries,
   checkHardState,
   incarnationAfter,
-  pastsAtStart,
   refuseOther,
   requiredLogEndAfter,
 } from '../../../node/storage/log/log-rules.js';
+import { pastsAtStart } from '../../../node/storage/log/upgrade.js';
 import type { PreparedHash } from '../../../node/storage/model/hash-model.js';
 import {
   logAfterRecovery,
