@@ -268,6 +268,10 @@ export const errorTable = {
     'The snapshot file is incomplete or damaged.',
     'Use another snapshot; `quorate snapshot inspect FILE` shows the contents of a file.',
   ),
+  'snapshot-unreadable': entry(
+    'The snapshot file cannot be read, so nothing is known of its contents.',
+    'Correct the path, or its permissions.',
+  ),
   // recovery
   'quorum-present': entry(
     'The quorum is not lost: there is a leader, or enough voters to elect one.',

@@ -142,7 +142,10 @@ export class DirectoryStorage implements ControllerStorage {
         buffer.subarray(0, readSync(descriptor, buffer, 0, buffer.length, offset)),
       );
     } catch (error) {
-      throw new QuorateError('snapshot-invalid', `The snapshot ${file.path} can no longer be read.`, { cause: error });
+      throw new QuorateError('snapshot-unreadable', `The snapshot ${file.path} can no longer be read.`, {
+        remedy: 'Try again, or use another snapshot.',
+        cause: error,
+      });
     }
   }
 

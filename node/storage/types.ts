@@ -358,10 +358,10 @@ export interface Storage {
   snapshotForFollowers(indexMin: Index, spoilt?: string): Promise<SnapshotFile>;
   /**
    * Reads a piece of a snapshot for a follower, or of the file staged for a restore; empty at the end of the file. Throws
-   * `snapshot-invalid` if the file is gone.
+   * `snapshot-unreadable` if the file is gone.
    */
   readSnapshotChunk(file: ChunkSource, offset: number, bytesMax: number): Uint8Array;
-  /** Reads a snapshot file whole and checks it, in a thread. Throws `snapshot-invalid` or `newer-schema`. */
+  /** Reads a snapshot file whole and checks it, in a thread. Throws as `inspectSnapshot` does. */
   inspectSnapshot(path: string): Promise<SnapshotFile>;
   /** Starts receiving a snapshot, or resumes the transfer if part of the same file is already staged. */
   beginStaging(meta: StagingMeta): Staging;

@@ -293,6 +293,8 @@ function examineSnapshots(directory: string): readonly Finding[] {
         if (isNewer) findings.push(warn('snapshots', sentence, 'Verify it with that version.'));
         else if (folder === transferFolderName)
           findings.push(warn('snapshots', sentence, 'The next start deletes it: there is nothing to do.'));
+        else if (error instanceof QuorateError && error.code === 'snapshot-unreadable')
+          findings.push(fail('snapshots', sentence, error.remedy));
         else
           findings.push(
             fail('snapshots', sentence, 'Do not rely on it; write another one: `quorate snapshot create`.'),

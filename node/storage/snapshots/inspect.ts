@@ -120,8 +120,9 @@ export function countByKindOf(database: Connection): Readonly<Record<string, num
 }
 
 /**
- * Reads the whole file and verifies it. Throws `snapshot-invalid` with the fault, or `newer-schema`. Error messages
- * refer to the file as `name`. This takes seconds for a million entities, so a controller runs it in the worker thread.
+ * Reads the whole file and verifies it. Throws `snapshot-invalid` with the fault, `snapshot-unreadable` or
+ * `newer-schema`. Error messages refer to the file as `name`. This takes seconds for a million entities, so a controller
+ * runs it in the worker thread.
  */
 export function inspectSnapshot(path: string, name = path): SnapshotFile {
   const noFile = whyUnreadable(path);
@@ -149,6 +150,7 @@ export function inspectSnapshot(path: string, name = path): SnapshotFile {
     const failure = toQuorateError(toStorageError(error, path));
     if (['too-many-files', 'out-of-memory', 'read-only-disk', 'storage-full'].includes(failure.code)) throw failure;
     if (failure.code === 'permission-denied') throw unreadable(name, 'permission is denied');
+    if (failure.code === 'disk-failed') throw unreadable(name, 'its disk reports an error', failure.remedy);
     throw invalid(name, error instanceof Error ? error.message : String(error), error);
   }
 }
@@ -178,7 +180,9 @@ export function entitiesOfSnapshot<Entity>(path: string, read: (body: unknown, a
 
 /** Whether an inspection failed because of the file itself, and not because the inspection could not run. */
 export function isVerdictOnFile(error: unknown): boolean {
-  return error instanceof QuorateError && (error.code === 'snapshot-invalid' || error.code === 'newer-schema');
+  return (
+    error instanceof QuorateError && ['snapshot-invalid', 'snapshot-unreadable', 'newer-schema'].includes(error.code)
+  );
 }
 
 function verify(database: Connection, name: string): SnapshotManifest {
@@ -235,13 +239,8 @@ export function readManifest(database: Connection, name: string): SnapshotManife
   return manifest.data;
 }
 
-/** The code is that of damage, as released, but nothing is known of the contents. */
-function unreadable(name: string, why: string): QuorateError {
-  return new QuorateError(
-    'snapshot-invalid',
-    `${name} cannot be read: ${why}.`,
-    'Correct the path, or its permissions.',
-  );
+function unreadable(name: string, why: string, remedy?: string): QuorateError {
+  return new QuorateError('snapshot-unreadable', `${name} cannot be read: ${why}.`, { remedy });
 }
 
 function invalid(name: string, why: string, cause?: unknown): QuorateError {

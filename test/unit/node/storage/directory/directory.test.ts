@@ -263,7 +263,7 @@ test("a member's storage refuses a second beginning, another identity, and a sna
   t.throws(() => storage.raft.setIdentity({ ...identity, clusterId: 'other' }), { code: 'wrong-cluster' });
   t.throws(() => storage.raft.setIdentity({ ...identity, nodeId: 'other' }), { code: 'wrong-node' });
   const file = { path: join(directory, 'gone'), sizeBytes: 2 ** 52, sha256: '0'.repeat(64) };
-  t.throws(() => storage.readSnapshotChunk(file, 0, 10), { code: 'snapshot-invalid' });
+  t.throws(() => storage.readSnapshotChunk(file, 0, 10), { code: 'snapshot-unreadable' });
   t.throws(() => storage.beginStaging(file), { code: 'storage-full' });
   t.deepEqual(storage.raft.identity(), identity);
 });

@@ -68,8 +68,8 @@ test('inspection detects damage to the contents, manifest or structure of a snap
     doHarm(path);
     t.throws(() => inspectSnapshot(path), { code: 'snapshot-invalid', message });
   }
-  t.throws(() => inspectSnapshot('/no/such/file'), { code: 'snapshot-invalid', message: /no such file/ });
-  t.throws(() => inspectSnapshot('/'), { code: 'snapshot-invalid', message: /it is not a file/ });
+  t.throws(() => inspectSnapshot('/no/such/file'), { code: 'snapshot-unreadable', message: /no such file/ });
+  t.throws(() => inspectSnapshot('/'), { code: 'snapshot-unreadable', message: /it is not a file/ });
   t.throws(() => inspectSnapshot(sql(copyOf(file), 'PRAGMA user_version = 99')), { code: 'newer-schema' });
   t.throws(() => inspectSnapshot(sql(copyOf(file), 'PRAGMA user_version = 0')), { code: 'snapshot-invalid' });
 });
@@ -102,7 +102,8 @@ test('a received file is deleted if the inspection rejects it, and kept if the i
     await t.throwsAsync(staging.finish(), { code });
     return openStaging(folder, meta, async (path) => inspectSnapshot(path));
   };
-  for (const code of ['snapshot-invalid', 'newer-schema'] as const) t.is((await afterFailure(code)).receivedBytes, 0);
+  for (const code of ['snapshot-invalid', 'snapshot-unreadable', 'newer-schema'] as const)
+    t.is((await afterFailure(code)).receivedBytes, 0);
   for (const code of ['overloaded', 'too-many-files', 'out-of-memory', 'internal'] as const) {
     const resumed = await afterFailure(code);
     t.is(resumed.receivedBytes, file.sizeBytes, code);
