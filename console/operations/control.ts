@@ -48,13 +48,7 @@ export async function confirmAndCancel(
   if (!given.yes && out.canAsk && !isFinished(wanted)) {
     out.note(cancelLines(context, wanted).join('\n'));
     const purpose = `cancel it${inTarget(context)}`;
-    await confirm(context, {
-      action: 'cancel',
-      word: wanted.parameters.workflow,
-      released: 'cancel',
-      purpose,
-      yes: false,
-    });
+    await confirm(context, { action: 'cancel', word: wanted.parameters.workflow, purpose, yes: false });
   }
   const cancelled = session.client.request('operation.cancel', { id }, { signal });
   const operation = await out.during('Asking the leader', cancelled);

@@ -7,17 +7,15 @@ import { clean, harmless } from './text.js';
 export interface Confirmation {
   /** The text that the prompt asks for. */
   readonly words: string;
-  /** The shorter text that releases up to 0.3.0 asked for at this prompt, and that is still accepted. */
-  readonly released?: string | undefined;
 }
 
-export function confirmationFor(action: string, name: string, released?: string): Confirmation {
-  return { words: `${action} ${name}`.trim(), released };
+export function confirmationFor(action: string, name: string): Confirmation {
+  return { words: `${action} ${name}`.trim() };
 }
 
 /** A name with control characters cannot be typed, so it is also accepted as it is displayed. */
-export function isConfirmed(typed: string, { words, released = words }: Confirmation): boolean {
-  const forms = [words, released].flatMap((form) => [form, clean(form), harmless(form)]);
+export function isConfirmed(typed: string, { words }: Confirmation): boolean {
+  const forms = [words, clean(words), harmless(words)];
   return typed.trim() !== '' && forms.some((form) => form.trim() === typed.trim());
 }
 

@@ -13,8 +13,6 @@ export interface Question {
   readonly action: string;
   /** The name of the target, which is typed after the action. */
   readonly word: string;
-  /** The shorter answer that is accepted too. Default: `word`. */
-  readonly released?: string;
   /** Completes "Type ACTION WORD to ...". */
   readonly purpose: string;
   readonly yes: boolean;
@@ -30,7 +28,7 @@ export interface Question {
 /** @throws QuorateError `not-confirmed` if the text differs, or there is no terminal to ask on. */
 export async function confirm(
   { out, signal }: Pick<CommandContext, 'out' | 'signal'>,
-  { action, word, released = word, purpose, yes, inScript = '--yes', recheck }: Question,
+  { action, word, purpose, yes, inScript = '--yes', recheck }: Question,
 ): Promise<void> {
   if (yes) return;
   if (!out.canAsk) {
@@ -38,7 +36,7 @@ export async function confirm(
       remedy: `Run it in a terminal, or give ${inScript} if you are sure.`,
     });
   }
-  const confirmation = confirmationFor(action, word, released);
+  const confirmation = confirmationFor(action, word);
   const shown = harmless(quotedConfirmation(confirmation));
   const typed = await ask(out, `Type ${out.style('bold', shown, out.io.stderr)} to ${harmless(purpose)}: `, signal);
   if (isConfirmed(typed, confirmation)) return recheck && refuseOutdated(out, recheck());

@@ -59,7 +59,7 @@ withTerminal('the instruction of a running step is shown in full, and is erased 
   const [follower = ''] = await cluster.followers();
   const terminal = await start(['upgrade', follower]);
   await terminal.waitForText(`Type "upgrade ${follower}" to upgrade ${follower} in cluster`);
-  await terminal.type(follower);
+  await terminal.type(`upgrade ${follower}`);
   await terminal.sendKeys('Enter');
   const running = await terminal.waitForText(/it still runs/);
   t.regex(

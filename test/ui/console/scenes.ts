@@ -278,7 +278,7 @@ function edited(size: Size, text = editedText): State {
 }
 
 function refused(size: Size): State {
-  const writing = stateAfter(edited(size), ...typing('billing'), ...keys('enter'));
+  const writing = stateAfter(edited(size), ...typing('update billing'), ...keys('enter'));
   const number = changeOf(writing)?.number ?? 0;
   const request = {
     verb: 'model.update' as const,

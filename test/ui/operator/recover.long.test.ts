@@ -212,14 +212,14 @@ withTerminal('on a terminal, recover asks for the id to be typed, and any other 
     startTerminal([process.execPath, quorateMain, 'recover', '--data-dir', directory], { columns: 150 });
   const wrong = await start();
   await wrong.waitForText('Type "recover n2" to continue with n2 alone');
-  await wrong.type('yes');
+  await wrong.type('n2');
   await wrong.sendKeys('Enter');
   t.is(await wrong.waitForExit(), 1);
   await wrong.kill();
   t.is((await recover('--data-dir', directory, '--dry-run')).told.position, null);
   const right = await start();
   await right.waitForText('Type "recover n2" to continue with n2 alone');
-  await right.type('n2');
+  await right.type('recover n2');
   await right.sendKeys('Enter');
   t.is(await right.waitForExit(), 0);
   await right.kill();

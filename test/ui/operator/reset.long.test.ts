@@ -208,14 +208,14 @@ withTerminal('on a terminal, reset asks for the id to be typed, and any other an
     startTerminal([process.execPath, quorateMain, 'reset', '--data-dir', directory], { columns: 150 });
   const wrong = await start();
   await wrong.waitForText('Type "reset n2" to make the directory blank:');
-  await wrong.type('yes');
+  await wrong.type('n2');
   await wrong.sendKeys('Enter');
   t.is(await wrong.waitForExit(), 1);
   await wrong.kill();
   t.is(startOf(directory), 'refuse');
   const right = await start();
   await right.waitForText('Type "reset n2" to make the directory blank:');
-  await right.type('n2');
+  await right.type('reset n2');
   await right.sendKeys('Enter');
   t.is(await right.waitForExit(), 0);
   await right.kill();

@@ -37,11 +37,9 @@ export function nameOf({ base, document }: ChangeOverlay): string {
   return base?.name ?? document?.name ?? '';
 }
 
-/** The name alone never confirms a deletion, which could be mistaken for an edit. */
 export function confirmationOf(dialog: ChangeOverlay, cluster: string): Confirmation {
   if (dialog.exceedsPolicy) return confirmationFor('override', cluster);
-  const name = nameOf(dialog);
-  return confirmationFor(dialog.aim, name, dialog.aim === 'delete' ? undefined : name);
+  return confirmationFor(dialog.aim, nameOf(dialog));
 }
 
 export function beginUpdate(state: State, entity: Entity): Step<State> {

@@ -148,9 +148,9 @@ function opening(state: State, aim: StagesOverlay['aim'], phase: StagesOverlay['
 }
 
 export function stagesConfirmation({ aim }: StagesOverlay, cluster: string): Confirmation {
-  if (aim.type !== 'start') return confirmationFor(aim.type, cluster, cluster);
+  if (aim.type !== 'start') return confirmationFor(aim.type, cluster);
   const [action, name] = aim.edit.kind === 'undo' ? ['undo', cluster] : ['update', aim.edit.base?.name ?? ''];
-  return confirmationFor(action, name, name);
+  return confirmationFor(action, name);
 }
 
 function dialogFor({ view: { overlay } }: State, number: number): StagesOverlay | null {

@@ -19,7 +19,7 @@ import { beginStages } from './stages.js';
 
 export function undoConfirmation({ phase }: UndoOverlay, cluster: string): Confirmation {
   if (phase.step === 'planned' && phase.plan.exceedsPolicy) return confirmationFor('override', cluster);
-  return confirmationFor('undo', cluster, cluster);
+  return confirmationFor('undo', cluster);
 }
 
 export function mayTypeUndo({ phase }: UndoOverlay): boolean {

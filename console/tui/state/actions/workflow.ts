@@ -29,7 +29,7 @@ export function dialogOf(state: State): WorkflowOverlay | null {
 }
 
 export function workflowConfirmation({ aim, phase, parameters }: WorkflowOverlay): Confirmation {
-  if (aim.type === 'cancel') return confirmationFor('cancel', parameters.workflow, 'cancel');
+  if (aim.type === 'cancel') return confirmationFor('cancel', parameters.workflow);
   const action = parameters.workflow === 'new-cluster' ? 'restore' : parameters.workflow;
   return confirmationFor(action, phase.step === 'planned' ? phase.plan.confirmation : '');
 }

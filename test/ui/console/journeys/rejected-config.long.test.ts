@@ -48,7 +48,7 @@ const refusesNew: ApplyHandler = ({ entity }) => {
   await terminal.waitForText(/web +proxy\.v1/u, waitMs);
   await terminal.sendKeys('e');
   t.regex(await terminal.waitForText('Type "update web" to change it', waitMs), /spec\.data\.zone\s+- old\s+\+ new/u);
-  await terminal.type('web');
+  await terminal.type('update web');
   await terminal.sendKeys('Enter');
   await terminal.waitForText('Press f to follow', waitMs);
   await terminal.sendKeys('f');
@@ -67,7 +67,7 @@ const refusesNew: ApplyHandler = ({ entity }) => {
   await terminal.waitForText(/1 router rejects config web .* press m then \d/u, waitMs);
   await command(terminal, 'undo');
   await terminal.waitForText(`Type "undo ${cluster.name}" to undo it`, waitMs);
-  await terminal.type(cluster.name);
+  await terminal.type(`undo ${cluster.name}`);
   await terminal.sendKeys('Enter');
   await terminal.waitForText(/Undone in cluster .*: updated 1 config\./u, waitMs);
   await terminal.sendKeys('f');

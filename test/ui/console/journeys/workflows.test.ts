@@ -14,12 +14,12 @@ async function editByKeys(terminal: Terminal, cluster: TestCluster): Promise<voi
   await terminal.sendKeys('e');
   await terminal.waitForText('Type "update billing" to change it', waitMs);
   await cluster.api.request('model.update', { ...entity, patch: { tags: { team: 'theirs' } } });
-  await terminal.type('billing');
+  await terminal.type('update billing');
   await terminal.sendKeys('Enter');
   await terminal.waitForText('was not saved', waitMs);
   await terminal.sendKeys('r');
   await terminal.waitForText('Type "update billing" to change it', waitMs);
-  await terminal.type('billing');
+  await terminal.type('update billing');
   await terminal.sendKeys('Enter');
   await terminal.waitForText('service billing changed in', waitMs);
 }

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import { bindings } from '../../../../console/tui/key-bindings.js';
 import { confirmationOf } from '../../../../console/tui/state/actions/change.js';
-import { mayTypeUndo } from '../../../../console/tui/state/actions/undo.js';
+import { mayTypeUndo, undoConfirmation } from '../../../../console/tui/state/actions/undo.js';
 import { workflowConfirmation } from '../../../../console/tui/state/actions/workflow.js';
 import { commandsOf } from '../../../../console/tui/state/commands/index.js';
 import { screenTitles } from '../../../../console/tui/state/input/navigation.js';
@@ -306,7 +306,9 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
   if (overlay?.kind === 'undo') {
     const { phase } = overlay;
     if (phase.step !== 'planned') return keys(pick(random, ['r', 'esc']));
-    return mayTypeUndo(overlay) ? confirmed(state.cluster) : keys(pick(random, ['o', 'r', 'esc']));
+    return mayTypeUndo(overlay)
+      ? confirmed(undoConfirmation(overlay, state.cluster).words)
+      : keys(pick(random, ['o', 'r', 'esc']));
   }
   if (overlay?.kind === 'workflow') {
     const { phase } = overlay;

@@ -29,6 +29,7 @@ const cases: Readonly<Record<string, Case>> = {
     steps: 'plan recheck plan not-confirmed',
   },
   'a wrong answer is not rechecked': { typed: ['no'], steps: 'plan not-confirmed' },
+  'the name alone confirms nothing': { typed: ['n3'], steps: 'plan not-confirmed' },
   '--yes needs no recheck': { yes: true, steps: 'plan act' },
   'without a terminal, nothing is done': { steps: 'plan not-confirmed' },
   'a recheck that fails ends the flow': {

@@ -38,8 +38,8 @@ function requestsOf(effects: readonly Effect[]): readonly Request[] {
   return effects.flatMap((effect) => (effect.type === 'request' ? [effect.request] : []));
 }
 
-function confirmed(state: State, name = 'billing'): readonly [State, readonly Request[]] {
-  const [after, effects] = reduceAll(state, [...typing(name), ...keys('enter')]);
+function confirmed(state: State, words = 'update billing'): readonly [State, readonly Request[]] {
+  const [after, effects] = reduceAll(state, [...typing(words), ...keys('enter')]);
   return [after, requestsOf(effects)];
 }
 
@@ -70,7 +70,7 @@ test('an edited entity is written once its name was typed, as a patch against th
   t.deepEqual(none, []);
   t.regex(typo.view.flash?.sentence ?? '', /Type "update billing"/);
   const [, [request]] = confirmed(shown, 'update billing');
-  t.deepEqual(confirmed(shown, 'billing')[1], [request], 'the form of earlier releases');
+  t.deepEqual(confirmed(shown, 'billing')[1], [], 'the name without the action');
   t.deepEqual(confirmed(shown, 'delete billing')[1], []);
   t.is(request?.verb, 'model.update');
   t.like(request?.params, {
@@ -173,7 +173,7 @@ test('a locked console, or one that is cut off, edits nothing', (t) => {
 test("an entity is created from the editor's text, and a deletion requires typing `delete NAME`", (t) => {
   const open = stateAfter(withModel(healthyState()), ...keys(':'), ...typing('create service'), ...keys('enter'));
   const written = stateAfter(open, edited(open, 'kind: service\nname: wiki2\ntags: {}\nspec: {}\n'));
-  const [, [create]] = confirmed(validated(written), 'wiki2');
+  const [, [create]] = confirmed(validated(written), 'create wiki2');
   t.like(create, { verb: 'model.create', params: { kind: 'service', name: 'wiki2' } });
   const deleting = stateAfter(
     withModel(healthyState()),

@@ -35,13 +35,17 @@ function planned(state: State, plan: typeof joinPlan, how: string): State {
   return stateAfter(state, answerOf('operation.plan-resume', request, { ...plan, how }));
 }
 
-test('an operation is cancelled only after "cancel" is typed, and is then watched', (t) => {
+test('an operation is cancelled only after "cancel join" is typed, and is then watched', (t) => {
   const asking = opened(runningJoin);
   t.is(dialogOf(asking)?.phase.step, 'asking');
   t.deepEqual(requests(asking, ...keys('enter')), [], 'enter alone does nothing');
-  t.deepEqual(requests(asking, ...typing('cancl'), ...keys('enter')), []);
-  t.deepEqual(requests(asking, { type: 'paste', text: 'cancel' }, ...keys('enter')), [], 'pasting does not confirm');
-  const [asked, effects] = reduceAll(asking, [...typing('cancel'), ...keys('enter')]);
+  t.deepEqual(requests(asking, ...typing('cancel'), ...keys('enter')), []);
+  t.deepEqual(
+    requests(asking, { type: 'paste', text: 'cancel join' }, ...keys('enter')),
+    [],
+    'pasting does not confirm',
+  );
+  const [asked, effects] = reduceAll(asking, [...typing('cancel join'), ...keys('enter')]);
   const request = effects.flatMap((effect) => (effect.type === 'request' ? [effect.request] : []))[0];
   t.like(request, { verb: 'operation.cancel', params: { id } });
   const number = dialogOf(asked)?.number ?? 0;
@@ -52,7 +56,7 @@ test('an operation is cancelled only after "cancel" is typed, and is then watche
 });
 
 test('a refused cancellation offers no retry, but one that timed out is retried with the same request id', (t) => {
-  const asked = stateAfter(opened(runningJoin), ...typing('cancel'), ...keys('enter'));
+  const asked = stateAfter(opened(runningJoin), ...typing('cancel join'), ...keys('enter'));
   const number = dialogOf(asked)?.number ?? 0;
   const request = { verb: 'operation.cancel' as const, number, requestId: 'x', params: { id } };
   const refuse = (code: 'not-cancellable' | 'timeout') =>
@@ -64,7 +68,7 @@ test('a refused cancellation offers no retry, but one that timed out is retried 
     });
   t.like(dialogOf(refuse('not-cancellable'))?.phase, { step: 'refused', retry: null });
   const [again] = requests(refuse('timeout'), ...keys('r'));
-  const first = requests(opened(runningJoin), ...typing('cancel'), ...keys('enter'))[0];
+  const first = requests(opened(runningJoin), ...typing('cancel join'), ...keys('enter'))[0];
   t.like(again, { verb: 'operation.cancel', requestId: (first as { requestId: string }).requestId });
 });
 

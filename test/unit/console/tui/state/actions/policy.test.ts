@@ -96,5 +96,8 @@ test('an undo that exceeds the policy leads to its stages', (t) => {
   t.regex(frameOf(returned), /policy forbids this undo/);
   t.is(requestAfter(returned, `undo ${returned.cluster}`), undefined);
   t.like(requestAfter(returned, `override ${returned.cluster}`), { overridePolicy: returned.cluster });
-  t.like(requestAfter(answered(false)[0], returned.cluster), { verb: 'model.undo', overridePolicy: undefined });
+  t.like(requestAfter(answered(false)[0], `undo ${returned.cluster}`), {
+    verb: 'model.undo',
+    overridePolicy: undefined,
+  });
 });

@@ -63,7 +63,7 @@ test('an edit of a config offers stages, which start only after the name is type
   t.regex(frameOf(shown), /2 stages \(1 \+ 2 routers\), bake time 30/u);
   t.is(changeOf(stateAfter(shown, ...keys('esc')))?.text, changeOf(edited)?.text, 'the edit is kept');
   t.deepEqual(reduceAll(shown, keys('enter'))[1], []);
-  const [sending, effects] = reduceAll(shown, [...typing('web'), ...keys('enter')]);
+  const [sending, effects] = reduceAll(shown, [...typing('update web'), ...keys('enter')]);
   t.deepEqual(effects, [{ type: 'start-rollout', number, prepared }]);
   const [started, more] = reduceAll(sending, [
     { type: 'rollout-started', number, outcome: { ok: true, value: stagedRollout } },
@@ -105,7 +105,7 @@ test('the Rollout screen lists the routers that return to the stable data', (t) 
 test('the undo key aborts a staged rollout, after the name of the cluster is typed', (t) => {
   const asking = stateAfter(watching(), ...keys('u'));
   t.regex(frameOf(asking), /Abort the rollout of config web-proxy[\s\S]*2 routers/u);
-  const [, effects] = reduceAll(asking, [...typing(asking.cluster), ...keys('enter')]);
+  const [, effects] = reduceAll(asking, [...typing(`abort ${asking.cluster}`), ...keys('enter')]);
   t.like(effects[0], { request: { verb: 'rollout.end', params: { id: stagedRollout.id, as: 'undone' } } });
 });
 
@@ -119,7 +119,7 @@ test('a promotion is judged before its dialog, at the confirmation, and by the l
   t.regex(frameOf(refused), /health check fails on edge-1: down/u);
 
   const [asking] = beginRolloutAction(watching(), 'promote');
-  const confirming = [...typing(asking.cluster), ...keys('enter')];
+  const confirming = [...typing(`promote ${asking.cluster}`), ...keys('enter')];
   t.like(reduceAll(asking, confirming)[1][0], { request: { params: { as: 'completed', unlessFailing: true } } });
   const [late, effects] = reduceAll({ ...asking, rollout: watching(sick).rollout }, confirming);
   t.deepEqual(effects, []);

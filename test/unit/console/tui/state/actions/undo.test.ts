@@ -35,7 +35,7 @@ test('undoing a change that was overwritten since requires accepting the overwri
   t.deepEqual(asked.params, { change: 'r18190@1', only: false, overwrite: undoPlanThatFails.position.index });
 
   const [shown] = press(asking, answerOf('model.plan-undo', asked, undoPlan));
-  const [wrong, none] = press(shown, ...typing('dem'), ...keys('enter'));
+  const [wrong, none] = press(shown, ...typing('undo dem'), ...keys('enter'));
   t.deepEqual(none, []);
   const [undoing, [request]] = press(wrong, ...typing('o'), ...keys('enter'));
   if (request?.verb !== 'model.undo') throw new Error('nothing was undone');
