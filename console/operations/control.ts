@@ -44,8 +44,7 @@ export async function confirmAndCancel(
     return 0;
   }
   await requireAccess('admin', session.connection, given);
-  // Only an operator at a terminal is asked to confirm, so that existing scripts keep working without --yes.
-  if (!given.yes && out.canAsk && !isFinished(wanted)) {
+  if (!given.yes && !isFinished(wanted)) {
     out.note(cancelLines(context, wanted).join('\n'));
     const purpose = `cancel it${inTarget(context)}`;
     await confirm(context, { action: 'cancel', word: wanted.parameters.workflow, purpose, yes: false });

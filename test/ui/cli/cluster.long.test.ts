@@ -205,7 +205,11 @@ test.serial('a cancelled operation records who cancelled it and from where, and 
   t.is(begun.code, 0, begun.stderr);
   const id = begun.stdout.trim();
   t.is((await run('operations', 'resume', id, '--detach')).stdout.trim(), id, 'it runs: there is nothing to resume');
-  const cancelled = await run('operations', 'cancel', id);
+  const unconfirmed = await run('operations', 'cancel', id);
+  t.is(unconfirmed.code, 1);
+  t.regex(unconfirmed.stderr, /not a terminal.*--yes/s);
+  t.like(json(await run('operations', 'show', id, '--json')), { state: 'running', cancellation: undefined });
+  const cancelled = await run('operations', 'cancel', id, '--yes');
   t.is(cancelled.code, 0, cancelled.stderr);
   t.regex(cancelled.stdout, /^✔ Cancelled: its steps are undone in cluster \S+ \(QUORATE_CLUSTER\), operation /);
   const again = operationSchema.parse(json(await run('operations', 'cancel', id, '--json')));

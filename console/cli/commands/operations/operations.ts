@@ -102,8 +102,8 @@ const operationCancelCommand = defineSessionCommand({
   settings: { ...operationSettings, ...clientSettings },
   examples: {
     'Stop one': 'quorate operations cancel op-1f3a',
-    'Cancel the running operation':
-      'quorate operations cancel $(quorate operations --json | jq -r \'.operations[] | select(.state == "running").id\')',
+    'Cancel the running operation in a script':
+      'quorate operations cancel --yes $(quorate operations --json | jq -r \'.operations[] | select(.state == "running").id\')',
   },
   run: confirmAndCancel,
 });
