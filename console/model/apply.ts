@@ -190,9 +190,8 @@ export async function diffFiles(
     for (const warning of privateKeyWarnings(written, replaced)) context.out.warn(warning);
     if (lost !== undefined) context.out.warn(clean(lossText(lost)));
     if (refusal !== null) context.out.warn(clean(`${refusal.message}. ${refusal.remedy}`));
-    if (running !== undefined && (!areAllCurrent(running) || onlyInModel.length > 0)) return 1;
-    // Scripts rely on the exit code for an export, which has never counted the entities that the file lacks.
-    return view.plan.steps.length + pending.length + (isSnapshot ? onlyInModel.length : 0) === 0 ? 0 : 1;
+    if (running !== undefined && !areAllCurrent(running)) return 1;
+    return view.plan.steps.length + pending.length + onlyInModel.length === 0 ? 0 : 1;
   } catch (error) {
     if (!context.signal.aborted) context.out.error(error);
     return 2;

@@ -79,12 +79,12 @@ step('import adds what is missing, and names the commands that overwrite and del
   t.like(await quorate('diff', '-f', file), { code: 0 });
 });
 
-step('for an export, absent entities are named, and the exit code stays 0', async (t) => {
+step('for an export, absent entities are named, and count as a difference', async (t) => {
   for (const name of ['model.json', 'model.yaml']) await quorate('export', '--file', join(folder, name));
   await create(current, 'later');
   for (const name of ['model.json', 'model.yaml']) {
     const { code, stderr } = await quorate('diff', '-f', join(folder, name));
-    t.is(code, 0);
+    t.is(code, 1);
     t.regex(stderr, /lacks 1 entity of the model: service later/);
   }
   const part = join(folder, 'part.json');

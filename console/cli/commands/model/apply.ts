@@ -77,7 +77,7 @@ export const diffCommand = defineCommand({
   path: ['diff'],
   summary: 'Show where the model differs from files, as `apply` would change it',
   description:
-    'Changes nothing. As with `kubectl diff`, the exit code is 0 if nothing differs, 1 if something differs, and 2 if the comparison failed. For a whole model (a snapshot, an export, or the saved model of a router), it also names the entities that the file lacks. Those count as a difference only for a snapshot.',
+    'Changes nothing. As with `kubectl diff`, the exit code is 0 if nothing differs, 1 if something differs, and 2 if the comparison failed. For a whole model (a snapshot, an export, or the saved model of a router), it also names the entities that the file lacks, and counts them as a difference.',
   settings: {
     ...inputSettings,
     routers: switchSetting({
