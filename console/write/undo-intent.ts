@@ -51,7 +51,7 @@ export async function undoIntent(
   const staging = stagingOf(flags, writes?.some(({ kind }) => kind === 'config' || kind === 'router') ? policy : null);
   if (staging === null) return { ...common, writes: writes ?? [] };
   if (writes === undefined)
-    throw new QuorateError('check-failed', 'this undo is too large for a rollout, or the leader is too old', {
+    throw new QuorateError('check-failed', 'this undo is too large for a rollout', {
       remedy: 'Nothing was changed. Roll out the earlier files with `quorate apply`, in parts if necessary.',
     });
   const undoes = formatPosition(plan.change.position);

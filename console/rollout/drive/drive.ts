@@ -9,7 +9,6 @@ import {
   isUnfinished,
   type StagedRollout,
 } from '../../../messaging/wire/schemas/stages.js';
-import { driveStage, failRollout } from './client-drive.js';
 import { type DriveEvent, type DriveOptions, endedElsewhereError, requestTimeoutMs } from './drive-options.js';
 import { pollReports } from './poll-reports.js';
 
@@ -26,37 +25,37 @@ export async function driveRollout(
   given: StagedRollout,
   options: DriveOptions,
 ): Promise<StagedRollout> {
-  const { id } = given;
-  const { signal, timeoutMs, detach, untilStage } = options;
-  const request = { signal, timeoutMs: requestTimeoutMs };
-  let rollout = given;
-  let hasRepeated = false;
   try {
-    // If the leader drives the rollout itself, this loop runs only once.
-    for (let stage = Math.max(1, rollout.stage); rollout.state === 'running'; ) {
-      signal.throwIfAborted();
-      try {
-        rollout = await client.request(
-          'rollout.advance',
-          { id, stage, drive: { timeoutMs, detach, untilStage } },
-          request,
-        );
-        if (rollout.state !== 'running') break;
-        if (rollout.drive !== undefined) return detach ? rollout : await followLeader(client, rollout, options);
-        rollout = await driveStage(client, rollout, options);
-        stage = rollout.stage + 1;
-      } catch (error) {
-        if (!isRefusedWrite(error)) throw error;
-        const { code, message } = toQuorateError(error);
-        // A leader before 0.12.0 also gives this code if its predecessor was faster. A real refusal occurs again.
-        if (code === 'version-mismatch' && !hasRepeated) hasRepeated = true;
-        else rollout = await failRollout(client, rollout, `a write of stage ${stage} was refused: ${message}`, options);
-      }
-    }
-    return isUnfinished(rollout) ? await client.request('rollout.end', { id, as: 'undone' }, request) : rollout;
+    const rollout = given.state === 'running' ? await advanceOrUndo(client, given, options) : given;
+    if (rollout.state === 'running') return options.detach ? rollout : await followLeader(client, rollout, options);
+    return isUnfinished(rollout) ? await undo(client, rollout, options) : rollout;
   } catch (error) {
     throw toQuorateError(error).code === 'not-found' ? endedElsewhereError() : error;
   }
+}
+
+async function advanceOrUndo(client: ApiClient, rollout: StagedRollout, options: DriveOptions): Promise<StagedRollout> {
+  const { signal, timeoutMs, detach, untilStage, onEvent } = options;
+  const stage = Math.max(1, rollout.stage);
+  signal.throwIfAborted();
+  try {
+    const params = { id: rollout.id, stage, drive: { timeoutMs, detach, untilStage } };
+    return await client.request('rollout.advance', params, { signal, timeoutMs: requestTimeoutMs });
+  } catch (error) {
+    if (!isRefusedWrite(error)) throw error;
+    const reason = `a write of stage ${stage} was refused: ${toQuorateError(error).message}`;
+    onEvent?.({ type: 'failed', reason });
+    return undo(client, rollout, options, reason.slice(0, 2_000));
+  }
+}
+
+function undo(
+  client: ApiClient,
+  { id }: StagedRollout,
+  { signal }: DriveOptions,
+  reason?: string,
+): Promise<StagedRollout> {
+  return client.request('rollout.end', { id, as: 'undone', reason }, { signal, timeoutMs: requestTimeoutMs });
 }
 
 /** Polls until the rollout has ended or is paused at `untilStage`. A rollout that is not detached advances only while it is polled. */

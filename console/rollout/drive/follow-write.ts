@@ -7,7 +7,7 @@ import {
 } from '../../../messaging/rules/rollout/report-verdict.js';
 import type { Position } from '../../../messaging/wire/position.js';
 import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
-import { type Baseline, ReportReader } from './older-leader.js';
+import type { Baseline } from './baseline.js';
 import { pollReports, type ReportPolling } from './poll-reports.js';
 
 export interface FollowOptions extends ReportPolling {
@@ -48,23 +48,23 @@ const results: Readonly<Record<Verdict, WriteOutcome['result']>> = {
 };
 
 export function followWrite(client: ApiClient, options: FollowOptions): Promise<WriteOutcome> {
-  const { timeoutMs, signal, lost, lostAfter } = options;
+  const { timeoutMs, signal, lost, lostAfter, baseline } = options;
   const params = {
     routers: options.routers && [...options.routers],
     allRejections: options.position === null,
     lost,
     lostAfter,
   };
-  const reader = new ReportReader(client, options.baseline);
   let position = options.position ?? undefined;
   let judgement: Judgement | undefined;
   let failedAtMs: number | undefined;
   return pollReports<WriteOutcome>(async (elapsed) => {
     const elapsedMs = elapsed();
-    const summary = await reader.read(
-      { ...params, position, prompt: elapsedMs >= promptAfterMs },
-      { signal, elapsedMs, isEnding: elapsedMs >= timeoutMs || failedAtMs !== undefined },
-    );
+    const prompt = elapsedMs >= promptAfterMs;
+    let summary = await client.request('routers.rollout', { ...params, position, prompt }, { signal });
+    // The comparison is expensive, so it is made only for an answer that may be the last one.
+    const mayEnd = elapsedMs >= timeoutMs || failedAtMs !== undefined || summary.counts.pending === 0;
+    if (baseline !== undefined && mayEnd) summary = await baseline.addLostRouters(client, summary, params.routers);
     position = summary.position;
     // The summary includes routers that were unhealthy before the write, so their health is only worth a warning.
     judgement = judgeReports({ ...summary, unhealthy: undefined }, elapsed(), judgement);

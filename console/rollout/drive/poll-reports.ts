@@ -17,7 +17,7 @@ export interface ReportPolling {
   readonly pauseMinMs?: number;
 }
 
-export const pauseMaxMs = 500;
+const pauseMaxMs = 500;
 
 export async function pollReports<Result>(
   attempt: (elapsedMs: () => number) => Promise<{ readonly result: Result } | Unsettled>,

@@ -1,6 +1,5 @@
 /** Finds an unfinished rollout, and starts a new one. */
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
-import { gateRemedy, QuorateError } from '../../../messaging/wire/errors.js';
 import { newRequestId, rolloutIdFor } from '../../../messaging/wire/identifiers.js';
 import { shortened } from '../../../messaging/wire/kinds/document.js';
 import type { ApiParams } from '../../../messaging/wire/schemas/api.js';
@@ -9,7 +8,6 @@ import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Step } from '../../model-access/step.js';
 import { plural } from '../../presentation/format.js';
 import type { StagePlan } from '../plan/stage-plan.js';
-import type { DriveSettings } from './drive.js';
 
 export interface UnfinishedRollout
   extends Required<Pick<RolloutView, 'details'>>,
@@ -17,30 +15,13 @@ export interface UnfinishedRollout
   readonly rollout: StagedRollout;
 }
 
-/** Requests the rollout only if the leader's status shows one, so this works with earlier releases and their credentials. */
+/** Requests the rollout only if the leader's status shows one, which saves a request. */
 export async function unfinishedRollout(client: ApiClient, leader: NodeStatus): Promise<UnfinishedRollout | null> {
   if (leader.rollout === undefined) return null;
   const { rollout, details, stalled, progress } = await client.request('rollout.get', { details: true });
   return rollout !== null && details !== undefined && isUnfinished(rollout)
     ? { rollout, details, stalled, progress }
     : null;
-}
-
-/** @throws QuorateError `gate-closed` */
-export function requireStages(
-  { gates }: NodeStatus,
-  { tolerate = '0', untilStage, detach }: DriveSettings & { readonly tolerate?: string } = {},
-): void {
-  if ((tolerate !== '0' || untilStage !== undefined || detach) && !gates.includes('rollout-policy'))
-    throw new QuorateError(
-      'gate-closed',
-      '--tolerate, --until-stage and --detach need the feature rollout-policy, which is not enabled yet',
-      `Nothing was changed. ${gateRemedy} Or leave out these flags.`,
-    );
-  if (gates.includes('staged-rollouts')) return;
-  throw new QuorateError('gate-closed', 'stages need the feature staged-rollouts, which is not enabled yet', {
-    remedy: `Nothing was changed. ${gateRemedy} Or give \`--stages none\`.`,
-  });
 }
 
 interface PlannedRollout
@@ -61,7 +42,7 @@ export function startRollout(
   const step = steps[Math.max(0, shared)];
   const more = steps.length > 1 ? ` and ${plural(steps.length - 1, 'other change')}` : '';
   const what = `${step?.kind} ${step?.entity.name}${more}`;
-  // Every release shows the title, wherever it reports the rollout.
+  // The title names the part, because it is shown wherever the rollout is reported.
   const title = part === undefined ? what : `${part.name} (${shortened(what, partTitleMax)})`;
   const id = part?.id ?? (requestId === undefined ? newRequestId() : rolloutIdFor(requestId, newRequestId()));
   return client.request('rollout.start', { id, title, plan, input, bakeMs, tolerate, retry, replaces, undoes });

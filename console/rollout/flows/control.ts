@@ -37,7 +37,6 @@ import { type ConfirmFlags, confirm, refuseWrongName } from '../../terminal/conf
 import { type CommandContext, type ExitCode, inTarget } from '../../terminal/context.js';
 import { watch } from '../../terminal/watch.js';
 import { endedElsewhereError, requestTimeoutMs } from '../drive/drive-options.js';
-import { promoteRollout } from '../drive/older-leader.js';
 import type { UnfinishedRollout } from '../drive/start.js';
 import { followUndo, partLines, printCompleted, rolloutCommand, warnOfOtherParts } from './follow.js';
 import { afterRollout, warnIfNotCurrent } from './not-current.js';
@@ -65,7 +64,9 @@ export async function confirmAndPromote(
   const waiting = { wait: true, undoOnReject: false, waitTimeoutMs: given.waitTimeoutMs };
   // A router that restarted while the rollout was paused does not count as lost because of the remaining changes.
   const lostAfter = await prepareWait(client, waiting);
-  const rollout = await promoteRollout(client, id, unlessFailing, given.understood).catch(refuse);
+  const rollout = await client
+    .request('rollout.end', { id, as: 'completed', unlessFailing }, { overridePolicy: given.understood })
+    .catch(refuse);
   if (rollout.state !== 'completed')
     throw new QuorateError(
       'rollout-failed',

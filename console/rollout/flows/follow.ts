@@ -30,7 +30,6 @@ import { type CommandContext, followUp, inTarget } from '../../terminal/context.
 import { StatusLine } from '../../terminal/progress.js';
 import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultMs } from '../drive/drive.js';
 import { followWrite } from '../drive/follow-write.js';
-import { requireStages } from '../drive/start.js';
 import { withRetryFlag } from '../plan/refusal-text.js';
 import { completedPartsOf } from '../plan/series.js';
 import { reportOnInterrupt, undoAdvice, warnIfUnhandled } from './wait.js';
@@ -63,8 +62,6 @@ export async function followRollout(
   { timeoutMs = stageTimeoutDefaultMs, detach, untilStage }: DriveSettings,
 ): Promise<CompletedRollout> {
   const { out, signal } = context;
-  if (detach || untilStage !== undefined)
-    requireStages(await client.request('status.get', {}, { node: 'leader' }), { detach, untilStage });
   const line = new StatusLine(out);
   const print = (text: string): void => {
     line.end();

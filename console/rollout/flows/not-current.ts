@@ -56,15 +56,14 @@ export function notCurrentWarnings(rows: readonly RunningConfig[], awaited: Awai
   return [...lacking, ...(unread.length > 0 ? [noEffect] : [])];
 }
 
-/** A leader that is too old, or does not answer, leaves the result of the wait as it is. */
+/** A leader that does not answer leaves the result of the wait as it is. */
 export async function warnIfNotCurrent(
   { out }: Pick<CommandContext, 'out'>,
   client: ApiClient,
   awaited: Awaited,
 ): Promise<void> {
   const rows = await allRunningConfigs(client, {}).catch((error: unknown) => {
-    const { code, message } = toQuorateError(error);
-    if (code !== 'unknown-verb') out.warn(`cannot tell whether all routers run their configs: ${message}`);
+    out.warn(`cannot tell whether all routers run their configs: ${toQuorateError(error).message}`);
     return [];
   });
   for (const warning of notCurrentWarnings(rows, awaited)) out.warn(clean(warning));

@@ -1,18 +1,20 @@
 /** `--wait` and `--undo-on-reject`: after a write, follows the change through the routers. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { isMerelyUnverified, judgeReports } from '../../../messaging/rules/rollout/report-verdict.js';
-import { outcomeText, reasonsText } from '../../../messaging/rules/rollout/reports.js';
+import { keepsChange, outcomeText, reasonsText } from '../../../messaging/rules/rollout/reports.js';
 import { exactDuration, plural } from '../../../messaging/util/words.js';
 import { ignoring, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { newRequestId, rejectionRevertIdOf } from '../../../messaging/wire/identifiers.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
+import type { UndoObstacle } from '../../../messaging/wire/schemas/changes.js';
 import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
 import { clean } from '../../presentation/text.js';
 import { type CommandContext, followUp } from '../../terminal/context.js';
 import { StatusLine } from '../../terminal/progress.js';
+import { Baseline } from '../drive/baseline.js';
 import { type FollowOptions, followWrite, type WriteOutcome } from '../drive/follow-write.js';
-import { Baseline, keepsWrittenValues } from '../drive/older-leader.js';
 
 export const waitDefaultMs = 60_000;
 /** Outlasts the time that the controllers need to notice the loss of a router on a slow link. */
@@ -44,19 +46,11 @@ export function isWaiting({ wait, waitTimeoutMs, undoOnReject }: WaitSettings): 
 /**
  * Checks that the command will be able to wait for the routers. Must be called before the first write.
  * @returns the position of the model before that write, unless the command does not wait
- * @throws QuorateError if the leader is too old to report on routers, or if this request was already rejected and
- * undone.
+ * @throws QuorateError `change-rejected` if this request was already rejected and undone
  */
 export async function prepareWait(client: ApiClient, given: WaitSettings): Promise<Position | undefined> {
   if (!isWaiting(given)) return undefined;
-  const { listed, position } = await client
-    .request('routers.rollout', { allRejections: true, list: 'online' })
-    .catch((error: unknown) => {
-      if (toQuorateError(error).code !== 'unknown-verb') throw error;
-      throw new QuorateError('unknown-verb', 'the leader is too old to report on routers; nothing was changed', {
-        remedy: 'Upgrade the controllers, or repeat the command without waiting for the routers.',
-      });
-    });
+  const { listed, position } = await client.request('routers.rollout', { allRejections: true, list: 'online' });
   baselines.set(client, await Baseline.read(client, listed));
   if (given.requestId === undefined) return position;
   // Fail if an earlier run with this request id was undone. The retry would get the first run's answer and find no
@@ -245,10 +239,26 @@ async function undoWrite(client: ApiClient, given: WaitSettings, position: Posit
       const { obstacles, position: planned } = await client.request('model.plan-undo', { change });
       if (obstacles.length >= obstaclesListedMax) throw error;
       for (const obstacle of obstacles)
-        if (!(await keepsWrittenValues(client, position, obstacle, false))) throw QuorateError.fromWire(obstacle.error);
+        if (!(await keepsWrittenValues(client, position, obstacle))) throw QuorateError.fromWire(obstacle.error);
       overwrite = planned.index;
     }
   }
+}
+
+/** Whether the later changes of an entity have left the values that the command at `position` gave it. */
+async function keepsWrittenValues(
+  client: ApiClient,
+  position: Position,
+  { kind, id, later }: UndoObstacle,
+): Promise<boolean> {
+  if (later === undefined || later.type === 'deleted') return false;
+  const through = formatPosition(position);
+  const [own] = (await client.request('model.history', { kind, ref: id, through, limit: 1 })).changes;
+  if (own?.before === undefined || own.type === 'deleted' || own.entity.id !== id) return false;
+  return (
+    keepsChange(own.before, own.entity, later.entity) &&
+    (own.before !== null || isDeepStrictEqual(own.entity.spec, later.entity.spec))
+  );
 }
 
 /** Follows a write with a progress line, and prints the last state. */

@@ -107,9 +107,7 @@ export async function changeOfWrites(
   const mayWiden =
     parseStages(policy?.stages ?? '1')?.[0]?.type === 'selector' && writes.some(({ kind }) => kind === 'router');
   const routers = isLimited || mayWiden || services.length > 0 ? await allOfKind(client, 'router') : [];
-  // A leader of 0.2.0 does not know the kind `config`.
-  const hasConfigs = isLimited && (policy !== null || routers.some((router) => configIdsOf(router).length > 0));
-  const before = [...routers, ...policies, ...services, ...(hasConfigs ? await allOfKind(client, 'config') : [])];
+  const before = [...routers, ...policies, ...services, ...(isLimited ? await allOfKind(client, 'config') : [])];
   const ids = new Map(before.map((entity) => [nameKey(entity), entity.id]));
   const resolved = writes.map((write) =>
     write.type === 'updated'

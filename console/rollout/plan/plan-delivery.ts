@@ -24,7 +24,7 @@ import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { settledRouters } from '../../model-access/read-routers.js';
 import type { Step } from '../../model-access/step.js';
 import type { DriveSettings } from '../drive/drive.js';
-import { requireStages, type UnfinishedRollout, unfinishedRollout } from '../drive/start.js';
+import { type UnfinishedRollout, unfinishedRollout } from '../drive/start.js';
 import { blindSpotWarnings } from './blind-spots.js';
 import type { Change } from './edit-plan.js';
 import { type LostServices, lossText, lostServices } from './lost-services.js';
@@ -44,7 +44,7 @@ export interface RolloutState {
   readonly unfinished: UnfinishedRollout | null;
 }
 
-/** Requests the policy and the rollout only if the leader's status shows them, so this works with earlier releases and their credentials. */
+/** Requests the policy and the rollout only if the leader's status shows them, which saves requests. */
 export async function readRolloutState(
   client: ApiClient,
   { overridePolicy }: { readonly overridePolicy?: string | undefined } = {},
@@ -140,7 +140,6 @@ export async function planDelivery(
     const planned = planWithReturn(attempt) ?? planWithinPolicy(attempt);
     if (planned === null && replacement && state.unfinished) throw conflictError(state.unfinished.rollout);
     if (planned !== null) {
-      requireStages(state.leader, staging);
       if (unfinished !== null) throw conflictError(unfinished.rollout);
       const staged = {
         ...staging,
@@ -177,7 +176,7 @@ function withoutRollout({ policy }: RolloutState): Pick<RolloutState, 'policy' |
   return { unfinished: null, policy: policy && { ...policy, allowance: { ...policy.allowance, used } } };
 }
 
-const unstageableCodes = ['check-failed', 'too-large', 'gate-closed', 'rollout-running'];
+const unstageableCodes = ['check-failed', 'too-large', 'rollout-running'];
 
 async function readFailures({ client, leader, isOverride }: RolloutState): Promise<readonly FailedChange[]> {
   if (isOverride || (leader.lastRollout ?? leader.rollout) === undefined) return [];

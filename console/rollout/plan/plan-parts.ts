@@ -108,7 +108,6 @@ async function planSeries(
     parts.push({ change: part, staged: plan.staged });
     for (const warning of plan.warnings) warnings.add(warning);
   }
-  if (/^0\.\d\./.test(state.leader.version)) warnings.add('a leader before 0.10.0 undoes only one part at a time');
   const lost = lostServices(change.before, change.after);
   return { staged: parts[0]?.staged, series: { ...begun, parts }, lostServices: lost, warnings: [...warnings] };
 }

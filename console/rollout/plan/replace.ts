@@ -62,7 +62,7 @@ function getsUntriedData({ before, after }: Change, held: readonly Entity[]): (r
 
 /**
  * Rule 7: whether the holders outside the first stage return to the stable data. An unknown router may need the stalled
- * data, or be too old.
+ * data, or lack the protocol version for a return.
  * @param limit the size of the policy's first stage
  */
 export function shouldReturn(

@@ -43,7 +43,7 @@ export async function seriesContinuedBy(
 
 const partOf = ({ requestId }: PastChange): string => parseApplyRequestId(requestId).id;
 
-/** Undefined if the leader is too old to say, or does not answer. */
+/** Undefined if the leader does not answer. */
 export function completedPartsOf(client: ApiClient, series: string): Promise<CompletedParts | undefined> {
   return client.request('rollout.get', { series }).then(
     ({ completedParts }) => completedParts,

@@ -180,7 +180,7 @@ export type Effect =
     }
   /** Answered by `rollout-started`. */
   | { readonly type: 'start-rollout'; readonly number: number; readonly prepared: PreparedEdit }
-  /** Hands a rollout to the leader, or drives it for an older one; answered by `rollout-driven`. */
+  /** Hands a rollout to the leader; answered by `rollout-driven`. */
   | {
       readonly type: 'drive-rollout';
       readonly rollout: StagedRollout;

@@ -201,8 +201,6 @@ export type UndoPhase =
 /** Starts the rollout of an edited config or of an undo, or continues, completes or aborts the unfinished rollout. */
 export interface StagesOverlay extends Dialog {
   readonly kind: 'stages';
-  /** Whether the leader can finish a rollout without the console. */
-  readonly isDetached: boolean;
   readonly aim: /** `edit` is the dialog to return to. `prepared` is null until the stages are planned. */
     | {
         readonly type: 'start';

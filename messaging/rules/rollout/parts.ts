@@ -16,7 +16,7 @@ export function writesLeftBy({ id, state }: Part): number {
 export const belongsToUnfinishedSeries = (rollout: Part): boolean =>
   parsePartId(rollout.id) !== undefined && (rollout.state !== 'completed' || writesLeftBy(rollout) > 0);
 
-/** @param completed undefined if it is not known, as with a leader before 0.11.0 */
+/** @param completed undefined if it is not known */
 export function stayingSentences(completed: CompletedParts | undefined, namedMax = Infinity): readonly string[] {
   if (completed === undefined) return ['Any completed parts stay.'];
   const { parts, routers, routerCount, position } = completed;

@@ -38,7 +38,7 @@ export interface Judgement {
   readonly rejectingSinceMs: ReadonlyMap<string, number>;
 }
 
-/** How long a rejection must last if the router does not report its retries. Routers of 0.3.0 retry after a second. */
+/** How long a rejection must last if the router does not report its retries. */
 const unreportedRetryMs = 3_000;
 
 /** A caller that polls passes the time, and its previous judgement of the same change. */
@@ -113,7 +113,7 @@ export function promotionRefusal({
 }
 
 /** Names the routers that made a stage fail, such as `edge-7 went back to its previous config: health check failed`. */
-export function stageFailureText({ counts, rejections, lost = [], unhealthy }: ReportSummary): string {
+function stageFailureText({ counts, rejections, lost = [], unhealthy }: ReportSummary): string {
   const rejected = rejections.map((each) =>
     each.reverted ? each : { ...each, reason: `rejected the change: ${each.reason}` },
   );

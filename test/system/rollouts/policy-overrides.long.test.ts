@@ -1,16 +1,10 @@
-/** What still works under a policy: the command of release 0.4.0, and emergencies during a rollout. */
-import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { packRelease, releaseRefused } from '../../project/hosts/packages.js';
-import { checkoutRoot } from '../../support/checkout.js';
-import { runProcess } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { fileOf, fleet, ids, startPolicyFleet } from './policy-fleet.js';
 
-const commit = '0180e59e';
-const { cluster, api, quorate, override, ports, routers, leader, lastChange, end } = await startPolicyFleet(1);
+const { api, quorate, override, ports, routers, leader, lastChange, end } = await startPolicyFleet(1);
 test.after.always(end);
 test.before(async () => {
   await eventually(async () => (await leader()).rolloutPolicy === null, { what: 'the feature rollout-policy' });
@@ -30,43 +24,6 @@ const tagged = (names: readonly string[]): string =>
     '{kind: config, name: web, spec: {type: web.v1, data: {port: 99}}}',
     ...names.map((id) => `{kind: router, id: ${id}, name: ${id}, tags: {rack: a}, spec: {configs: [web]}}`),
   );
-
-(releaseRefused(commit) !== null ? test.skip : test.serial)(
-  'the command of 0.4.0 is bound by the policy, and can follow its advice',
-  async (t) => {
-    t.timeout(180_000);
-    const cwd = temporaryDirectory('release');
-    await runProcess('tar', ['-xf', await packRelease(commit)], { cwd });
-    symlinkSync(join(checkoutRoot, 'node_modules'), join(cwd, 'node_modules'));
-    const released = join(cwd, 'package', 'dist', 'packed', 'quorate.js');
-    const old = (line: string) =>
-      runProcess(
-        process.execPath,
-        [released, ...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name],
-        { timeoutMs: 60_000 },
-      );
-    const apply = `apply -f ${fleet(81)}`;
-    const before = await lastChange();
-    let advice = '';
-    for (const [line, cause] of [
-      [apply, /3 routers.*--stages/s],
-      ['model update config web --set data.port=81', /3 routers.*--stages/s],
-      [`${apply} --stages 2 --bake 200ms`, /2 online routers instead of at most 1/],
-      [`${apply} --stages 1 --bake 100ms`, /bake time is shorter/],
-    ] as const) {
-      const { code, stderr } = await old(line);
-      t.log(stderr);
-      t.is(code, 1);
-      t.regex(stderr, cause);
-      for (const text of ['policy-violation', override, '0.5.0 or later']) t.true(stderr.includes(text), stderr);
-      advice = /`(--stages.*?)`/.exec(stderr)?.[1] ?? '';
-    }
-    t.is(await lastChange(), before);
-    const staged = await old(`${apply} ${advice}`);
-    t.is(staged.code, 0, staged.stderr);
-    t.deepEqual([...ports.values()], [81, 81, 81]);
-  },
-);
 
 test.serial('a dry run, a refused change and an unrelated change abort nothing', async (t) => {
   await pause();

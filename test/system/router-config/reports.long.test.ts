@@ -183,54 +183,35 @@ test.serial('a directed router that a change does not concern is neither awaited
 const update = async (kind: string, id: string, patch: EntityPatch): Promise<Position> =>
   (await api.request('model.update', { kind, id, patch })).position;
 
-/** The API as a leader of 0.3.0 answers it: without lost routers and without final rejections. */
-const olderLeader: typeof api = {
-  ...api,
-  async request(verb, params, options) {
-    const answer = await api.request(
-      verb,
-      verb === 'routers.rollout' ? { ...params, lost: undefined, list: undefined } : params,
-      options,
-    );
-    return JSON.parse(JSON.stringify(answer, (key, value) => (key === 'final' ? undefined : value)));
-  },
-};
-
-for (const [leader, client] of [
-  ['the leader', api],
-  ['a leader of 0.3.0', olderLeader],
-] as const)
-  test.serial(`a router that stops before it confirms is lost, and the change is undone, with ${leader}`, async (t) => {
-    const id = client === api ? 'fatal' : 'fatal-older';
-    const router = await startRouter(t, 'a', ({ entity }) => entity.id === id && new Promise(() => {}));
-    // Until its first heartbeat, the leader shows the counters of the previous process, which would look like a restart.
-    await eventually(
-      async () => {
-        const view = (await api.request('routers.list', {})).routers.find((each) => each.id === 'a');
-        const { events: eventCount, hellos } = router.counters;
-        return (
-          view?.applied?.position != null &&
-          view.counters['events'] === eventCount &&
-          view.counters['hellos'] === hellos
-        );
-      },
-      { what: 'the first heartbeat of the router' },
-    );
-    await prepareWait(client, flags({}));
-    const position = await create(id);
-    await router.close();
-    await eventually(async () => (await api.request('routers.list', {})).routers.every(({ online }) => !online), {
-      what: 'the router to be offline',
-    });
-    const { printed, error } = await wait(position, { undoOnReject: true }, client);
-    t.regex(printed, /1 lost \(a: went offline\)/);
-    t.regex(
-      error?.message ?? '',
-      /before confirming the change, so it was undone; 1 router did not confirm the restored/,
-    );
-    await t.throwsAsync(api.request('model.get', { kind: 'service', id }), { code: 'not-found' });
-    t.regex((await wait(await create(`after-${id}`))).printed, /warning: nobody has confirmed the change/);
+test.serial('a router that stops before it confirms is lost, and the change is undone', async (t) => {
+  const id = 'fatal';
+  const router = await startRouter(t, 'a', ({ entity }) => entity.id === id && new Promise(() => {}));
+  // Until its first heartbeat, the leader shows the counters of the previous process, which would look like a restart.
+  await eventually(
+    async () => {
+      const view = (await api.request('routers.list', {})).routers.find((each) => each.id === 'a');
+      const { events: eventCount, hellos } = router.counters;
+      return (
+        view?.applied?.position != null && view.counters['events'] === eventCount && view.counters['hellos'] === hellos
+      );
+    },
+    { what: 'the first heartbeat of the router' },
+  );
+  await prepareWait(api, flags({}));
+  const position = await create(id);
+  await router.close();
+  await eventually(async () => (await api.request('routers.list', {})).routers.every(({ online }) => !online), {
+    what: 'the router to be offline',
   });
+  const { printed, error } = await wait(position, { undoOnReject: true });
+  t.regex(printed, /1 lost \(a: went offline\)/);
+  t.regex(
+    error?.message ?? '',
+    /before confirming the change, so it was undone; 1 router did not confirm the restored/,
+  );
+  await t.throwsAsync(api.request('model.get', { kind: 'service', id }), { code: 'not-found' });
+  t.regex((await wait(await create(`after-${id}`))).printed, /warning: nobody has confirmed the change/);
+});
 
 test.serial(
   'a restart before the confirmation is known to a new leader, for the routers that are asked for',

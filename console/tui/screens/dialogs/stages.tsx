@@ -32,7 +32,7 @@ function promptSpans(viewport: Viewport, target: Target, dialog: StagesOverlay):
   return confirmationSpans(viewport, target, confirmation, `${verbs[dialog.aim.type]} the rollout`, dialog.input);
 }
 
-function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: StagesOverlay): readonly Spans[] {
+function dialogLines(viewport: Viewport, { aim, phase, form }: StagesOverlay): readonly Spans[] {
   const { width } = viewport;
   const what =
     aim.type === 'start'
@@ -65,9 +65,7 @@ function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: Stage
       return [
         title('nothing is changed yet', 'dim'),
         ...warningLines(aim.type === 'start' ? aim.prepared?.warnings : aim.warnings, width),
-        ...sentencesOf(viewport, aim, isDetached).flatMap((sentence) =>
-          sentenceLines(glyphs.info, sentence, width, 'info'),
-        ),
+        ...sentencesOf(viewport, aim).flatMap((sentence) => sentenceLines(glyphs.info, sentence, width, 'info')),
         ...back,
         ...(aim.type === 'start' ? [[], ...changeLines(aim.edit, width)] : []),
       ];
@@ -115,10 +113,8 @@ function formLines(form: StageForm, width: number): readonly Spans[] {
   });
 }
 
-function sentencesOf({ routerName }: Viewport, aim: StagesOverlay['aim'], isDetached: boolean): readonly string[] {
-  const drives = isDetached
-    ? 'The leader drives the rollout, and undoes it if a stage fails. It continues if you quit.'
-    : 'This console drives the rollout, and undoes it if a stage fails. If you quit, it stands still.';
+function sentencesOf({ routerName }: Viewport, aim: StagesOverlay['aim']): readonly string[] {
+  const drives = 'The leader drives the rollout, and undoes it if a stage fails. It continues if you quit.';
   if (aim.type === 'start') {
     if (aim.prepared === null) return [];
     const { planned, series } = aim.prepared;

@@ -126,24 +126,14 @@ export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'a
   return [opening(state, { type, rollout, warnings }, { step: 'shown' })[0], []];
 }
 
-/** Judges a promotion by the reports on the screen. A leader of 0.4.0 does not judge it again when it writes. */
+/** Judges a promotion by the reports on the screen, so that the operator does not confirm it in vain. */
 function shownRefusal({ rollout: { staged } }: State): QuorateError | null {
   return staged == null ? null : promotionRefusal(staged);
 }
 
 function opening(state: State, aim: StagesOverlay['aim'], phase: StagesOverlay['phase']): readonly [State, number] {
   const number = state.count + 1;
-  const isDetached = servingStatus(state)?.gates.includes('rollout-policy') === true;
-  const overlay: StagesOverlay = {
-    kind: 'stages',
-    isDetached,
-    number,
-    aim,
-    phase,
-    form: null,
-    input: emptyInput,
-    top: 0,
-  };
+  const overlay: StagesOverlay = { kind: 'stages', number, aim, phase, form: null, input: emptyInput, top: 0 };
   return [withView({ ...state, count: number }, { overlay, prompt: null }), number];
 }
 

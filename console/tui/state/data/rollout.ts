@@ -38,7 +38,7 @@ export function lastRolloutOf(state: State): EndedRollout | null {
   const heard = [...state.nodes.values()].map(({ status }) => status);
   const status = servingStatus(state) ?? heard.find(({ lastRollout }) => lastRollout !== undefined);
   const reported = status?.lastRollout ?? null;
-  // The open screen sees the end before the next status does, and a leader before 0.5.0 does not report it.
+  // The open screen sees the end before the next status does.
   const watched = placeOf(state).screen === 'rollout' ? state.rollout.staged?.rollout : null;
   if (watched == null || (reported !== null && reported.startedAt > watched.startedAt)) return reported;
   return endOfRollout(watched) ?? null;

@@ -15,6 +15,6 @@ function statusText(change: Partial<StagedRollout>): string {
 test('`rollout status` names the routers that return to the stable data, until the first stage begins', (t) => {
   t.regex(statusText({ stage: 0, returning: ['edge-2'] }), /returning to the stable data.*: edge-2/);
   t.notRegex(statusText({ stage: 0 }), /returning/);
-  // A leader of release 0.7.0 begins the first stage without ending the return.
+  // A stored rollout may still list these routers in its first stage.
   t.notRegex(statusText({ stage: 1, returning: ['edge-2'] }), /returning/);
 });
