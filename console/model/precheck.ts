@@ -35,20 +35,10 @@ export interface PrecheckOptions {
   readonly requestId: string | undefined;
 }
 
-/**
- * Whether the command's first write was already made by an earlier run. A leader of version 0.1.0 cannot answer this,
- * in which case the result is true.
- */
+/** Whether the command's first write was already made by an earlier run. */
 async function isRepetition(kind: string | undefined, { client, requestId }: PrecheckOptions): Promise<boolean> {
   if (kind === undefined || requestId === undefined) return false;
-  try {
-    await client.request('model.get', { kind, changedBy: requestId });
-    return true;
-  } catch (error) {
-    const { code } = toQuorateError(error);
-    if (code !== 'not-found' && code !== 'invalid-request') throw error;
-    return code === 'invalid-request';
-  }
+  return (await client.request('model.get', { kind, changedBy: requestId }).catch(ignoring('not-found'))) !== undefined;
 }
 
 /** @throws QuorateError the error with which a controller would reject one of the drafts. */

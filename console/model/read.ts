@@ -93,13 +93,14 @@ export async function findChange(
   ref: string,
   change: string | undefined,
 ): Promise<PastChange> {
-  const index = change === undefined ? undefined : indexOf(change);
-  // Send `before` as well, because controllers older than 0.3.0 ignore `through`.
-  const before = index === undefined ? undefined : index + 1;
+  if (change !== undefined && parsePosition(change) === null)
+    throw usageError(
+      `CHANGE: "${change}" is not a position`,
+      'Give it as `quorate model history KIND NAME` shows it, such as r42@3.',
+    );
   const { changes, forgotten } = await client.request('model.history', {
     kind,
     ref,
-    before,
     through: change,
     limit: 1,
     trimmed: true,
@@ -117,16 +118,6 @@ export async function findChange(
 
 function notKeptRemedy(kind: string, ref: string, forgotten: Position): string {
   return `List its changes: \`quorate model history ${kind} ${shellOperands(ref)}\`. Changes up to ${formatPosition(forgotten)} are not kept.`;
-}
-
-function indexOf(change: string): number {
-  const position = parsePosition(change);
-  if (position === null)
-    throw usageError(
-      `CHANGE: "${change}" is not a position`,
-      'Give it as `quorate model history KIND NAME` shows it, such as r42@3.',
-    );
-  return position.index;
 }
 
 export function readWhole({ out, signal }: CommandContext, client: ApiClient): Promise<WholeModel> {

@@ -35,7 +35,7 @@ export async function recoverFrom(
   if (chosen === undefined)
     throw new QuorateError(
       'check-failed',
-      `no blank controller of version 0.7.0 or later answers${given.node ? ` as ${given.node}` : ''}`,
+      `no blank controller answers${given.node ? ` as ${given.node}` : ''}`,
       'Start one. On a stopped one, run `quorate restore --from FILE --id ID --data-dir DIR` instead.',
     );
   const { node } = chosen;

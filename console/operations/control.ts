@@ -5,7 +5,6 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import type { ConfirmedPlan, OperationView } from '../../messaging/wire/schemas/operations.js';
 import { isFinished, resumptionSentences, titleOf } from '../presentation/operation.js';
 import { requireAccess } from '../session/access.js';
-import { recheckForOlderLeader } from '../session/recheck.js';
 import type { Session } from '../session/session.js';
 import { confirm } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, inTarget } from '../terminal/context.js';
@@ -83,10 +82,8 @@ export async function confirmAndResume(
     return plan.mayRun ? 0 : 1;
   }
   await requireAccess('admin', session.connection, given);
-  const resume = async (confirmed?: ConfirmedPlan) => {
-    await recheckForOlderLeader(session.client, { id, confirmed }, given.timeoutMs);
-    return session.client.request('operation.resume', { id, confirmed }, { signal });
-  };
+  const resume = (confirmed?: ConfirmedPlan) =>
+    session.client.request('operation.resume', { id, confirmed }, { signal });
   const operation = await (plan.how === 'none'
     ? out.during('Asking the leader', resume())
     : confirmPlan(context, given, plan, (_, confirmed) => resume(confirmed)));

@@ -10,9 +10,8 @@ import { folderFlags } from '../auth/folder-flags.js';
 import { readPlan, stayingHosts } from '../auth/plan-file.js';
 import { AuthStore } from '../auth/store.js';
 import { listed } from '../presentation/format.js';
-import { isNewer } from '../presentation/versions.js';
 
-type Blank = Pick<NodeStatus, 'node' | 'bootstrapExpect' | 'version'>;
+type Blank = Pick<NodeStatus, 'node' | 'bootstrapExpect'>;
 
 /** The hosts that replace those of a lost cluster. `first` runs without --bootstrap-expect, so that they wait. */
 export interface Replanned {
@@ -55,8 +54,6 @@ export function chooseFounders<Status extends Blank>(
   const silent = replanned.founders.filter((id) => !blanks.some(({ node }) => node === id));
   if (silent.length > 0) throw refusal(`All planned hosts must answer. Install or start ${listed(silent)}.`);
   const { first } = replanned;
-  if (blanks.some(({ node, version }) => node === first && isNewer('0.8.0', version)))
-    throw refusal(`Install Quorate 0.8.0 or later on the host of ${first}, and restart its controller.`);
   return { founders: blanks.filter(({ node }) => replanned.founders.includes(node)), first };
 }
 

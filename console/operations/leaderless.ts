@@ -17,7 +17,7 @@ import {
 } from '../../messaging/rules/operations/recovery.js';
 import { pollUntil } from '../../messaging/util/poll.js';
 import { shellOperands, shellOption } from '../../messaging/util/shell-word.js';
-import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import type {
   Beginning,
   ConfirmedPlan,
@@ -221,14 +221,10 @@ export async function untilItLeads(client: ApiClient, node: string, id: string):
     });
 }
 
-/**
- * Whether the recovery's operation record is finished, so that another operation may begin. Controllers of older
- * versions keep no such record, so a missing record counts as finished.
- */
-async function isVerified(client: ApiClient, id: string): Promise<boolean> {
-  try {
-    return (await client.request('operation.get', { id })).finishedAt !== null;
-  } catch (error) {
-    return toQuorateError(error).code === 'not-found';
-  }
+/** Whether the recovery's operation record is finished, so that another operation may begin. */
+function isVerified(client: ApiClient, id: string): Promise<boolean> {
+  return client.request('operation.get', { id }).then(
+    ({ finishedAt }) => finishedAt !== null,
+    () => false,
+  );
 }

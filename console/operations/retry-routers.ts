@@ -24,8 +24,6 @@ import { done } from '../terminal/output.js';
 
 /** Each attempt lists all routers. */
 const pauseMinMs = 250;
-/** How long to wait for an older agent, which does not report the end of its reload. */
-const unreportedReloadMs = 5_000;
 
 interface Outcome {
   readonly applied: string[];
@@ -52,7 +50,7 @@ export async function retryRouters(
     'Waiting for the routers',
     pollReports<Outcome>(
       async (elapsedMs) => {
-        const result = outcomeOf(before, await allRouters(client), elapsedMs());
+        const result = outcomeOf(before, await allRouters(client));
         const dueInMs = timeoutMs - elapsedMs();
         return result.pending.length + result.reloading.length === 0 || dueInMs <= 0 ? { result } : { dueInMs };
       },
@@ -81,9 +79,7 @@ function editsOf(routers: readonly RouterView[]) {
 
 function editLines(routers: readonly RouterView[]): readonly string[] {
   return editsOf(routers).map(({ router, files, keptIn }) => {
-    const copy = keptIn
-      ? `it keeps edited contents in ${keptIn.join(', ')}`
-      : 'an agent older than 0.6.0 keeps no copy';
+    const copy = keptIn ? `it keeps edited contents in ${keptIn.join(', ')}` : 'it reports no copy of them';
     return clean(`${router} will replace the changes made by hand to ${files.join(', ')}; ${copy}`);
   });
 }
@@ -102,7 +98,7 @@ async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<v
 }
 
 /** A router keeps a rejection in its report during the attempt, and then removes it or counts the attempt. */
-function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[], elapsedMs: number): Outcome {
+function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[]): Outcome {
   const reports = new Map(routers.filter(({ online }) => online).map(({ id, applied }) => [id, applied]));
   const outcome: Outcome = { applied: [], rejected: [], pending: [], drifted: [], reloading: [], unhealthy: [] };
   for (const { id: router, applied: before } of asked) {
@@ -115,9 +111,7 @@ function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[],
       outcome.unhealthy.push({ router, reason: healthReasonOf(report ?? before) });
     if (again !== undefined) outcome.rejected.push({ router, reason: again.reason, reverted: again.reverted });
     else if (!needsRetry(before) && report?.health?.healthy !== true) {
-      const isDone =
-        before?.retries === undefined ? elapsedMs >= unreportedReloadMs : report?.retries !== before.retries;
-      if (!isDone) outcome.reloading.push(router);
+      if (report?.retries === before?.retries) outcome.reloading.push(router);
     }
     // A process that has just started reports no rejections until it has handled its model.
     else if (report?.position != null && !needsRetry(report)) outcome.applied.push(router);
@@ -158,7 +152,7 @@ function refuseFailure(outcome: Outcome, timeoutMs: number): void {
       'timeout',
       `no new attempt was reported within ${exactDuration(timeoutMs)} by ${namesText(pending, pending.length)}`,
       {
-        remedy: 'See `quorate routers`. A router older than 0.4.0 retries by itself, and reports no attempts.',
+        remedy: 'See `quorate routers`.',
         details,
       },
     );

@@ -14,12 +14,11 @@ import {
   type OperationView,
   type WorkflowParameters,
 } from '../../messaging/wire/schemas/operations.js';
-import { isFinished, laterWritesTexts, resumptionSentences, titleOf } from '../presentation/operation.js';
+import { isFinished, laterWritesText, resumptionSentences, titleOf } from '../presentation/operation.js';
 import { advisedErrorOf } from '../presentation/operation-reasons.js';
 import { operationTitle } from '../presentation/workflow-names.js';
 import { requireAccess } from '../session/access.js';
 import { roundTripMaxMs } from '../session/cluster-view.js';
-import { recheckForOlderLeader } from '../session/recheck.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import {
   type CheckFlags,
@@ -81,10 +80,9 @@ export async function runOperation(
       ]);
       return plan.mayRun ? 0 : 1;
     }
-    const started = await confirmPlan(context, given, plan, async (shown, confirmed) => {
+    const started = await confirmPlan(context, given, plan, (shown, confirmed) => {
       // The leader may have chosen the target, and the operator has confirmed that one.
       const params = confirmed === undefined ? parameters : { ...shown.parameters, confirmed };
-      await recheckForOlderLeader(session.client, params, timeoutMs);
       return session.client.request('operation.start', params, { requestId: given.requestId, timeoutMs, signal });
     });
     return given.detach ? detached(context, started) : followOperation(context, session, started);
@@ -105,7 +103,7 @@ export async function confirmPlan(
   if (!plan.mayRun) throw refusal(plan);
   if (how !== undefined) out.note(resumptionSentences[how]);
   refuseUnconfirmed(given, parameters, word);
-  if (!given.yes && out.canAsk) for (const text of laterWritesTexts(plan, coversWrites)) out.warn(text);
+  if (coversWrites && !given.yes && out.canAsk) out.warn(laterWritesText);
   await confirm(context, {
     action: parameters.workflow,
     word,

@@ -6,11 +6,10 @@ import { join } from 'node:path';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { saveFromDisk } from '../../messaging/rules/health/advise/copies.js';
 import { leaderOrStandalone, membersOf } from '../../messaging/rules/health/judge/members.js';
-import { shellOption } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { newRequestId } from '../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../messaging/wire/position.js';
-import { type ApiResult, sinceOf } from '../../messaging/wire/schemas/api.js';
+import type { ApiResult } from '../../messaging/wire/schemas/api.js';
 import { statusesNearLeader } from '../leader-search/search.js';
 import { collectStatuses } from '../leader-search/statuses.js';
 import { formatBytes } from '../presentation/format.js';
@@ -65,7 +64,7 @@ export function savedLines(
   ];
 }
 
-/** A controller with an older protocol version would ignore the name, and send a new snapshot. */
+/** Snapshots are saved from controllers of any version. One below this would ignore the name, and send a new snapshot. */
 const byNameSince = 11;
 
 type Download = ApiResult<'snapshot.open'> & { readonly node: string };
@@ -79,12 +78,7 @@ function fetchInto(file: FileHandle, context: CommandContext, given: SaveOptions
         remedy: 'Renew the permissions with `quorate auth push`, or use the credentials of an administrator.',
       });
     };
-    const node = await chooseController(
-      client,
-      given.cluster,
-      given.node,
-      given.name === undefined ? sinceOf('snapshot.open') : byNameSince,
-    );
+    const node = await chooseController(client, given);
     const options = { node, timeoutMs: wholeFileMaxMs, attemptMs: wholeFileMaxMs, signal: context.signal };
     const opening = client.request('snapshot.open', { stale: given.node !== undefined, name: given.name }, options);
     const download = {
@@ -105,12 +99,7 @@ function fetchInto(file: FileHandle, context: CommandContext, given: SaveOptions
   });
 }
 
-async function chooseController(
-  client: ApiClient,
-  cluster: string,
-  wanted: string | undefined,
-  since: number,
-): Promise<string> {
+async function chooseController(client: ApiClient, { cluster, node: wanted, name }: SaveOptions): Promise<string> {
   const statuses = await (wanted === undefined ? statusesNearLeader(client) : collectStatuses(client));
   const heard = membersOf(factsOf(statuses, cluster)).filter(({ record }) => record !== null);
   if (heard.length === 0) throw new QuorateError('no-responders');
@@ -122,11 +111,11 @@ async function chooseController(
       : new QuorateError('no-responders', `${wanted} does not answer`, {
           remedy: `${remedy} Or stop ${wanted}, and read its disk: ${saveFromDisk}.`,
         });
-  if ((row.record?.status.protocol.max ?? 0) < since)
+  if (name !== undefined && (row.record?.status.protocol.max ?? 0) < byNameSince)
     throw new QuorateError(
       'unsupported-version',
-      `${row.id} runs an older version, which cannot send ${since === byNameSince ? 'stored ' : ''}snapshots`,
-      `Upgrade it, or run \`quorate snapshot create ${shellOption('node', row.id)}\` and copy the file from its host.`,
+      `${row.id} runs an older version, which cannot send stored snapshots`,
+      'Copy the file from its host, or save a new snapshot.',
     );
   return row.id;
 }

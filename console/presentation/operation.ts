@@ -7,13 +7,7 @@ import type { ClusterFacts } from '../../messaging/rules/health/judge/members.js
 import { ownValue } from '../../messaging/rules/model/patch.js';
 import { undoResultOf } from '../../messaging/rules/operations/undone-step.js';
 import { type Moment, wallTime } from '../../messaging/util/steady-time.js';
-import type {
-  Finding,
-  Impact,
-  OperationPlan,
-  OperationView,
-  StepRecord,
-} from '../../messaging/wire/schemas/operations.js';
+import type { Finding, Impact, OperationView, StepRecord } from '../../messaging/wire/schemas/operations.js';
 import { capital, formatCount, formatDuration, formatTime, plural } from './format.js';
 import { glyphs, type Level } from './tones.js';
 import { operationTitle } from './workflow-names.js';
@@ -170,13 +164,8 @@ export function shownStep({ state, detail, startedAt, finishedAt }: StepRecord, 
   };
 }
 
-/** Says which writes after the checks a confirmation of a restore covers, if it covers any. */
-export function laterWritesTexts({ findings, losses }: OperationPlan, coversWrites = false): readonly string[] {
-  if (coversWrites) return ['Confirming also discards all further writes until the restore.'];
-  if (!findings.some(({ check, outcome }) => check === 'what-is-lost' && outcome !== 'ok')) return [];
-  // A leader before 0.6.0 does not notice later writes.
-  return losses === undefined ? ['Confirming also discards later writes.'] : [];
-}
+/** For the confirmation of a restore that also covers the writes after its checks. */
+export const laterWritesText = 'Confirming also discards all further writes until the restore.';
 
 /** How a failed operation would continue. */
 export const resumptionSentences = {

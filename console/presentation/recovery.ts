@@ -9,7 +9,6 @@ import { namesText } from '../../messaging/rules/rollout/reports.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { formatDuration, listed, plural } from './format.js';
-import { isNewer } from './versions.js';
 
 const entities = (count: number): string => plural(count, 'entity');
 const committed = (count: number): string => plural(count, 'committed entry');
@@ -138,7 +137,5 @@ export function survivorDifferences(shown: readonly Log[], now: readonly Log[]):
 /** The blank controller that begins a successor. Those with --bootstrap-expect come last: they join it by themselves. */
 export function successorAmong(blanks: readonly NodeStatus[], wanted?: string | null): NodeStatus | undefined {
   const rank = ({ bootstrapExpect, node }: NodeStatus): string => `${Number(bootstrapExpect != null)} ${node}`;
-  return blanks
-    .filter(({ node, version }) => (wanted ?? node) === node && !isNewer('0.7.0', version))
-    .toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1))[0];
+  return blanks.filter(({ node }) => (wanted ?? node) === node).toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1))[0];
 }

@@ -8,11 +8,10 @@ const verbs = { created: 'restores', updated: 'changes', deleted: 'deletes' } as
  * A text for each entity, such as `restores service web`, with the lines that change in its data. The leader lists up
  * to 100 entities of each kind.
  */
-export function restoredEntities({ entities, diffs }: Pick<OperationPlan, 'entities' | 'diffs'>): readonly {
+export function restoredEntities({ entities = [], diffs }: Pick<OperationPlan, 'entities' | 'diffs'>): readonly {
   readonly text: string;
   readonly lines?: readonly string[] | undefined;
 }[] {
-  if (entities === undefined) return [{ text: 'The leader runs an older version, which cannot list the entities.' }];
   if (entities.length === 0) return [{ text: 'No entity would change.' }];
   const isCut = [...Map.groupBy(entities, ({ type, kind }) => `${type} ${kind}`).values()].some(
     ({ length }) => length >= listedMax,

@@ -47,10 +47,10 @@ export function snapshotId({ node, name }: Pick<ListedSnapshot, 'node' | 'name'>
   return `${node}/${name}`;
 }
 
-/** Names a snapshot for `restore.take`. An older controller ignores `listedName`, and reports the other as missing. */
+/** Names a snapshot for `restore.take`. The verb requires a `name`, even if `listedName` takes its place. */
 export function takeParams(name: string): { readonly name: string; readonly listedName?: string } {
   const fits = backupNameSchema.safeParse(name).success || name.includes('/');
-  return fits ? { name } : { name: 'with-such-a-name-before-0.7.0', listedName: name };
+  return fits ? { name } : { name: 'see-listed-name', listedName: name };
 }
 
 export type Staging =

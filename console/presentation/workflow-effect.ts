@@ -1,4 +1,4 @@
-/** What a workflow will do, in one or two sentences. It is built here, so that the plans of older leaders have it too. */
+/** What a workflow will do, in one or two sentences. */
 import type { OperationParameters } from '../../messaging/wire/schemas/operations.js';
 
 export function effectOf({

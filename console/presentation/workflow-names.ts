@@ -37,10 +37,7 @@ const prepositions: Readonly<Record<string, string>> = {
 /** Parameters that are omitted from titles, such as digests and sizes, because they do not describe the action. */
 const unnamed: ReadonlySet<string> = new Set(['workflow', 'sha256', 'sizeBytes', 'clusterIds', 'epoch']);
 
-/**
- * A title such as `remove n3`. Controllers supply it, except for older versions, for which it is built from the
- * parameters.
- */
+/** A title such as `remove n3`. It is built from the parameters if no controller has supplied it. */
 export function operationTitle(operation: { readonly parameters: ParametersView; readonly title?: string }): string {
   return harmless(operation.title ?? phraseOf(operation.parameters));
 }

@@ -57,7 +57,7 @@ export function serverCount({ servers, serversReached = 0 }: NatsFacts): number 
 const unanswered = warn(
   'nats-answers',
   'a request to the leader got no answer, so a write may be carried out without one',
-  "If this account imports Quorate's subjects, upgrade the controllers to 0.10.0, and let their keys publish on `_R_.>`. Otherwise see `quorate status`.",
+  "If this account imports Quorate's subjects, let the controllers' keys publish on `_R_.>`. Otherwise see `quorate status`.",
 );
 
 function connectionFinding({ url, probe, connection }: ServerFacts): Finding {
@@ -169,7 +169,7 @@ function streamFindings(servers: readonly ServerFacts[]): readonly Finding[] {
   return [...streams].map((stream) =>
     warn(
       'nats-streams',
-      `the JetStream stream ${stream} records Quorate's requests: NATS cannot report an absent controller, which can block a bootstrap, and releases before 0.8.0 take the stream's acknowledgement for the answer`,
+      `the JetStream stream ${stream} records Quorate's requests: NATS cannot report an absent controller, which can block a bootstrap`,
       'Limit the subjects of the stream to quorate.*.events.>, or give Quorate its own NATS account.',
     ),
   );

@@ -34,20 +34,16 @@ export class Batches {
   readonly #sendOne: (attempt: Attempt) => Promise<unknown>;
   #gathered: Gathered[] = [];
   #length = 0;
-  readonly #moves: () => number;
-  /** The number of moves when a leader last refused a batch. The next one may run a version that supports batches. */
-  #refusedAt: number | undefined;
 
-  /** `sendOne` sends one message, and resolves to the result in its answer. `moves` counts leader changes. */
-  constructor(sendOne: (attempt: Attempt) => Promise<unknown>, moves: () => number) {
-    this.#moves = moves;
+  /** `sendOne` sends one message, and resolves to the result in its answer. */
+  constructor(sendOne: (attempt: Attempt) => Promise<unknown>) {
     this.#sendOne = sendOne;
   }
 
   /** Resolves to the result of the request, or rejects with its error. */
   send(attempt: Attempt): Promise<unknown> {
     if (!this.#fits(attempt)) this.#flush();
-    if (this.#refusedAt === this.#moves() || !isBatched(attempt.verb)) return this.#sendOne(attempt);
+    if (!isBatched(attempt.verb)) return this.#sendOne(attempt);
     if (this.#gathered.length === 0) process.nextTick(() => this.#flush());
     this.#length += attempt.body.length;
     return new Promise((resolve, reject) => this.#gathered.push({ attempt, resolve, reject }));
@@ -74,7 +70,7 @@ export class Batches {
 
   /**
    * Handles the failure of a whole batch. After an error that is not retryable, each request is sent separately,
-   * because older controllers reject every batch as invalid. If the batch may have been carried out, every caller
+   * so that it gets an answer of its own. If the batch may have been carried out, every caller
    * must learn that.
    */
   #failed(batch: readonly Gathered[], error: unknown): void {
@@ -82,7 +78,6 @@ export class Batches {
       for (const { reject } of batch) reject(error);
       return;
     }
-    if (error instanceof QuorateError && error.code === 'invalid-request') this.#refusedAt = this.#moves();
     this.#sendEach(batch);
   }
 

@@ -162,7 +162,7 @@ export function createApiClient(options: ApiClientOptions): ApiClient {
   const { connection, cluster, from } = options;
   const subjects = subjectsOf(cluster);
   const leader = leaderWatchOf(connection, cluster);
-  const batches = new Batches(withDeploySubjects(connection, attemptOnce), () => leader.moves);
+  const batches = new Batches(withDeploySubjects(connection, attemptOnce));
   let undecodable = 0;
   let chosen: { readonly inbox: string | undefined } | undefined;
 
@@ -279,8 +279,8 @@ export function createApiClient(options: ApiClientOptions): ApiClient {
     }
     if (!response.ok) throw QuorateError.fromWire(response.error);
     // The result is trusted to match its schema, apart from fields of newer versions, because validating it would cost
-    // more than everything else that the client does. Only a status is parsed, because older controllers omit fields
-    // for which the schema has defaults.
+    // more than everything else that the client does. Only a status is parsed, because it is read from controllers
+    // of any version, and its schema has defaults.
     const status = verb === 'status.get' ? nodeStatusSchema.safeParse(response.result, readOnce).data : undefined;
     return status ?? response.result;
   }

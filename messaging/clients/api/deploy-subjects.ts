@@ -6,7 +6,7 @@
 import { mayBeDeployKey } from '../../nats/credentials/deploy-key.js';
 import { natsFailureOf } from '../../nats/failure.js';
 import { deployPrefix, deployVerbs } from '../../wire/deploy-verbs.js';
-import { QuorateError, toQuorateError } from '../../wire/errors.js';
+import { toQuorateError } from '../../wire/errors.js';
 import type { Attempt } from './batches.js';
 import { isUncertain } from './may-be-done.js';
 
@@ -36,13 +36,7 @@ export function withDeploySubjects(connection: object, send: Send): Send {
   }
 
   function sendAs(isDeploy: boolean, attempt: Attempt): Promise<unknown> {
-    if (!isDeploy) return send(attempt);
-    return send(withVerb(attempt, deployPrefix + attempt.verb)).catch((error: unknown) => {
-      if (toQuorateError(error).code !== 'unknown-verb') throw error;
-      throw new QuorateError('unsupported-version', 'the leader is too old for a key with deploy access', {
-        remedy: 'Upgrade the controllers to 0.10.0 or later, or use the credentials of an administrator.',
-      });
-    });
+    return send(isDeploy ? withVerb(attempt, deployPrefix + attempt.verb) : attempt);
   }
 
   return (attempt) => {

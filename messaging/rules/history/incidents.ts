@@ -192,7 +192,8 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       return;
     }
     case 'operation.finished':
-      if (hasFailed(event)) readFailure(groups, event, at, 'operation', `operation ${event.message ?? 'failed'}`);
+      if (event.operation?.state === 'failed')
+        readFailure(groups, event, at, 'operation', `operation ${event.message ?? 'failed'}`);
       return;
     case 'rollout.failed':
       return readFailure(groups, event, at, 'rollout', event.message ?? 'rollout failed');
@@ -357,14 +358,6 @@ function readAlarm(groups: Groups, event: AlertEvent, at: number): void {
     startedAt: at,
     clauses: [[event.message, 'message', at]],
   });
-}
-
-/**
- * Whether the event reports a failed operation. Events of release 0.1.0 have no `operation` field, but their message
- * begins with the state. That wording is safe to match, because the release cannot change.
- */
-function hasFailed({ operation, message = '' }: ClusterEvent): boolean {
-  return operation === undefined ? message.startsWith('failed:') : operation.state === 'failed';
 }
 
 function readFailure(groups: Groups, event: ClusterEvent, at: number, what: string, cause: string): void {

@@ -1,6 +1,5 @@
 /** Reads the history that the controllers keep, page by page, each event once. */
 import type { ApiClient } from '../../clients/api/client.js';
-import { QuorateError } from '../../wire/errors.js';
 import { eventKeyOf, type HistoryKind } from '../../wire/history-kinds.js';
 import type { ApiParams } from '../../wire/schemas/api.js';
 import type { QuorateEvent } from '../../wire/schemas/events.js';
@@ -11,24 +10,12 @@ export type HistoryQuery = Omit<ApiParams<'history.list'>, 'before'>;
 
 type Before = NonNullable<ApiParams<'history.list'>['before']>;
 
-const listenMs = 500;
-
-/**
- * Yields pages of past events, newest first. `query.limit` is the number of events in a page.
- * @throws QuorateError `unknown-verb` if all controllers run a release that keeps no history
- */
+/** Yields pages of past events, newest first. `query.limit` is the number of events in a page. */
 export async function* historyPages(client: ApiClient, query: HistoryQuery): AsyncGenerator<HistoryPage, void> {
   const seen = new Set<string>();
   let before: Before | undefined;
-  let ask = (params: ApiParams<'history.list'>): Promise<HistoryPage> => client.request('history.list', params);
   for (;;) {
-    const params = { ...query, before };
-    const page = await ask(params).catch(async (error: unknown) => {
-      if (!(error instanceof QuorateError) || !isWithoutHistory(error)) throw error;
-      const node = await nodeThatKnows(client, error);
-      ask = (next) => client.request('history.list', next, { node });
-      return ask(params);
-    });
+    const page = await client.request('history.list', { ...query, before });
     before = afterPage(page.events, before);
     const events = page.events.filter((event) => !seen.has(eventKeyOf(event)));
     for (const event of events) seen.add(eventKeyOf(event));
@@ -61,29 +48,6 @@ function afterPage(events: readonly QuorateEvent[], before: Before | undefined):
     event: event === undefined ? before?.event : { at: Date.parse(event.timestamp), id: event.event_id },
     change: change?.namespace === 'entityChange' ? change.position.index : before?.change,
   };
-}
-
-/** Whether the error means that the controller runs a release that keeps no history. */
-export function isWithoutHistory({ code }: { readonly code: string }): boolean {
-  return code === 'unknown-verb' || code === 'unsupported-version';
-}
-
-export const withoutHistory = {
-  message: 'the controllers are of an older release, which keeps no history of events',
-  remedy: 'Upgrade one controller, then ask again: it keeps events from then on.',
-} as const;
-
-/** Finds a controller that supports `history.list`. During an upgrade, only some of them may. */
-async function nodeThatKnows(client: ApiClient, cause: unknown): Promise<string> {
-  for (const { node, state } of await client.collectStatus(listenMs)) {
-    if (state !== 'member' && state !== 'standalone') continue;
-    const knows = await client.request('history.list', { limit: 1 }, { node }).then(
-      () => true,
-      () => false,
-    );
-    if (knows) return node;
-  }
-  throw new QuorateError('unknown-verb', withoutHistory.message, { remedy: withoutHistory.remedy, cause });
 }
 
 /** Kinds of events that incidents are made of. */

@@ -353,6 +353,7 @@ export function joinOperation(
       record('voter-everywhere', 'Every member has n4 as a voter', verified, 'seen on n1, n2, n3 and n4', 2_245, 40),
     ],
     error: null,
+    cancellable: verified === 'pending',
     ...change,
   });
 }

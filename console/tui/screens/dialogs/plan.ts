@@ -8,7 +8,7 @@ import { wallTime } from '../../../../messaging/util/steady-time.js';
 import type { Finding, OperationPlan } from '../../../../messaging/wire/schemas/operations.js';
 import { formatAge, formatTime, listed, plural } from '../../../presentation/format.js';
 import {
-  laterWritesTexts,
+  laterWritesText,
   type ShownFinding,
   shownFindings,
   withRemediesOnce,
@@ -151,7 +151,7 @@ function summaryOf(
   const { width } = viewport;
   const blocksOf = (findings: readonly ShownFinding[], indent: number) =>
     findings.map((each) => findingBlock(each, advised.includes(each), indent, width));
-  const laterWrites = laterWritesTexts(plan, dialog.outdated?.coversWrites).flatMap((text) =>
+  const laterWrites = (dialog.outdated?.coversWrites ? [laterWritesText] : []).flatMap((text) =>
     sentenceLines(' ', text, width, 'warn'),
   );
   const parts = [

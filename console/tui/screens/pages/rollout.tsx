@@ -1,7 +1,6 @@
 /** The running rollout or the outcome of the last one, and the progress of one change across all routers. */
 
 import { Box, useIsScreenReaderEnabled } from 'ink';
-import { isWithoutHistory } from '../../../../messaging/rules/history/read.js';
 import { excusedText } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { withoutChangeText } from '../../../../messaging/rules/rollout/reports.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';
@@ -143,12 +142,7 @@ function stateSpans({ rollout, driven, progress }: RolloutView, nowMs: number): 
 }
 
 function problemSpans(error: WireError | null): Spans {
-  if (error === null) return [];
-  // A leader of an older release rejects this request with the same error as a request for the history.
-  const text = isWithoutHistory(error)
-    ? 'The leader runs an older version, which does not track rollouts.'
-    : error.message;
-  return [{ text: ` ${glyphs.bad} ${text}`, tone: 'bad' }];
+  return error === null ? [] : [{ text: ` ${glyphs.bad} ${error.message}`, tone: 'bad' }];
 }
 
 /** Each state has a character of its own, so that the bar can be read without colours. */

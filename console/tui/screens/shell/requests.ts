@@ -6,7 +6,7 @@ import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { Beginning } from '../../../../messaging/wire/schemas/operations.js';
 import { allRunningConfigs } from '../../../model-access/read-running.js';
 import { begin, planBeginning } from '../../../operations/leaderless.js';
-import { recheckForOlderLeader, undoDifferences } from '../../../session/recheck.js';
+import { undoDifferences } from '../../../session/recheck.js';
 import { checkUndo, type Planning } from '../../../write/dialogs.js';
 import { keyFor } from '../../key-bindings.js';
 import type { Answer, Effect, Outcome, Request } from '../../state/messages.js';
@@ -53,7 +53,6 @@ async function send({ request, timeoutMs, isRetry }: RequestEffect, planning: Pl
   if (request.verb === 'operation.start') {
     const { params } = request;
     if (isBeginning(params)) return begin(client, params, request.requestId, isFirst ? params.confirmed : undefined);
-    if (isFirst) await recheckForOlderLeader(client, params, timeoutMs);
     return client.request(request.verb, params, options);
   }
   if (request.verb === 'routers.list' && request.params.configs !== undefined)
@@ -74,7 +73,6 @@ async function send({ request, timeoutMs, isRetry }: RequestEffect, planning: Pl
 
 /** @throws QuorateError `plan-changed` */
 async function recheck(request: Request, timeoutMs: number, client: ApiClient): Promise<void> {
-  if (request.verb === 'operation.resume') return recheckForOlderLeader(client, request.params, timeoutMs);
   if (request.verb !== 'model.undo' || request.shown === undefined) return;
   const differences = undoDifferences(
     request.shown,

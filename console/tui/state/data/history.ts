@@ -4,7 +4,7 @@
  */
 
 import { type Incident, incidentsOf, inSeconds, isOutage } from '../../../../messaging/rules/history/incidents.js';
-import { incidentKinds, isWithoutHistory, withoutHistory } from '../../../../messaging/rules/history/read.js';
+import { incidentKinds } from '../../../../messaging/rules/history/read.js';
 import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { type Phrase, volatile } from '../../../../messaging/util/phrase.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
@@ -47,7 +47,7 @@ export function pollHistory(state: State): Step<State> {
 
 export function takeHistory(state: State, { outcome }: AnswerTo<'history.list'>): State {
   if (!outcome.ok) {
-    const error = isWithoutHistory(outcome.error) ? { ...outcome.error, ...withoutHistory } : outcome.error;
+    const { error } = outcome;
     // A missing permission will not change soon, so wait longer.
     const pauseMs = error.code === 'nats-refused' ? historyPollMs : historyRetryMs;
     return { ...state, history: failed({ ...state.history, isPartial: true }, state.now, error, pauseMs) };

@@ -1,5 +1,5 @@
 import type { WireError } from '../../../../messaging/wire/errors.js';
-import { type ApiResult, sinceOf } from '../../../../messaging/wire/schemas/api.js';
+import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type Cell, type Column, dayAndTimeColumn, none, stateCell } from '../../../presentation/columns/column.js';
 import { plural } from '../../../presentation/format.js';
 import { logBytesMax, logPollMs } from '../limits.js';
@@ -18,11 +18,6 @@ export function pollLog(state: State): Step<State> {
   const { log, now } = state;
   if (placeOf(state).screen !== 'log' || !mayAsk(state) || !isDue(log, now)) return [state, []];
   const { node, after } = log;
-  const status = state.nodes.get(node)?.status;
-  if (status !== undefined && status.protocol.max < sinceOf('log.tail')) {
-    const message = `${node} runs version ${status.version}, which does not send its log`;
-    return [{ ...state, log: failed(log, now, { code: 'unknown-verb', message, remedy: 'Upgrade it.' }) }, []];
-  }
   return [{ ...state, log: { ...log, pending: 1 } }, [pollRequest({ verb: 'log.tail', node, params: { after } })]];
 }
 

@@ -3,7 +3,6 @@
 import { isFresh, leaderOf } from '../../../../messaging/rules/health/judge/members.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { isRetryable, QuorateError } from '../../../../messaging/wire/errors.js';
-import { sinceOf } from '../../../../messaging/wire/schemas/api.js';
 import { eventsMax, historyRetryMs, seriesMax } from '../limits.js';
 import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
@@ -34,10 +33,7 @@ export function pollPastMetrics(state: State): Step<State> {
   const { pastMetrics } = state;
   if (!mayAsk(state) || !isDue(pastMetrics, state.now)) return [state, []];
   const waiting = [...state.nodes.values()].filter(
-    (record) =>
-      record.status.protocol.max >= sinceOf('metrics.recent') &&
-      isFresh(state, record) &&
-      !pastMetrics.settled.includes(record.status.node),
+    (record) => isFresh(state, record) && !pastMetrics.settled.includes(record.status.node),
   );
   if (waiting.length === 0) return [state, []];
   const leader = leaderOf(state)?.record.status.node;

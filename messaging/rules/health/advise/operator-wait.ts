@@ -45,11 +45,6 @@ export function silentJoinerRemedy(operation: OperationView, joiner: string): st
     : `${start} The operation can no longer be cancelled.`;
 }
 
-/** An older leader does not say whether a step can be undone, and may still refuse. */
-export function isCancellable({ state, cancellation, cancellable, verifications }: OperationView): boolean {
-  return (
-    state === 'running' &&
-    cancellation === undefined &&
-    (cancellable ?? verifications.every((each) => each.state === 'pending'))
-  );
+export function isCancellable({ state, cancellation, cancellable }: OperationView): boolean {
+  return state === 'running' && cancellation === undefined && cancellable === true;
 }

@@ -51,7 +51,6 @@ export function awaitedMembers(configuration: ConfigurationView, heard: readonly
 export function inabilityOf({ progress, status, leads }: Evidence): Inability | null {
   if (!leads && progress?.active !== true) return 'away';
   if (status?.state === 'damaged') return 'away';
-  // Leaders of older versions do not report `full`, so fall back to the member's own alarm.
   if (progress?.full ?? isFullBy(status)) return 'full';
   if (leads) return null;
   if (isRecovering(status)) return 'recovering';

@@ -7,7 +7,7 @@ import { namedFounders } from '../../../../node/server/start/bootstrap-expect.js
 import { nodeStatus } from '../../../core/workflows/world.js';
 
 function blank(node: string, bootstrapExpect: number | null): NodeStatus {
-  return { ...nodeStatus(node, 'blank', null), version: '0.8.0', bootstrapExpect };
+  return { ...nodeStatus(node, 'blank', null), bootstrapExpect };
 }
 
 const first = blank('ctrl9', null);
@@ -33,7 +33,6 @@ for (const [name, heard, known, remedy] of [
   ['a spare in place of the first host', [spare, second, third], plan, /start ctrl9\./],
   ['a silent host', [first, second], plan, /start ctrl11\./],
   ['no plan', [first, second, third], undefined, /use the context/],
-  ['an older first host', [{ ...first, version: '0.7.0' }, second, third], plan, /0\.8\.0 or later/],
 ] as const)
   test(`no founders are chosen with ${name}`, (t) => {
     const error = t.throws<QuorateError>(() => chooseFounders(heard, known), { code: 'check-failed' });

@@ -190,13 +190,11 @@ test('the long absence of a controller is not merged with an incident that occur
   );
 });
 
-test('the state of an operation comes from its field; only an event of 0.1.0, which has none, is read by its prefix', (t) => {
+test('the state of an operation comes from its field, and never from its message', (t) => {
   const count = (fields: Parameters<typeof said>[3]) =>
     incidentsOf([said(0, 'c1', 'operation.finished', fields)]).length;
   t.is(count({ operation: { id: 'op', state: 'failed' }, message: 'any wording' }), 1);
   t.is(count({ operation: { id: 'op', state: 'done' }, message: 'failed: any wording' }), 0);
-  t.is(count({ message: 'failed: Remove c3' }), 1);
-  t.is(count({ message: 'done: Remove c3' }), 0);
 });
 
 test("an alarm's incident ends when its controller restarts, and a failed operation's incident ends at once", (t) => {

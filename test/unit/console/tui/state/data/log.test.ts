@@ -58,10 +58,6 @@ test('the console marks the lines that it has missed, and limits those that it k
   t.true(Buffer.byteLength(text) <= logBytesMax);
 });
 
-test('a controller of an earlier release is not asked for its log', (t) => {
-  t.regex(frameOf(following()), /n1 runs version 0\.1\.0, which does not send its log/u);
-});
-
 test('at 80 columns, each row about an operation shows what has changed', (t) => {
   const log = new Log({ clock: systemClock, write: () => undefined });
   log.describe(() => ({ term: 2 }));

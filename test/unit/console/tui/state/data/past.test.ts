@@ -72,8 +72,6 @@ test('recent metrics are requested from the leader first, and requested again on
   t.deepEqual(askedLater('timeout', historyRetryMs - 1), []);
   t.deepEqual(askedLater('timeout', historyRetryMs), ['n1']);
   t.false(askedLater('nats-refused', historyRetryMs).includes('n1'));
-  const older = stateAfter(hearing(), { type: 'status', status: statusOf('n1', { protocol: { min: 1, max: 5 } }) });
-  t.deepEqual(askedForMetrics(older, startAt), []);
 });
 
 function withAnswers(frequent: readonly QuorateEvent[], more: boolean): State {
