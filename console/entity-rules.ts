@@ -6,7 +6,6 @@ import { checkLabels, checkPatchedLabels } from '../messaging/rules/model/labels
 import { compiled } from '../messaging/util/compiled-schema.js';
 import { softwareVersion } from '../messaging/version.js';
 import { QuorateError, validate } from '../messaging/wire/errors.js';
-import { type FeatureGate, featureGates } from '../messaging/wire/feature-gates.js';
 import { isJsonMap } from '../messaging/wire/kinds/document.js';
 import { findKind, kindNamed, type Spec } from '../messaging/wire/kinds/index.js';
 import { type Entity, type EntityPatch, entityDraftSchema } from '../messaging/wire/schemas/model.js';
@@ -77,24 +76,4 @@ export async function entityRules(leader: Pick<NodeStatus, 'version'>, kinds: It
 /** Adds the location in the file to an error, and a note that nothing was changed. */
 export function atPlace(place: string, { code, message, remedy, details }: QuorateError): QuorateError {
   return QuorateError.fromWire({ code, message: `${place}: ${message}; nothing was changed`, remedy, details });
-}
-
-/**
- * The error that rejects a whole file because it needs a feature that is not enabled; null if the feature is enabled.
- */
-export function closedGate(gate: FeatureGate, leader: Pick<NodeStatus, 'gates' | 'members'>): QuorateError | null {
-  if (leader.gates.includes(gate)) return null;
-  const older = leader.members
-    .filter(({ protocol }) => protocol.max < featureGates[gate].since)
-    .map(({ id, version }) => `${id} (${version})`);
-  if (older.length === 0)
-    return new QuorateError('gate-closed', `the feature ${gate} is not enabled yet`, {
-      remedy:
-        'If an upgrade is not final, run `quorate deploy finalize --ssh USER`. Otherwise, wait until the leader has heard from all members.',
-    });
-  const verb = older.length === 1 ? 'does' : 'do';
-  return new QuorateError(
-    'gate-closed',
-    `the feature ${gate} is not enabled: ${older.join(', ')} ${verb} not understand it`,
-  );
 }

@@ -5,7 +5,6 @@ import { pollUntil } from '../../messaging/util/poll.js';
 import { ignoring, QuorateError } from '../../messaging/wire/errors.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
-import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 
 export const pageLimit = 500;
 
@@ -43,12 +42,9 @@ export async function settledRouters(client: ApiClient): Promise<readonly Router
   throw new QuorateError('timeout', 'the leader is still finding out which routers are online; nothing was changed');
 }
 
-/** The routers with a valid key or token. Without the register, or the permission to read it, only their tags can tell. */
-export async function enrolledRouters(
-  client: ApiClient,
-  { gates }: Pick<NodeStatus, 'gates'>,
-): Promise<ReadonlySet<string>> {
-  const entries = gates.includes('key-register') ? await listKeys(client).catch(ignoring('nats-refused')) : null;
+/** The routers with a valid key or token. Without the permission to read the register, only their tags can tell. */
+export async function enrolledRouters(client: ApiClient): Promise<ReadonlySet<string>> {
+  const entries = await listKeys(client).catch(ignoring('nats-refused'));
   return new Set(
     entries?.flatMap((each) => (each.role === 'router' && grantsAccess(each, Date.now()) ? each.name : [])),
   );

@@ -3,11 +3,11 @@
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { usesConfigs, withoutStagedData } from '../../messaging/wire/kinds/config.js';
+import { withoutStagedData } from '../../messaging/wire/kinds/config.js';
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
-import { atPlace, closedGate, entityRules } from '../entity-rules.js';
+import { entityRules } from '../entity-rules.js';
 import { onlyInModelNote, onlyInModelOf } from '../model-access/only-in-model.js';
 import type { WholeModel } from '../model-access/read-model.js';
 import { enrolledRouters } from '../model-access/read-routers.js';
@@ -83,7 +83,7 @@ async function prepareApply(
   const view = await plan(context, { ...held, entities: before }, manifests, {
     ...given,
     overwrite: given.overwrite || ownRollout(state, identity) !== undefined,
-    enrolled: given.prune ? await enrolledRouters(client, state.leader) : undefined,
+    enrolled: given.prune ? await enrolledRouters(client) : undefined,
   });
   const { steps, writes, after } = view.plan;
   const deletions = steps.filter(({ type }) => type === 'deleted').length;
@@ -119,7 +119,7 @@ async function prepareApply(
     },
     reportRollout: (print) => print(view.json()),
     async writeAtOnce({ stopping = [], lostServices: lost }, awaitRouters) {
-      const command = await commandOfApply(client, state.leader, { ...given, manifests: manifests.entities, writes });
+      const command = await commandOfApply(client, { ...given, manifests: manifests.entities, writes });
       const position = await carryOut(context, client, writes, command);
       const waits = isWaiting(given) || (staging !== null && position === null);
       if (!out.json) out.print(outcomeLine(context, view, position, waits));
@@ -159,7 +159,7 @@ export async function diffFiles(
       return {
         held: model,
         unfinished: await unfinishedRollout(client, model.status),
-        enrolled: given.prune ? await enrolledRouters(client, model.status) : undefined,
+        enrolled: given.prune ? await enrolledRouters(client) : undefined,
         rows: given.routers ? await allRunningConfigs(client, {}) : undefined,
       };
     });
@@ -256,9 +256,6 @@ async function plan(
     const message = `${gap}, and --prune would delete ${plural(deletions, 'entity')}; nothing was changed`;
     throw new QuorateError('invalid-config', message, { remedy });
   }
-  const config = made.steps.find(({ kind, entity }) => usesConfigs(kind, entity.spec));
-  const closed = config === undefined ? null : closedGate('typed-config', held.status);
-  if (closed !== null) throw atPlace(`the ${config?.kind} ${config?.entity.name}`, closed);
   const allNotes = [...notes, ...selected.notes, ...made.notes];
   for (const note of allNotes) out.warn(clean(note));
   return new PlanView(Object.assign({}, made, { notes: allNotes }), held.entities);

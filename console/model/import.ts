@@ -4,23 +4,17 @@ import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { nameOfGiven } from '../../messaging/files/given-file.js';
 import { whyUnreadable } from '../../messaging/files/source.js';
 import { isSqliteFile } from '../../messaging/files/sqlite-header.js';
-import { hasLargeData } from '../../messaging/rules/model/large-data.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { someNames } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { closedGate, entityRules } from '../entity-rules.js';
+import { entityRules } from '../entity-rules.js';
 import { onlyInModelNote } from '../model-access/only-in-model.js';
 import { later, pagesOf, readModel } from '../model-access/read-model.js';
 import { linesOfFile, linesOfText } from '../model-files/formats/export-stream.js';
 import { readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
-import {
-  type Remark,
-  type AnySource as Source,
-  withoutConfigs,
-  withoutUnrelatedConfigs,
-} from '../model-files/formats/source.js';
+import { type Remark, type AnySource as Source, withoutUnrelatedConfigs } from '../model-files/formats/source.js';
 import { mergeSaved, readSaved } from '../model-files/import/merge-saved.js';
 import { readSource, sourceOfSnapshot, streamSource } from '../model-files/import/read-source.js';
 import type { SavedModel } from '../model-files/import/saved-order.js';
@@ -50,6 +44,7 @@ import {
 import { type CommandContext, type ExitCode, followUp, inTarget, usageError } from '../terminal/context.js';
 import type { Output } from '../terminal/output.js';
 import { ProgressLine } from '../terminal/progress.js';
+import { baselineRefusal } from '../write/baseline-refusal.js';
 import { privateKeyWarnings } from '../write/key-warnings.js';
 import { type AwaitRouters, intentToCreate, runWrite } from '../write/run.js';
 
@@ -67,7 +62,9 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
     const { client } = session;
     const { out, signal } = context;
     const leader = await client.request('status.get', {}, { node: 'leader', signal });
-    const source = await fitted(file, client, leader, signal);
+    const source = await withoutUnrelatedConfigs(file, async function* () {
+      for await (const { entities } of pagesOf(client, 'config', signal)) yield entities;
+    });
     const rules = await entityRules(leader, entitiesByKind(source).keys());
     const { result: plan } = await reading(context, client, leader, (read) => planImport(source, read, rules, where));
     const widensAccess = source.mayWidenAccess === true;
@@ -76,12 +73,7 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
       ...remarkLines(out, 'Will be refused', plan.refused),
       ...keptLines(context, given, source, plan),
     ];
-    const missing =
-      (source.entitiesSha256 === null || plan.kinds.length === 0 ? null : closedGate('model-import', leader)) ??
-      (plan.usesConfigs ? closedGate('typed-config', leader) : null) ??
-      (Iterator.from(entitiesByKind(source).get('config') ?? []).some(({ spec }) => hasLargeData('config', spec))
-        ? closedGate('large-configs', leader)
-        : null);
+    const refusal = plan.kinds.length > 0 ? await baselineRefusal(client, leader) : undefined;
     await warnOfRollout(context, client, leader, source);
     // Routers pass the checks of every write below.
     const unchecked = entitiesByKind(source)
@@ -95,12 +87,12 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
         const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];
         if (out.json) out.printJson(planJson(source, plan));
         else out.print([...lines, '', 'Nothing was changed.', ...inScript].join('\n'));
-        if (missing !== null) throw missing;
+        if (refusal !== undefined) throw refusal;
         if (widensAccess) refuseWrongName(given.understood, withoutPostureChecks);
         if (plan.refused.length > 0) throw wouldBeRefused(plan.refused);
       },
       announce() {
-        if (missing !== null) throw missing;
+        if (refusal !== undefined) throw refusal;
         out.noteData(lines.join('\n'));
         return count > 0 ? questionOf(context, given, { count, widensAccess }) : undefined;
       },
@@ -158,15 +150,6 @@ async function readFiles(files: readonly string[], kind: string | undefined): Pr
     saved.push(typeof content === 'string' ? readSaved(content, where) : { ...content, where });
   }
   return mergeSaved(saved);
-}
-
-/** Drops the configs that the cluster cannot take yet, or that a table only seems to name. */
-async function fitted(file: Source, client: ApiClient, leader: NodeStatus, signal: AbortSignal): Promise<Source> {
-  const hasConfigs = leader.gates.includes('typed-config');
-  if (file.mayLoseConfigs && !hasConfigs) return withoutConfigs(file);
-  return withoutUnrelatedConfigs(file, async function* () {
-    if (hasConfigs) for await (const { entities } of pagesOf(client, 'config', signal)) yield entities;
-  });
 }
 
 function sumOf(counts: Readonly<Record<string, number>>): number {
@@ -313,7 +296,7 @@ function keptLines(context: CommandContext, { files }: ImportOptions, source: So
   const file = files.length === 1 ? shellWord(files.join()) : 'FILE';
   const notes: string[] = [];
   // `apply` reads Quorate's own files, but not those of OpenZiti.
-  if (plan.differing > 0 && source.mayLoseConfigs !== true)
+  if (plan.differing > 0 && source.isForeign !== true)
     notes.push(
       `an import overwrites nothing. To see what differs: \`${followUp(context, `diff -f ${file}`)}\``,
       `to take the values of the file, which also reverts later changes: \`${followUp(context, `apply -f ${file} --overwrite`)}\``,

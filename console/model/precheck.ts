@@ -8,10 +8,9 @@ import { defaultId } from '../../messaging/rules/model/labels.js';
 import { merge } from '../../messaging/rules/model/patch.js';
 import { referencesOf } from '../../messaging/rules/model/rules.js';
 import { ignoring, QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
-import { usesConfigs } from '../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { EntityPatch } from '../../messaging/wire/schemas/model.js';
-import { atPlace, closedGate, type Draft, type EntityRules, entityRules } from '../entity-rules.js';
+import { atPlace, type Draft, type EntityRules, entityRules } from '../entity-rules.js';
 import { TrialModel } from '../model-access/trial-model.js';
 import type { UnquotedText } from '../model-files/formats/unquoted.js';
 
@@ -74,10 +73,7 @@ export async function precheckCreates(drafts: readonly Draft[], options: Prechec
 
 /** @throws QuorateError the error with which a controller would reject one of the updates. */
 export async function precheckUpdates(updates: readonly Update[], options: PrecheckOptions): Promise<void> {
-  const rules = await rulesFor(
-    updates.map(({ kind, patch }) => ({ kind, spec: patch.spec })),
-    options,
-  );
+  const rules = await rulesFor(updates, options);
   checkEach(updates, options, ({ kind, patch }) => rules.checkPatch(kind, patch));
   if (await isRepetition(updates[0]?.kind, options)) return;
   const trial = new TrialModel(rules);
@@ -106,13 +102,10 @@ export async function configTypeOf(client: ApiClient, { type: id }: Draft['spec'
 }
 
 async function rulesFor(
-  documents: readonly { readonly kind: string; readonly spec: Draft['spec'] | undefined }[],
-  { client, placeOf }: PrecheckOptions,
+  documents: readonly { readonly kind: string }[],
+  { client }: PrecheckOptions,
 ): Promise<EntityRules> {
   const leader = await client.request('status.get', {}, { node: 'leader' });
-  const firstConfig = documents.findIndex(({ kind, spec }) => usesConfigs(kind, spec));
-  const closed = firstConfig < 0 ? null : closedGate('typed-config', leader);
-  if (closed !== null) throw atPlace(placeOf(firstConfig), closed);
   return entityRules(
     leader,
     documents.map(({ kind }) => kind),

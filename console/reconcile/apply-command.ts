@@ -10,7 +10,6 @@ import { createHash, randomInt } from 'node:crypto';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { applyIdPrefix, newApplyId, parseApplyRequestId } from '../../messaging/wire/identifiers.js';
 import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
-import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import type { WriteCommand } from '../model-access/run-writes.js';
 import type { Step } from '../model-access/step.js';
 import type { Manifest } from '../model-files/apply/manifests.js';
@@ -33,16 +32,12 @@ export interface ApplyCommand extends WriteCommand {
  */
 const skippedMax = 1_000_000;
 
-export async function commandOfApply(
-  client: ApiClient,
-  leader: Pick<NodeStatus, 'gates'>,
-  input: ApplyInput,
-): Promise<ApplyCommand> {
+export async function commandOfApply(client: ApiClient, input: ApplyInput): Promise<ApplyCommand> {
   const prefix = prefixOf(input);
-  const mayContinue = input.writes.length > 0 && leader.gates.includes('model-undo');
-  const [last] = mayContinue
-    ? (await client.request('model.history', { requestIdPrefix: prefix, limit: 1 })).changes
-    : [];
+  const [last] =
+    input.writes.length > 0
+      ? (await client.request('model.history', { requestIdPrefix: prefix, limit: 1 })).changes
+      : [];
   if (last?.requestId.startsWith(prefix) === true) {
     const { id, planned, number: lastNumber } = parseApplyRequestId(last.requestId);
     const written = last.counts.reduce((sum, { count }) => sum + count, 0);

@@ -7,7 +7,6 @@
 import { referencesOf } from '../../messaging/rules/model/rules.js';
 import { cached } from '../../messaging/util/memoize.js';
 import { toQuorateError } from '../../messaging/wire/errors.js';
-import { usesConfigs } from '../../messaging/wire/kinds/config.js';
 import { kinds as allKinds } from '../../messaging/wire/kinds/index.js';
 import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
@@ -42,7 +41,6 @@ export interface ImportPlan {
   readonly leftOut: readonly Remark[];
   /** Valid entities that the controllers will refuse, because they refer to one that is left out. */
   readonly refused: readonly Remark[];
-  readonly usesConfigs: boolean;
   /** The number of entities that are left out because the model has other values for their ids. */
   readonly differing: number;
   /** Empty unless the file holds a whole model. */
@@ -77,7 +75,6 @@ class ImportPlanning {
   readonly #refused: Remark[] = [];
   readonly #onlyInModel: OnlyInModel[] = [];
   #differing = 0;
-  #usesConfigs = false;
 
   constructor(source: AnySource, rules: EntityRules, where: string) {
     this.#source = source;
@@ -107,7 +104,6 @@ class ImportPlanning {
       there,
       leftOut: this.#leftOut,
       refused: this.#refused,
-      usesConfigs: this.#usesConfigs,
       differing: this.#differing,
       onlyInModel: this.#onlyInModel,
     };
@@ -124,7 +120,6 @@ class ImportPlanning {
     if (this.#names.of(kind).has(name)) this.#refuseRepeated(wanted);
     this.#names.of(kind).add(name);
     for (const each of referencesOf(kind, spec)) this.#referred.of(each.kind).add(each.id);
-    this.#usesConfigs ||= usesConfigs(kind, spec);
   }
 
   /**

@@ -10,16 +10,16 @@ import { formatCount, plural } from '../../messaging/util/words.js';
 import { softwareVersion } from '../../messaging/version.js';
 import type { QuorateError } from '../../messaging/wire/errors.js';
 import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
-import { smallDocumentBytesMax } from '../../messaging/wire/kinds/document.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
-import { atPlace, closedGate, entityRules } from '../entity-rules.js';
+import { entityRules } from '../entity-rules.js';
 import { allOfKind, enrolledRouters } from '../model-access/read-routers.js';
 import { uncheckedTexts } from '../model-files/formats/unquoted.js';
 import { affectsRouters, type Change } from '../rollout/plan/edit-plan.js';
 import { pendingEntities, pendingRolloutRefusal } from '../rollout/plan/pending-entities.js';
 import type { Delivery, RolloutState } from '../rollout/plan/plan-delivery.js';
 import { replacementWarnings } from '../rollout/plan/replace.js';
+import { baselineRefusal } from './baseline-refusal.js';
 import type { Author, IntendedWrite, Intent } from './intent.js';
 import { keysIn, privateKeyWarnings } from './key-warnings.js';
 
@@ -46,6 +46,7 @@ const isLarge = ({ kind, patch }: IntendedWrite): boolean => hasLargeData(kind, 
 const hasUnquotedData = ({ kind, unquoted = [] }: IntendedWrite): boolean => kind === 'config' && unquoted.length > 0;
 
 export const writeChecks = {
+  baseline: { concernsNew: never, run: baseline },
   'pending-rollout': { concernsNew: never, run: pendingRollout },
   'large-data': { concernsNew: isLarge, run: largeData },
   delivery: {
@@ -64,6 +65,11 @@ export const writeChecks = {
 export const isCheckedWhenNew = (write: IntendedWrite): boolean =>
   Object.values<Check>(writeChecks).some((check) => check.concernsNew(write));
 
+async function baseline({ state: { client, leader }, intent }: Facts): Promise<Findings> {
+  const writes = intent.isUndo === true || intent.writes.length > 0;
+  return writes ? [(await baselineRefusal(client, leader)) ?? []].flat() : [];
+}
+
 function replacement({ state: { unfinished }, change, delivery: { staged } }: Facts): Findings {
   return unfinished && change.replacement && staged ? replacementWarnings(unfinished, staged.planned) : [];
 }
@@ -74,10 +80,8 @@ function pendingRollout({ state: { unfinished }, intent: { files }, change }: Fa
   return [pendingRolloutRefusal(unfinished, pendingEntities(unfinished, files.held, files.unchanged)) ?? []].flat();
 }
 
-/** Refuses large data before the first write. A leader would refuse it halfway, and an older one would undo the rollout. */
-function largeData({ state: { leader }, intent, change, delivery: { staged }, author }: Facts): Findings {
-  const closed = !intent.isUndo && intent.writes.some(isLarge) ? closedGate('large-configs', leader) : null;
-  if (closed !== null) return [atPlace(`data above ${smallDocumentBytesMax / 1024} KiB`, closed)];
+/** Refuses large data before the first write, because the leader would refuse it halfway. */
+function largeData({ change, delivery: { staged }, author }: Facts): Findings {
   const configOf = (id: string) => change.before.find((each) => each.kind === 'config' && each.id === id);
   return [
     (staged && stagedSizeRefusal(staged.planned.plan, configOf, author.payloadBytesMax ?? Infinity)) ?? [],
@@ -85,7 +89,7 @@ function largeData({ state: { leader }, intent, change, delivery: { staged }, au
 }
 
 /** Refuses writes that a `deploy` key may not make. The leader checks each write separately, and would stop halfway. */
-async function adminAccess({ state: { client, leader }, intent, author }: Facts): Promise<Findings> {
+async function adminAccess({ state: { client }, intent, author }: Facts): Promise<Findings> {
   const suspects = intent.writes.filter(
     ({ kind, type, patch }) =>
       kind === 'router' &&
@@ -94,7 +98,7 @@ async function adminAccess({ state: { client, leader }, intent, author }: Facts)
         adminTags.some((tag) => patch.tags?.[tag] !== undefined)),
   );
   if (suspects.length === 0) return [];
-  const enrolled = await enrolledRouters(client, leader);
+  const enrolled = await enrolledRouters(client);
   const routers = (await allOfKind(client, 'router')).map((router) => ({ ...router, hasKey: enrolled.has(router.id) }));
   const byId = new Map(routers.map((router) => [router.id, router]));
   const byName = new Map(routers.map((router) => [router.name, router]));
@@ -110,10 +114,10 @@ async function adminAccess({ state: { client, leader }, intent, author }: Facts)
  * Deleting a router revokes no key, so the old machine would receive the data of a new router with its id. The cluster has no
  * register of static keys, so with such a key, every deleted router may have one.
  */
-async function validKeys({ state: { client, leader }, intent, author }: Facts): Promise<Findings> {
+async function validKeys({ state: { client }, intent, author }: Facts): Promise<Findings> {
   const deleted = intent.writes.filter(({ type, kind }) => type === 'deleted' && kind === 'router').map(({ id }) => id);
   if (deleted.length === 0) return [];
-  const enrolled = author.hasStaticKey ? undefined : await enrolledRouters(client, leader);
+  const enrolled = author.hasStaticKey ? undefined : await enrolledRouters(client);
   const routers = deleted.filter((id) => enrolled?.has(id) ?? true);
   if (routers.length === 0) return [];
   return [

@@ -1,5 +1,5 @@
 /** The contents of a file that is to be imported, whatever its format. */
-import { configIdsOf, usesConfigs } from '../../../messaging/wire/kinds/config.js';
+import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
 import { withoutField } from '../../../messaging/wire/kinds/kind.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 
@@ -40,11 +40,8 @@ export interface Source<Entities extends Iterable<Wanted> = readonly Wanted[]> {
   readonly wanted: Entities;
   /** The same entities by kind, each in the order of their ids. Absent if `wanted` is small enough to be sorted. */
   readonly byKind?: ReadonlyMap<string, Iterable<Wanted>>;
-  /**
-   * Set if the file is not Quorate's own. If the cluster does not support configs yet, the rest of the file is then
-   * imported without them.
-   */
-  readonly mayLoseConfigs?: true;
+  /** Set if the file is not in a format of Quorate, so that `apply` cannot read it. */
+  readonly isForeign?: true;
   /**
    * Whether the file is one router's part of a model. It may then refer to entities that are in the file of another
    * router.
@@ -66,22 +63,6 @@ export interface Source<Entities extends Iterable<Wanted> = readonly Wanted[]> {
 }
 
 export type AnySource = Source<Iterable<Wanted>>;
-
-/** Removes the configs from a source, for a cluster in which not all members support configs. */
-export function withoutConfigs(source: AnySource): AnySource {
-  const why = 'the feature typed-config is not enabled in this cluster';
-  const wanted = [] as Wanted[];
-  const leftOut = [...source.leftOut];
-  const changed = [...source.changed];
-  for (const each of source.wanted) {
-    const { configs, ...spec } = each.spec;
-    const { kind, name } = each;
-    if (usesConfigs(kind, spec)) leftOut.push({ kind, name, why });
-    else wanted.push(Object.assign({}, each, { spec }));
-    if (configs !== undefined) changed.push({ kind, name, why: `without its configs: ${why}` });
-  }
-  return Object.assign({}, source, { wanted, leftOut, changed });
-}
 
 /**
  * Ignores a table's column `configs` if none of its cells names a config, because the column then has another meaning.

@@ -191,7 +191,7 @@ class Translation {
       );
     return {
       mayWidenAccess: this.#mayWidenAccess() ? true : undefined,
-      mayLoseConfigs: true,
+      isForeign: true,
       title: 'an export of OpenZiti',
       wanted: this.#wanted,
       leftOut: this.#leftOut,

@@ -165,9 +165,15 @@ const config = (value: string): string => `spec:\n  type: t.v1\n  data:\n    a: 
 const revoked = (disabled: boolean): string => `tags: {quorate.revoked: x}\nspec: {disabled: ${disabled}}`;
 const [plain, lab] = ['tags: {}', 'tags: {site: lab}'];
 
-/** Two checks need routers, and concern only `apply`: see replaced-rollout.long.test.ts and harmless-work.long.test.ts. For `large-data`, see smallest-payload.long.test.ts. */
+/**
+ * Two checks need routers, and concern only `apply`: see replaced-rollout.long.test.ts and harmless-work.long.test.ts. For
+ * `large-data`, see smallest-payload.long.test.ts, and for `baseline`, earlier-release.long.test.ts.
+ */
 const table: Readonly<
-  Record<Exclude<keyof typeof writeChecks, 'replacement' | 'rejected-files' | 'large-data'>, readonly Row[]>
+  Record<
+    Exclude<keyof typeof writeChecks, 'replacement' | 'rejected-files' | 'large-data' | 'baseline'>,
+    readonly Row[]
+  >
 > = {
   'pending-rollout': [
     { kind: 'service', before: lab, after: lab, arrange: locked, at: /apply/, says: /still changing/ },

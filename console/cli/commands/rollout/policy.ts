@@ -2,7 +2,7 @@
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { defaultBakeMs, withoutFinalAll } from '../../../../messaging/rules/rollout/stage-sizes.js';
-import { checkPolicy, policyText, requirePolicyGates } from '../../../../messaging/rules/rollout-policy/settings.js';
+import { checkPolicy, policyText } from '../../../../messaging/rules/rollout-policy/settings.js';
 import { type PolicyView, type RolloutPolicy, retryModes } from '../../../../messaging/wire/schemas/rollout-policy.js';
 import { allOfKind } from '../../../model-access/read-routers.js';
 import { formatDuration, formatTime, plural } from '../../../presentation/format.js';
@@ -65,14 +65,13 @@ export const rolloutPolicyCommand = defineCommand({
     )
       throw usageError(`\`${action}\` takes no settings of a policy`, 'Use `quorate rollout policy set`.');
     return withSession(context, given, async ({ client }) => {
-      const { gates } = await out.during('Asking the leader', client.request('status.get', {}, { node: 'leader' }));
-      requirePolicyGates(policy, (gate) => gates.includes(gate));
-      const view =
+      const fitted = policy && (await policyForFleet(context, client, given));
+      const view = await out.during(
+        'Asking the leader',
         action === 'show'
-          ? (await client.request('rollout.get', { policy: true })).policy
-          : await client.request('rollout.set-policy', {
-              policy: policy && (await policyForFleet(context, client, given)),
-            });
+          ? client.request('rollout.get', { policy: true }).then((found) => found.policy)
+          : client.request('rollout.set-policy', { policy: fitted }),
+      );
       const { current = null, changes = [] } = view ?? {};
       if (out.json) return out.printJson({ current, changes });
       const done = `${out.style('good', '✔')} The rollout policy is ${action === 'set' ? 'set' : 'cleared'}${inTarget(context)}`;

@@ -6,7 +6,7 @@ import test from 'ava';
 import { parse, stringify } from 'yaml';
 import { entityRules } from '../../../../../console/entity-rules.js';
 import { parseFile } from '../../../../../console/model-files/formats/export-file.js';
-import { type Source, withoutConfigs } from '../../../../../console/model-files/formats/source.js';
+import type { Source } from '../../../../../console/model-files/formats/source.js';
 import { isOpenZiti, readOpenZiti } from '../../../../../console/model-files/import/openziti.js';
 import { phasesOf, planImport } from '../../../../../console/reconcile/import-plan.js';
 import { SchemaChecker } from '../../../../../messaging/rules/model/json-schema.js';
@@ -142,10 +142,6 @@ test('configs are imported with their types, and only an invalid config is left 
   t.is(why(source.leftOut, 'misfit'), 'data.port: is missing');
   t.regex(why(source.changed, 'web'), /without the config misfit/);
   t.regex(why(source.changed, 'odd'), /accepts any data, because of schema: the pattern/);
-  t.deepEqual(
-    [...withoutConfigs(source).wanted].map(({ spec }) => spec),
-    [{ roleAttributes: [] }],
-  );
 });
 
 test('JSON and YAML exports give the same entities, and a malformed list is refused with its location', (t) => {
