@@ -56,14 +56,21 @@ export async function withSession<T>(
 ): Promise<T> {
   refuseWrongName(given.overridePolicy, given.cluster);
   // Loaded on demand, so that `--help` and completion start faster.
-  const [{ openPastLeafNodes }, { sessionClientOf }, { withRequestIds }, { withPatience }, { withMessage }] =
-    await Promise.all([
-      import('../../messaging/nats/search/past-leaf-nodes.js'),
-      import('../leader-search/session-client.js'),
-      import('./request-ids.js'),
-      import('./patience.js'),
-      import('./message.js'),
-    ]);
+  const [
+    { openPastLeafNodes },
+    { sessionClientOf },
+    { withRequestIds },
+    { withPatience },
+    { withMessage },
+    { withVersionFloor },
+  ] = await Promise.all([
+    import('../../messaging/nats/search/past-leaf-nodes.js'),
+    import('../leader-search/session-client.js'),
+    import('./request-ids.js'),
+    import('./patience.js'),
+    import('./message.js'),
+    import('./version-floor.js'),
+  ]);
   boundNameLookups(given.timeoutMs);
   const options: ConnectionOptions = {
     ...connectionOptions(given),
@@ -88,7 +95,8 @@ export async function withSession<T>(
       origin: originOf(),
       timeoutMs: given.timeoutMs,
     });
-    const noted = withMessage(withPatience(client, given.timeoutMs), given.message, (text) => context.out.warn(text));
+    const patient = withPatience(withVersionFloor(client), given.timeoutMs);
+    const noted = withMessage(patient, given.message, (text) => context.out.warn(text));
     return await work({ client: withRequestIds(noted, given.requestId, given.overridePolicy), connection });
   } catch (error) {
     // NATS does not say why it refuses a request, so the advice would be to check credentials that are correct.

@@ -84,6 +84,8 @@ export interface RequestOptions {
   readonly overridePolicy?: string;
   /** For a change of the model: one line that its history keeps, of up to 200 bytes. */
   readonly message?: string;
+  /** A controller whose highest protocol version is lower refuses the request with `unsupported-version`. */
+  readonly versionMin?: number;
   /** Aborting stops further attempts; an attempt under way still finishes. */
   readonly signal?: AbortSignal;
   /** Called before each attempt. */
@@ -191,7 +193,7 @@ export function createApiClient(options: ApiClientOptions): ApiClient {
     const patienceMs = takesLong(verb) ? longTimeoutMs : Math.min(given.attemptMs ?? attemptTimeoutMs, totalMs);
     const timeoutMs = apiVerbs[verb].changes || !Number.isFinite(patienceMs) ? undefined : patienceMs;
     const body = JSON.stringify({
-      v: sinceOf(verb),
+      v: Math.max(sinceOf(verb), given.versionMin ?? 0),
       requestId,
       partOf,
       overridePolicy,

@@ -25,7 +25,14 @@ export const uncertainErrors: Readonly<Partial<Record<ErrorCode, string>>> = {
 };
 
 /** Errors that come from the way to the model, although a retry does not help. */
-const unservedErrors: readonly string[] = ['removed', 'not-a-member', 'nats-refused', 'key-revoked', 'internal'];
+const unservedErrors: readonly string[] = [
+  'removed',
+  'not-a-member',
+  'nats-refused',
+  'key-revoked',
+  'unsupported-version',
+  'internal',
+];
 
 /** Whether a change may have been carried out despite this error. `details.mayBeDone` takes precedence over the code. */
 export function isUncertain({ code, details }: Pick<WireError, 'code' | 'details'>): boolean {
