@@ -1,4 +1,4 @@
-/** The rules for the data of a config that exceeds the limit of releases before 0.12.0. Pure. */
+/** Whether a config with large data fits into the messages of its rollout. Pure. */
 import { formatCount } from '../../util/words.js';
 import { QuorateError } from '../../wire/errors.js';
 import { smallDocumentBytesMax } from '../../wire/kinds/document.js';
@@ -11,15 +11,9 @@ const envelopeBytes = 4 * 1024;
 
 const bytesOf = (value: unknown): number => Buffer.byteLength(JSON.stringify(value) ?? '');
 
-/** Whether an entity, or a patch with this spec, needs the feature `large-configs`. */
+/** Whether an entity, or a patch with this spec, has data of which two versions may not fit into one message. */
 export const hasLargeData = (kind: string, spec: Spec | undefined): boolean =>
   kind === 'config' && bytesOf(spec?.['data']) > smallDocumentBytesMax;
-
-export const largeDataRefusal = (): QuorateError =>
-  new QuorateError(
-    'gate-closed',
-    `data above ${smallDocumentBytesMax / 1024} KiB needs the feature large-configs, which is not enabled yet`,
-  );
 
 /** A staged config holds its old data, its new data and the ids of its routers, and must reach them in one message. */
 export function stagedSizeRefusal(

@@ -2,7 +2,6 @@
 
 import { formatDuration } from '../../util/words.js';
 import { QuorateError } from '../../wire/errors.js';
-import type { FeatureGate } from '../../wire/feature-gates.js';
 import type { RolloutPolicy } from '../../wire/schemas/rollout-policy.js';
 import { parseStages } from '../rollout/stage-sizes.js';
 
@@ -16,16 +15,6 @@ export function checkPolicy({ stages, bakeMs }: RolloutPolicy): void {
     `a policy ${hasAll ? 'with all routers in its first stage' : 'without a bake time'} limits nothing`,
     'Give, for example, `--stages 1,25%,100% --bake 1m`. To remove the policy: `quorate rollout policy clear`.',
   );
-}
-
-/** @throws QuorateError `gate-closed` if some member would not enforce the policy */
-export function requirePolicyGates(policy: RolloutPolicy | null, isRaised: (gate: FeatureGate) => boolean): void {
-  const [what, gate] =
-    policy?.retry === 'manual'
-      ? (['--retry manual', 'manual-retry'] as const)
-      : (['a policy', 'rollout-policy'] as const);
-  if (!isRaised(gate))
-    throw new QuorateError('gate-closed', `${what} needs the feature ${gate}, which is not enabled yet`);
 }
 
 /** The number of routers that may fail, among those that a rollout has reached. */

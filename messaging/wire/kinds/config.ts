@@ -78,11 +78,6 @@ export function withoutStagedData(entity: Entity): Entity {
   return isStaged ? { ...entity, spec: withoutField(entity.spec, 'next') } : entity;
 }
 
-/** Whether an entity, or a patch with this spec, needs the feature `typed-config`. */
-export function usesConfigs(kind: string, spec: Spec | undefined): boolean {
-  return kind === 'config' || kind === 'configType' || spec?.['configs'] !== undefined;
-}
-
 /** The config of this type that a router or service refers to. */
 export function configOf(
   model: { get(kind: string, id: string): Entity | undefined },

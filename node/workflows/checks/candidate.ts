@@ -5,19 +5,13 @@
 
 import { advertisedOf, advertiseRemedy, skippedInWords } from '../../../messaging/nats/advertised.js';
 import { maxPayloadNeededBytes, natsRoundTripFailMs, natsRoundTripWarnMs } from '../../../messaging/nats/needs.js';
-import {
-  diskBytesNeeded,
-  gatesBeyond,
-  mayUseId,
-  sharingNoProtocol,
-} from '../../../messaging/rules/health/advise/joining.js';
+import { diskBytesNeeded, gatesBeyond, sharingNoProtocol } from '../../../messaging/rules/health/advise/joining.js';
 import { isLeftBehind, reuseRemedy } from '../../../messaging/rules/health/advise/removed.js';
 import { lostRoutesAmong } from '../../../messaging/rules/health/judge/routes.js';
 import { isPod, planAgain } from '../../../messaging/rules/health/word/pods.js';
 import { membersAt } from '../../../messaging/rules/health/word/route-reasons.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
-import { gateRemedy } from '../../../messaging/wire/errors.js';
 import { controllersMax } from '../../../messaging/wire/schemas/router.js';
 import { membersOf } from '../../raft/index.js';
 import { type Facts, heardOf, isMemberNow, type Probe, placeIn, rivalRemedy, statusesNow } from '../facts.js';
@@ -110,21 +104,13 @@ function memberAlready({ configuration }: Facts, { target, parameters }: Subject
 
 export const candidateIdUnused: Check = {
   name: 'candidate-id-unused',
-  remedy: `It needs the feature id-reuse. ${gateRemedy} Or start the controller with a new --id, and join that id.`,
+  remedy: 'Check that this is the controller that you mean. No data from the old directory is used.',
   ofCandidate: true,
-  answer: ({ configuration, gates }, { target }) => {
+  answer: ({ configuration }, { target }) => {
     if (!configuration.removed.includes(target)) return ok(`the id ${target} was never used`);
-    const said = `a member with the id ${target} was removed earlier`;
-    return mayUseId(
-      target,
-      configuration.removed,
-      gates.map(({ gate }) => gate),
-    )
-      ? warn(
-          `${said}; the blank controller joins as a new member, and the old data directory stays removed`,
-          'Check that this is the controller that you mean. No data from the old directory is used.',
-        )
-      : fail(`${said}, and the cluster cannot reuse ids yet`);
+    return warn(
+      `a member with the id ${target} was removed earlier; the blank controller joins as a new member, and the old data directory stays removed`,
+    );
   },
 };
 

@@ -224,13 +224,7 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
   ],
   'candidate-id-unused': [
     ['ok', join, {}, /never used/],
-    ['fail', join, removedX, /removed earlier, and the cluster cannot reuse ids yet/],
-    [
-      'warn',
-      join,
-      { ...removedX, gates: [{ gate: 'id-reuse', version: 5, index: 9, at: 0 }] },
-      /joins as a new member/,
-    ],
+    ['warn', join, removedX, /joins as a new member/],
   ],
   'candidate-reachable': [
     ['ok', join, {}, /x answers/],
@@ -265,6 +259,12 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ['fail', join, probe({ name: 'name-of-b' }), /the member b has the name/],
   ],
   'candidate-version': [
+    [
+      'fail',
+      join,
+      { ...leader({ protocol: { min: 1, max: 14 } }), ...probe({ protocol: { min: 1, max: 13 } }) },
+      /shares no protocol version with a$/,
+    ],
     ['ok', join, {}, /as the leader does/],
     ['warn', join, probe({ version: '0.2.0' }), /0.2.0, the leader 0.1.0/],
     [

@@ -1,6 +1,6 @@
 /** What a blank controller needs in order to join. The plan of repair and the checks of a workflow both ask here. Pure. */
 import { featureGates, isFeatureGate } from '../../../wire/feature-gates.js';
-import { agreeVersion, type VersionRange } from '../../../wire/protocol.js';
+import { agreeVersion, peerVersions, type VersionRange } from '../../../wire/protocol.js';
 import type { NodeStatus } from '../../../wire/schemas/status.js';
 import { isFullBy, lacksSpace } from '../judge/voters.js';
 
@@ -18,10 +18,7 @@ export const gatesBeyond = <Gate extends { readonly version: number }>(
 export const sharingNoProtocol = <Member extends Pick<NodeStatus, 'protocol'>>(
   members: readonly Member[],
   own: VersionRange,
-) => members.filter(({ protocol }) => agreeVersion(protocol, own) === null);
-
-export const mayUseId = (id: string, removed: readonly string[], gates: readonly string[]): boolean =>
-  !removed.includes(id) || gates.includes('id-reuse');
+) => members.filter(({ protocol }) => agreeVersion(peerVersions(protocol), own) === null);
 
 /** In the order in which the plan prefers spares that have them. */
 export const joinObstacles = ['route', 'disk', 'release'] as const;

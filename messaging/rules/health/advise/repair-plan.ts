@@ -11,7 +11,7 @@ import { inabilityForChange, isUnheard, majority } from '../judge/voters.js';
 import { emptyVolume, isPod } from '../word/pods.js';
 import { replaceCommand } from '../word/remedies.js';
 import { behindLostRoute } from '../word/route-reasons.js';
-import { type JoinObstacle, joinObstacleOf, joinObstacles, mayUseId } from './joining.js';
+import { type JoinObstacle, joinObstacleOf, joinObstacles } from './joining.js';
 import { joinerOf } from './operator-wait.js';
 import type { WorkflowStep } from './workflow-step.js';
 
@@ -84,7 +84,6 @@ export function repairPlan(facts: ClusterFacts, { during, lost = [] }: RepairOpt
 /** The blank controllers whose id may join: the operator's choice, then those that can join at once, then the others. */
 function sparesOf(facts: ClusterFacts, rows: readonly MemberRow[], during: OperationParameters | undefined): string[] {
   const chosen = during && joinerOf({ parameters: during });
-  const leader = leaderOf(facts);
   const rankOf = (id: string): number => {
     const obstacle = obstacleOf(facts, id);
     return obstacle === undefined ? Number(id !== chosen) : 2 + joinObstacles.indexOf(obstacle);
@@ -92,7 +91,6 @@ function sparesOf(facts: ClusterFacts, rows: readonly MemberRow[], during: Opera
   return rows
     .filter(mayJoin)
     .map(({ id }) => id)
-    .filter((id) => mayUseId(id, leader?.raft.configuration.removed ?? [], leader?.record.status.gates ?? []))
     .sort((a, b) => rankOf(a) - rankOf(b));
 }
 

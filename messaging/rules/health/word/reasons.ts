@@ -154,9 +154,7 @@ function outsiderReasons(
             'id-used',
             'info',
             'is blank, and is not joined automatically: its id belonged to a member that was removed.',
-            leader.record.status.gates.includes('id-reuse')
-              ? blankRemedy(facts, row.id, commands, step).replace('Join it', 'Join it as a new member')
-              : 'Upgrade all members, make the upgrade final, and join it. Or start it with a new --id, and join that one.',
+            blankRemedy(facts, row.id, commands, step).replace('Join it', 'Join it as a new member'),
           ),
         ];
       return [

@@ -200,9 +200,9 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'a removed id cannot be joined again',
-    file: 'messaging/rules/health/advise/joining.js',
-    find: "gates.includes('id-reuse')",
-    replace: 'false',
+    file: 'node/workflows/checks/candidate.js',
+    find: 'warn(`a member with the id',
+    replace: 'fail(`a member with the id',
     why: 'A StatefulSet never has three voters again.',
   },
   {

@@ -133,16 +133,13 @@ test('a member that is being replaced gets no second spare', (t) => {
   t.regex(remedyOf(facts, 'x1'), /If n5 will not return, and once the running operation is over/);
 });
 
-test('a spare with the id of a removed member has one job, and none before the gate', (t) => {
+test('a spare with the id of a removed member has one job', (t) => {
   const withSpareOf = (protocol: NodeStatus['protocol']) =>
     factsOf([...statusesOf(clusterWith(['n4'], [])), { ...blankStatus('x1'), protocol }], 'demo');
-  const reusing = (gates: string[]) =>
-    withLeader(withSpareOf({ min: 1, max: 14 }), ({ raft }) => ({
-      gates,
-      raft: raft && { ...raft, configuration: { ...raft.configuration, removed: ['x1'] } },
-    }));
-  t.regex(remedyOf(reusing(['id-reuse']), 'x1'), /^Keep it as a spare/);
-  t.is(planText(reusing([])), 'remove n4');
+  const reusing = withLeader(withSpareOf({ min: 1, max: 14 }), ({ raft }) => ({
+    raft: raft && { ...raft, configuration: { ...raft.configuration, removed: ['x1'] } },
+  }));
+  t.regex(remedyOf(reusing, 'x1'), /^Keep it as a spare/);
 });
 
 test('no join is advised without a leader', (t) => {
