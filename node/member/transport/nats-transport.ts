@@ -7,7 +7,7 @@ import type { Msg, NatsConnection, Subscription } from '../../../messaging/nats/
 import { answerOk, answerRefused, requestPeer } from '../../../messaging/nats/requests/peer-request.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Timeline } from '../../../messaging/wire/position.js';
-import { peerVersions, supportedVersions, type VersionRange } from '../../../messaging/wire/protocol.js';
+import { supportedVersions, type VersionRange } from '../../../messaging/wire/protocol.js';
 import {
   decodeRaftMessage,
   encodeRaftMessage,
@@ -45,7 +45,6 @@ const pendingBytesMax = 16 * 1024 * 1024;
 
 export class NatsTransport implements Transport {
   readonly #options: NatsTransportOptions;
-  readonly #protocol: VersionRange;
   readonly #subjects;
   readonly #subscriptions: Subscription[] = [];
   readonly #lanes: Readonly<Record<Lane, NatsConnection>>;
@@ -63,7 +62,6 @@ export class NatsTransport implements Transport {
 
   constructor(options: NatsTransportOptions) {
     this.#options = options;
-    this.#protocol = peerVersions(options.protocol ?? supportedVersions);
     this.#subjects = subjectsOf(options.cluster);
     this.#lanes = { control: options.control, bulk: options.bulk };
     this.#backlogs = { control: new Backlog(options.control), bulk: new Backlog(options.bulk) };
@@ -91,9 +89,9 @@ export class NatsTransport implements Transport {
    * reused.
    */
   #encode(clusterId: string, message: Message): Uint8Array {
-    const { incarnation, logTimeline } = this.#options;
+    const { incarnation, logTimeline, protocol = supportedVersions } = this.#options;
     const envelope = {
-      protocol: this.#protocol,
+      protocol,
       clusterId,
       incarnation: incarnation(),
       logTimeline: logTimeline(),
@@ -165,8 +163,8 @@ export class NatsTransport implements Transport {
     const from = subjectToken(message.subject, 2);
     // A sender publishes an empty message to test its permissions, so count it separately from undecodable messages.
     if (message.data.length === 0) return this.#drop('trial');
-    const { nodeId, onOtherVersion } = this.#options;
-    const decoded = decodeRaftMessage(message.data, from, nodeId, this.#protocol);
+    const { nodeId, protocol, onOtherVersion } = this.#options;
+    const decoded = decodeRaftMessage(message.data, from, nodeId, protocol);
     if (decoded === 'undecodable') return this.#drop(decoded);
     const clusterId = this.#options.clusterId();
     if (clusterId === null || decoded.clusterId !== clusterId) return this.#drop('other-cluster');

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import { supportedVersions, type VersionRange } from '../../../messaging/wire/protocol.js';
+import { peerVersions, supportedVersions, type VersionRange } from '../../../messaging/wire/protocol.js';
 import type { Member, NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type Subjects, subjectsOf } from '../../../messaging/wire/subjects.js';
 import type { Clock } from '../../member/clock.js';
@@ -97,7 +97,7 @@ export function createContext(options: ControllerOptions): Context {
     bulk: connections.bulk,
     cluster,
     nodeId,
-    protocol,
+    protocol: peerVersions(protocol),
     incarnation: () => storage.raft.incarnation(),
     clusterId: () => state.clusterId(),
     logTimeline: () => state.logTimeline(),

@@ -145,7 +145,7 @@ export class Services {
     return new OperationService(this.#context, {
       replica,
       board: watches.board,
-      barrier,
+      baselineRefusal: () => barrier.refusal(),
       snapshotServer,
       restoreFiles,
       compare,

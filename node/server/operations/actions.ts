@@ -162,7 +162,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
       configuration,
       members: storage.model.records('member').map(({ value }) => value),
       gates: raisedGates(storage.model),
-      baselineRefusal: sources.barrier.refusal(),
+      baselineRefusal: sources.baselineRefusal(),
       progress: progressOf(status).filter(({ id }) => id !== nodeId),
       heard: board
         .all()

@@ -2,8 +2,8 @@ import type { ModelComparison } from '../../../messaging/rules/model/comparison.
 import type { Replica } from '../../member/replica.js';
 import type { SnapshotServer } from '../../member/snapshot-transfer.js';
 import type { ModeChange } from '../../storage/index.js';
+import type { Facts } from '../../workflows/facts.js';
 import type { Context } from '../context/index.js';
-import type { BaselineBarrier } from '../leader/baseline-barrier.js';
 import type { RouterService } from '../routers/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
 import type { RestoreFiles } from './restore-files.js';
@@ -12,7 +12,7 @@ import type { RestoreFiles } from './restore-files.js';
 export interface OperationDeps {
   readonly replica: Replica;
   readonly board: StatusBoard;
-  readonly barrier: BaselineBarrier;
+  readonly baselineRefusal: () => Facts['baselineRefusal'];
   readonly snapshotServer: SnapshotServer;
   readonly restoreFiles: RestoreFiles;
   readonly mode: ModeActions;

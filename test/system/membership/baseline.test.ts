@@ -81,7 +81,21 @@ test('until an old member is removed, every change is refused with its name, and
     t.like(await quorate(line), { code: 0 }, line);
   await cluster.transfer();
 
+  await cluster.restart('n3');
+  await cluster.waitUntil(
+    (all) =>
+      all.get('n1')?.alarms.some(({ code }) => code === 'unsupported-version') === true &&
+      all.get('n3')?.alarms.length !== 0 &&
+      all.has('n3'),
+    'both sides to refuse each other',
+  );
+  t.is(cluster.statuses().get('n3')?.raft?.leader, null);
+  await cluster.stop('n3');
+
   await cluster.remove('n3');
   t.like(await api.request('model.create', service), { entity: service });
-  await alarmsAre('');
+  await cluster.waitUntil(
+    (all) => all.values().every(({ alarms }) => alarms.every(({ code }) => code !== 'gate-closed')),
+    'the alarm to end',
+  );
 });

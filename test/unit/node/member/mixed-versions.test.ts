@@ -6,9 +6,9 @@ import { create, leaderOf, propose, read, startMember, type TestMember } from '.
 import { startNatsServer } from '../../../support/nats.js';
 import { eventually } from '../../../support/wait.js';
 
-const older = { min: 1, max: 1 };
-const both = { min: 1, max: 2 };
-const newer = { min: 2, max: 2 };
+const older = { min: 14, max: 14 };
+const both = { min: 14, max: 15 };
+const newer = { min: 15, max: 15 };
 
 /** Writes through this member, and retries while leadership changes. */
 async function writes(member: TestMember, name: string): Promise<void> {

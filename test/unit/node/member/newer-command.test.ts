@@ -30,7 +30,7 @@ test.serial(
   async (t) => {
     const nats = await startNatsServer();
     const directory = temporaryDirectory('old');
-    const start = (id: string, protocol = { min: 1, max: 2 }, at?: string): Promise<TestMember> =>
+    const start = (id: string, protocol = { min: 1, max: 14 }, at?: string): Promise<TestMember> =>
       startMember({ id, url: nats.url, voters: ids, protocol, directory: at });
     const members = [await start('a'), await start('b'), await start('c', old, directory)];
     const [, , behind] = members;
@@ -40,7 +40,7 @@ test.serial(
     await leaderOf(members);
     const [first] = members;
     if (first === undefined) throw new Error('no member');
-    await committed(first, create('before'));
+    await committed(first, describe('a'));
     t.is(await committed(first, newer), 'changed');
 
     await eventually(() => behind.failures.length > 0, { what: 'the old member to stop' });
@@ -49,7 +49,7 @@ test.serial(
     t.like(failure, { code: 'newer-command', reason: 'newer' });
     t.regex(
       String((failure as UnappliableEntry).message),
-      /import.* of protocol version 2.*understands versions up to 1/,
+      /import.* of protocol version 14.*understands versions up to 1/,
     );
     t.regex((failure as UnappliableEntry).remedy, /Install the version of the other members/);
     const stoodAt = behind.storage.model.meta()?.position.index ?? 0;
@@ -64,7 +64,7 @@ test.serial(
     const again = await start('c', old, directory);
     await eventually(() => again.failures.length > 0, { what: 'it to stop again' });
     await again.stop();
-    const upgraded = await start('c', { min: 1, max: 2 }, directory);
+    const upgraded = await start('c', { min: 1, max: 14 }, directory);
     await eventually(() => upgraded.storage.model.get('service', 'service-after') !== undefined, {
       what: 'it to catch up',
     });
@@ -80,7 +80,7 @@ test.serial(
     const nats = await startNatsServer();
     const directory = temporaryDirectory('behind');
     const compaction = { everyEntries: 50, keepEntries: 10 };
-    const both = { min: 1, max: 2 };
+    const both = { min: 1, max: 14 };
     const start = (id: string, protocol: VersionRange, at?: string): Promise<TestMember> =>
       startMember({ id, url: nats.url, voters: ids, protocol, compaction, directory: at });
     const directories = { a: temporaryDirectory('a'), b: temporaryDirectory('b') };
@@ -139,6 +139,6 @@ async function committed(member: TestMember, command: Command): Promise<string> 
 function describe(id: string): Command {
   return {
     type: 'member.describe',
-    member: { id, name: id, version: 'test', protocol: { min: 1, max: 2 }, addresses: [], addedAt: 1 },
+    member: { id, name: id, version: 'test', protocol: { min: 1, max: 14 }, addresses: [], addedAt: 1 },
   };
 }

@@ -157,13 +157,11 @@ test('resume: a fully rolled-back operation starts again from the beginning, wit
   await t.throwsAsync(resume(world, 'resume-2'), { message: /it is done/ });
 });
 
-test('resume: a join whose candidate was rolled back is refused by the check candidate-id-unused', async (t) => {
+test('resume: a join whose candidate was rolled back is refused until that candidate is blank again', async (t) => {
   const world = worldFor({ workflow: 'transfer', to: 'c' });
   world.controller('x').rate = 0;
   t.is((await world.run({ workflow: 'join', node: 'x', role: 'voter' })).state, 'failed');
-  const error = await t.throwsAsync(resume(world));
-  t.like(error, { code: 'check-failed' });
-  t.regex(error?.message ?? '', /candidate-id-unused/);
+  await t.throwsAsync(resume(world), { code: 'check-failed', message: /candidate-blank/ });
   t.is(world.operation('operation-1').state, 'failed');
 });
 
