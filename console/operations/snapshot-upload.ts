@@ -33,7 +33,7 @@ export async function readLocal(
   const found = await stat(path).catch(() => null);
   if (found?.isFile() !== true)
     throw new QuorateError(
-      'snapshot-invalid',
+      'snapshot-unreadable',
       found === null ? `there is no file ${path}` : `${path} cannot be read: ${whyNoFile(path)}`,
       {
         remedy: `Name a snapshot on this machine, or ${otherwise} for a snapshot on a controller.`,
@@ -53,7 +53,10 @@ export async function readLocal(
   } catch (cause) {
     signal?.throwIfAborted();
     if (cause instanceof QuorateError) throw cause;
-    throw new QuorateError('snapshot-invalid', `${path} cannot be read`, { remedy: 'Check its permissions.', cause });
+    throw new QuorateError('snapshot-unreadable', `${path} cannot be read`, {
+      remedy: 'Check its permissions.',
+      cause,
+    });
   }
   return { workflow: 'restore', sha256: hash.digest('hex'), sizeBytes: found.size, name: harmless(basename(path)) };
 }

@@ -161,6 +161,10 @@ test('a huge file of another kind is refused by its header, before an inspection
   }
 });
 
+test('an upload of a path that is no file is not reported as damage', async (t) => {
+  for (const path of ['/no/such/file', '/']) await t.throwsAsync(readLocal(path, ''), { code: 'snapshot-unreadable' });
+});
+
 test('reading a snapshot for an upload reports its progress, and can be interrupted', async (t) => {
   const path = copyOf(await snapshot());
   truncateSync(path, 2 ** 40);
