@@ -12,6 +12,7 @@ import { catalogue, type Entry } from './catalogue.js';
 import { loaders, root as rootCommand } from './commands/table.js';
 import { aimOf } from './config/aim.js';
 import { outputSettings } from './config/common.js';
+import { variablesAdviceOf } from './config/nats-tools.js';
 import { resolveSettings, type Sources } from './config/resolve.js';
 import { asksControllers, sourcesOf } from './config/sources.js';
 import { chooseTarget, targetOf } from './config/target.js';
@@ -120,7 +121,8 @@ async function runCommand(line: ParsedLine<Entry>, out: Output, args: readonly s
       out.aim = aim;
       if (warning !== undefined) out.warn(warning);
     }
-    const working = command.execute({ out, env, signal: stop.signal, args, target }, sources, words);
+    const variablesAdvice = variablesAdviceOf(sources);
+    const working = command.execute({ out, env, signal: stop.signal, args, target, variablesAdvice }, sources, words);
     const code =
       command.runsUntilStopped === true ? await working : await Promise.race([working, tooSlowToStop(stop.signal)]);
     return interrupted() ?? code ?? 0;

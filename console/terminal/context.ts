@@ -22,6 +22,8 @@ export interface CommandContext {
   readonly target: Target | null;
   /** The config file in use. */
   readonly configFile?: string | undefined;
+  /** Names the variables of the NATS tools that the connection uses. Absent if it uses none. */
+  readonly variablesAdvice?: string | undefined;
   /** The words after `quorate`, as they were typed. */
   readonly args?: readonly string[];
 }

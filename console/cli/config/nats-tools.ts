@@ -9,6 +9,7 @@ import * as z from 'zod';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { userInfoPattern, withoutUserInfo } from '../../../messaging/nats/credentials/security.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
+import { listed } from '../../../messaging/util/words.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { userFolder } from '../../local/user-folders.js';
 import type { Selection } from '../../presentation/aimed-commands.js';
@@ -71,11 +72,13 @@ export function withRecordedContext(sources: Sources): Sources {
   return sources.file?.natsContext === undefined ? sources : withNatsTools(sources, true);
 }
 
-/** The variables of the NATS tools that supply a setting of the connection. */
-export function variablesInUse(sources: Sources): readonly string[] {
-  return [address, ...credentials, ...tls].flatMap(({ setting, variable }) =>
+/** Names the variables of the NATS tools that supply a setting of the connection, if there are any. */
+export function variablesAdviceOf(sources: Sources): string | undefined {
+  const variables = [address, ...credentials, ...tls].flatMap(({ setting, variable }) =>
     variable !== undefined && sourceOf(setting, sources)?.label === variable ? [variable] : [],
   );
+  if (variables.length === 0) return undefined;
+  return `The connection uses ${listed(variables)} from the environment. Unset a variable that is meant for other servers.`;
 }
 
 /**

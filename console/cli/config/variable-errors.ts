@@ -1,18 +1,16 @@
 /** Names the variables of the NATS tools in an error of the connection, because they may be meant for other servers. */
 import { toNatsOptions } from '../../../messaging/nats/connection.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
-import { listed } from '../../../messaging/util/words.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { connectionOptions } from '../../session/session.js';
 import { connectionSettings } from './common.js';
-import { variablesInUse } from './nats-tools.js';
+import { variablesAdviceOf } from './nats-tools.js';
 import { resolveSettings, type Sources } from './resolve.js';
 
 /** Returns any other error unchanged. */
 export function withVariablesNamed(error: unknown, sources: Sources): unknown {
-  const variables = variablesInUse(sources);
-  if (variables.length === 0 || !(error instanceof QuorateError) || !isOfConnection(error, sources)) return error;
-  const advice = `The connection uses ${listed(variables)} from the environment. Unset a variable that is meant for other servers.`;
+  const advice = variablesAdviceOf(sources);
+  if (advice === undefined || !(error instanceof QuorateError) || !isOfConnection(error, sources)) return error;
   return Object.assign(error, { remedy: `${advice} ${error.remedy}`.trim() });
 }
 

@@ -41,8 +41,13 @@ export async function runDaemon(
   const hasColour = out.style('dim', 'text', out.io.stderr) !== 'text';
   const logOutput = new LogOutput(standardError);
   const stop = AbortSignal.any([stopSignal(context, settings.exitWithParent), hangUp.signal]);
+  const logFormat = isText ? (hasColour ? 'coloured' : 'text') : 'json';
+  // A daemon retries its connection for ever, so no error would name the variables.
+  const message = context.variablesAdvice;
+  if (message !== undefined)
+    logOutput.write(logLine({ at: Date.now(), level: 'info', message, by: {}, fields: {} }, logFormat));
   try {
-    await run({ stop, logOutput, logFormat: isText ? (hasColour ? 'coloured' : 'text') : 'json' });
+    await run({ stop, logOutput, logFormat });
   } finally {
     // If a write to the log is blocked, the process has to kill itself with a signal, because a normal exit waits for
     // all threads.

@@ -153,6 +153,12 @@ test.serial('with --nats, the NATS variables apply, and an error of the connecti
     t.false(stderr.includes('hunter2'));
   }
 
+  t.regex((await run({ NATS_CA: stranger }, 'check', 'nats')).stderr, /and NATS_CA from the environment/);
+  const words = ['router', '--id', 'r1', '--data-dir', temporaryDirectory('router'), '--nats', url];
+  const router = await startQuorate(words, { env: { ...own, NATS_CA: stranger } });
+  await eventually(() => /^\{.*NATS_CA from the environment/m.test(router.stderr()), { what: 'the log to name it' });
+  await router.stop();
+
   await startController(['--nats', url, ...trusting, '--user', 'bob', '--password-file', written('bob', 'secret')]);
   t.like(await run({}, 'model', 'list'), { code: 0, stderr: '' });
   t.like(await run({ NATS_CA: stranger }, 'model', 'list', ...trusting), { code: 0, stderr: '' });

@@ -109,7 +109,7 @@ export const checkNatsCommand = defineCommand({
     'In a nightly script: list the problems and warnings':
       'quorate check nats --json | jq \'.findings[] | select(.outcome != "ok")\'',
   },
-  async run({ out, target }, given) {
+  async run({ out, target, variablesAdvice }, given) {
     const [{ gatherNats }, { judgeNats, serverCount }, { unreadableFindings }] = await Promise.all([
       import('../../../inspect/nats-check/gather.js'),
       import('../../../inspect/nats-check/judge.js'),
@@ -130,6 +130,7 @@ export const checkNatsCommand = defineCommand({
       ...(isService ? unreadableFindings(units[role], hostConfigPaths[role], files) : []),
     ];
     const wrong = findings.filter(({ outcome }) => outcome === 'fail').length;
+    if (wrong > 0 && variablesAdvice !== undefined) out.warn(variablesAdvice);
     const warnings = findings.filter(({ outcome }) => outcome === 'warn').length;
     const servers = facts.servers.map(({ url, probe, connection: entered }) => {
       const value = probe.ok ? probe.value : null;
