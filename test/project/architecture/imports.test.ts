@@ -33,7 +33,13 @@ test('what describes the commands loads no schema, no client and no command', as
   });
   const imports = Object.values(metafile.inputs).flatMap((file) => file.imports.map(({ path }) => path));
   const packages = imports.filter((path) => !/^(node:|\.|console\/|messaging\/)/.test(path));
-  t.deepEqual([...new Set(packages)].sort(), ['get-east-asian-width', 'lru-cache', 'yargs/helpers']);
+  t.deepEqual([...new Set(packages)].sort(), [
+    '@exodus/bytes/encoding-lite.js',
+    'damerau-levenshtein',
+    'get-east-asian-width',
+    'lru-cache',
+    'yargs/helpers',
+  ]);
   t.deepEqual(
     imports.filter((path) => /\/(commands|schemas|clients|nats)\//.test(path)),
     [],
