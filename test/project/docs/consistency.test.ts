@@ -50,7 +50,8 @@ test('no step of a procedure is an alternative to another', (t) => {
 });
 
 test('each release says what an operator must do', (t) => {
-  for (const release of textOf('CHANGELOG.md').split('\n## ').slice(1)) t.regex(release, /\*\*You must\*\*\n- /);
+  for (const release of textOf('CHANGELOG.md').split('\n## ').slice(1))
+    t.regex(release, /\*\*You must\*\*\n(\n\*.+\*\n)?- /);
 });
 
 test('no guide names an earlier release', (t) => {
