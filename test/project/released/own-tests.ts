@@ -18,8 +18,18 @@ export const files: readonly string[] = [
   ...within('unit/console/cli/config', 'config config-keys'),
 ];
 
+const nameAlone = 'It confirms with the name alone, and not with the words that the prompt shows.';
+const missingSnapshot = 'It expects the code of damage, `snapshot-invalid`, for a file that is missing.';
+
 /** By the beginning of its title, each excluded test, with the reason. An intended break also has an upgrade step. */
 export const excluded: Readonly<Record<string, string>> = {
   '600 clients share two subscriptions':
     "It counts calls on a connection from the release's internal module, which is foreign to this build.",
+  'a cancelled operation records who cancelled it': 'It cancels an operation in a script without --yes.',
+  'with --nats, the NATS variables apply unless': 'It expects NATS_CA to be ignored after a trial login.',
+  'the instruction of a running step is shown in full': nameAlone,
+  'on a terminal, reset asks for the id to be typed': nameAlone,
+  'on a terminal, recover asks for the id to be typed': nameAlone,
+  '--restore-from refuses a missing, empty, unrelated': missingSnapshot,
+  "quorate restore restores a local file or a controller's backup": missingSnapshot,
 };
