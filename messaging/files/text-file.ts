@@ -57,6 +57,13 @@ export function decodeText(bytes: Buffer, where: string, options: TextFileOption
   const decoder = new TextDecoder(getBOMEncoding(bytes) ?? 'utf-8', { fatal: true });
   const text = tryOr(() => decoder.decode(bytes), null);
   if (text === null) throw new QuorateError(code, `${where} is not valid ${decoder.encoding.toUpperCase()}`, saveAgain);
+  // A crash can leave zeros in place of a file's end. A parser would take them for text, and miss what they have replaced.
+  if (text.includes('\0'))
+    throw new QuorateError(
+      code,
+      `${where} contains zero bytes, so it is damaged, is not text, or is in another encoding`,
+      'If a crash or an interrupted copy has damaged it, restore it. Otherwise, save it as UTF-8.',
+    );
   return text.includes('\r') ? text.replaceAll(/\r\n?/g, '\n') : text;
 }
 

@@ -33,7 +33,7 @@ test('UTF-8 with or without a BOM, UTF-16 in both byte orders, and all line endi
 });
 
 test('any text is read back from each encoding, and keeps a second byte order mark', (t) => {
-  const texts = fc.string({ unit: 'binary' }).map((each) => each.replaceAll('\r', ''));
+  const texts = fc.string({ unit: 'binary' }).map((each) => each.replaceAll('\r', '').replaceAll('\0', ''));
   const isReadBack = fc.property(fc.constantFrom('', '\ufeff'), texts, (mark, rest) => {
     const marked = `\ufeff${mark}${rest}`;
     const saved = [Buffer.from(marked), Buffer.from(marked, 'utf16le'), Buffer.from(marked, 'utf16le').swap16()];
@@ -53,6 +53,18 @@ test('invalid bytes are refused, with the name of the file and advice on how to 
   ] as const;
   for (const [encoding, bytes] of invalid)
     t.regex(refusal(bytes), new RegExp(`^the file is not valid ${encoding} \\| Save it again as UTF-8`));
+});
+
+test('a file whose end a crash has filled with zeros is refused, and so is UTF-16 without its mark', (t) => {
+  const file = '- {kind: service, name: a}\n# the shops\n- kind: config\n  data: |\n    deny all;\n';
+  const encodings = fc.constantFrom('utf8' as const, 'utf16le' as const);
+  const isRefused = fc.property(encodings, fc.nat(file.length), (encoding, kept) => {
+    const bytes = Buffer.from(`\ufeff${file}`, encoding);
+    bytes.fill(0, Buffer.byteLength(`\ufeff${file.slice(0, Math.min(kept, file.length - 1))}`, encoding));
+    return refusal(bytes).startsWith('the file contains zero bytes');
+  });
+  t.notThrows(() => fc.assert(isRefused, { seed: 1 }));
+  t.regex(refusal(Buffer.from('secret\r\n', 'utf16le')), /^the file contains zero bytes.*save it as UTF-8/);
 });
 
 test('a file over the limit is refused before it is read', (t) => {
