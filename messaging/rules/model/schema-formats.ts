@@ -32,11 +32,9 @@ const byEither: Reading = (format, text) => byRfc(format, text) || byBrowsers(fo
 /** A browser drops or encodes these in a URL, but a router would write them into its files, where they can end a value. */
 const unsafeInFiles = /[\p{Cc}\s"'`]/u;
 
-/** Formats follow their RFCs, except for URLs, which people copy from a browser. */
+/** Formats follow their RFCs. A URL may also have a form that people copy from a browser. */
 const forNewValues: Reading = (format, text) =>
-  format === 'uri'
-    ? byBrowsers(format, text) && (!unsafeInFiles.test(text) || byRfc(format, text))
-    : byRfc(format, text);
+  byRfc(format, text) || (format === 'uri' && !unsafeInFiles.test(text) && byBrowsers(format, text));
 
 export class Formats {
   #reading = forNewValues;

@@ -78,8 +78,13 @@ test('no checked format accepts white space, and other formats are ignored', (t)
 const formatted = [
   [
     'uri',
-    ['https://example.org/?filter[site]=berlin', 'https://bücher.example/ü', 'http://a/{id}|b'],
-    ['http://a:99999'],
+    [
+      'https://example.org/?filter[site]=berlin',
+      'https://bücher.example/ü',
+      'http://a/{id}|b',
+      'postgres://h1:5432,h2:5432/db',
+    ],
+    ['http://a/b c'],
   ],
   ['email', ['a=b@example.org'], ['a@b-.org']],
   ['uuid', ['urn:uuid:2ac91e36-4828-43ad-93d4-3d9914132ba1'], []],
