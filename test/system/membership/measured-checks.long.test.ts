@@ -22,6 +22,8 @@ authorization { users: [
 interface Candidate {
   /** The check that must not pass, or `ok` if all must pass. */
   readonly check: string;
+  /** A further check that fails for the same cause. */
+  readonly besides?: string;
   readonly machine?: string;
   readonly env?: Readonly<Record<string, string>>;
   readonly args?: readonly string[];
@@ -47,6 +49,7 @@ const candidates: readonly Candidate[] = [
   },
   {
     check: 'candidate-features',
+    besides: 'candidate-version',
     env: { QUORATE_PROTOCOL_MAX: '1' },
     says: /supports protocol versions up to 1; the cluster uses/,
   },
@@ -78,10 +81,10 @@ async function startCandidate(cluster: TestCluster, id: string, given: Omit<Cand
   return candidate;
 }
 
-async function isExactly(t: ExecutionContext, cluster: TestCluster, node: string, { check, says }: Candidate) {
+async function isExactly(t: ExecutionContext, cluster: TestCluster, node: string, { check, besides, says }: Candidate) {
   await eventually(
     async () => {
-      const found = await notPassing(cluster, node);
+      const found = (await notPassing(cluster, node)).filter((each) => each.check !== besides);
       const [only] = found;
       if (found.length !== 1 || only?.check !== check || !says.test(only.sentence)) {
         throw new Error(JSON.stringify(found));

@@ -170,7 +170,7 @@ test('--restore-from refuses a missing, empty, unrelated, truncated or altered f
     const refused = await startInVain('n1', directory, '--restore-from', wrong);
     t.is(refused.code, 1, wrong);
     t.regex(refused.stderr, because);
-    t.regex(refused.stderr, /\(snapshot-invalid\)/);
+    t.regex(refused.stderr, wrong.endsWith('nowhere') ? /\(snapshot-unreadable\)/ : /\(snapshot-invalid\)/);
   }
   await start('n1', directory, '--restore-from', file);
   await leads('n1');

@@ -43,7 +43,7 @@ test("quorate restore restores a local file or a controller's backup, and refuse
     const refused = await run(wrong, '--yes', '--i-understand', cluster.name);
     t.is(refused.code, 1, wrong);
     t.regex(refused.stderr, because);
-    t.regex(refused.stderr, /\(snapshot-invalid\)/);
+    t.regex(refused.stderr, wrong.endsWith('nowhere') ? /\(snapshot-unreadable\)/ : /\(snapshot-invalid\)/);
     t.notRegex(refused.stderr, /incoming\.db/, 'not a name that only the leader knows');
   }
   for (const args of [

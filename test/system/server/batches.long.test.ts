@@ -116,7 +116,7 @@ test.serial('a batch is refused as a whole if it is empty, is too long, or conta
   await t.throwsAsync(cluster.api.request('model.get', { kind: 'service', name: 'never' }), { code: 'not-found' });
 });
 
-test('the client falls back to single writes for a leader that does not support batches', async (t) => {
+test('the writes of a refused batch are sent one by one, and later writes are batched again', async (t) => {
   const nats = await startNatsServer();
   const connection = await openConnection({ servers: [nats.url], name: 'both' });
   const sizes: number[] = [];
@@ -139,6 +139,6 @@ test('the client falls back to single writes for a leader that does not support 
       names,
     );
   }
-  t.deepEqual(sizes, [3, 1, 1, 1, 1, 1]);
+  t.deepEqual(sizes, [3, 1, 1, 1, 2, 1, 1]);
   await connection.close();
 });
