@@ -34,6 +34,7 @@ import { refusal } from '../terminal/refusal.js';
 import { StepPrinter } from '../terminal/step-printer.js';
 import { warnOfShownKeys } from '../write/key-warnings.js';
 import { withShellAdvice } from './advice.js';
+import { planOperation } from './plan-operation.js';
 import { listSnapshots } from './snapshots.js';
 
 export interface OperationSettings extends ClientSettings, CheckFlags {
@@ -66,7 +67,7 @@ export async function runOperation(
     }
     refuseUnconfirmed(given, parameters);
     const timeoutMs = parameters.workflow === 'restore' ? Math.max(given.timeoutMs, countingMaxMs) : given.timeoutMs;
-    const asked = session.client.request('operation.plan', parameters, { timeoutMs, signal });
+    const asked = planOperation(session.client, parameters, { timeoutMs, signal });
     const plan = await out.during(
       'Running the checks',
       asked.then((found) => withShellAdvice(session, given.cluster, found)),

@@ -4,6 +4,7 @@ import ava, { type ExecutionContext } from 'ava';
 import { softwareVersion } from '../../../messaging/version.js';
 import type { QuorateError } from '../../../messaging/wire/errors.js';
 import { hasBaseline } from '../../../messaging/wire/feature-gates.js';
+import { quorateOn } from '../../support/cli.js';
 import {
   type ClusterOptions,
   type Launch,
@@ -121,6 +122,24 @@ test('a new cluster from a snapshot of 0.5.0 accepts its first change', async (t
   t.teardown(() => successor.kill());
   await create(cluster, 'later');
   t.deepEqual(await namesOn(cluster, 'n1'), ['before', 'later']);
+});
+
+test('the upgrade from the latest release is refused while a member that died before it is still listed', async (t) => {
+  const cluster = await startEarlier(t, '0.11.0', { controllers: 1 });
+  await cluster.startBlank('n2');
+  await cluster.join('n2', 'learner');
+  await cluster.kill('n2');
+  await cluster.restart('n1', launchOf(latestRelease));
+  await create(cluster, 'meanwhile');
+  const quorate = quorateOn(cluster);
+  const refusal = /n2 last ran a release before 0\.12\.0.*quorate members remove n2/s;
+  t.regex((await quorate('status')).stdout, refusal);
+  for (const line of ['upgrade --dry-run', 'upgrade n1 --yes --detach']) t.regex((await quorate(line)).stderr, refusal);
+  await cluster.remove('n2');
+  await cluster.waitUntil((all) => hasBaseline(all.get('n1')?.gates ?? []), 'the baseline');
+  t.notRegex((await quorate('upgrade --dry-run')).stderr, refusal);
+  await cluster.restart('n1', today);
+  await create(cluster, 'later');
 });
 
 test('a member that skips the latest release is isolated, and the remedy of its alarm upgrades the cluster', async (t) => {

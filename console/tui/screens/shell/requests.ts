@@ -6,6 +6,7 @@ import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { Beginning } from '../../../../messaging/wire/schemas/operations.js';
 import { allRunningConfigs } from '../../../model-access/read-running.js';
 import { begin, planBeginning } from '../../../operations/leaderless.js';
+import { planOperation } from '../../../operations/plan-operation.js';
 import { undoDifferences } from '../../../session/recheck.js';
 import { checkUndo, type Planning } from '../../../write/dialogs.js';
 import { keyFor } from '../../key-bindings.js';
@@ -48,7 +49,7 @@ async function send({ request, timeoutMs, isRetry }: RequestEffect, planning: Pl
   };
   if (request.verb === 'operation.plan') {
     const { params } = request;
-    return isBeginning(params) ? planBeginning(client, params) : client.request(request.verb, params, options);
+    return isBeginning(params) ? planBeginning(client, params) : planOperation(client, params, options);
   }
   if (request.verb === 'operation.start') {
     const { params } = request;

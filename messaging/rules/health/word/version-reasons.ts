@@ -1,14 +1,43 @@
 /** Findings about a cluster whose members run different versions: which members are behind, and which features wait for them. */
 
+import { shellOperands } from '../../../util/shell-word.js';
 import { inOrder, plural } from '../../../util/words.js';
 import { featureGateNames, featureGates, understandsGate } from '../../../wire/feature-gates.js';
+import { peerReleaseMin, peerVersionMin } from '../../../wire/protocol.js';
 import type { NodeStatus } from '../../../wire/schemas/status.js';
+import { earlierMembers } from '../judge/earlier-members.js';
 import type { MemberRow } from '../judge/members.js';
 import type { Reason } from './reason.js';
 
 export function versionReasons(rows: readonly MemberRow[]): readonly Reason[] {
   const statuses = rows.flatMap((row) => (row.membership === 'none' || row.record === null ? [] : [row.record.status]));
-  return [...mixedReasons(statuses), ...pendingReasons(statuses)];
+  const isUnderWay = statuses.some(({ protocol }) => protocol.max >= peerVersionMin);
+  const earlier = isUnderWay ? earlierMembers(statuses) : [];
+  return [
+    ...(earlier.length > 0 ? earlierReasons(statuses, earlier) : mixedReasons(statuses)),
+    ...pendingReasons(statuses),
+  ];
+}
+
+export function earlierMembersRemedy([first = 'ID']: readonly string[]): string {
+  return `Install ${peerReleaseMin} on ${first}, and start it. If it is gone for good: \`quorate members remove ${shellOperands(first)}\`.`;
+}
+
+function earlierReasons(statuses: readonly NodeStatus[], earlier: readonly string[]): readonly Reason[] {
+  // A member of this release has an alarm with its own remedy, which a second one must not contradict.
+  const hasAlarm = statuses.some(({ alarms }) =>
+    alarms.some(({ code }) => code === 'unsupported-version' || code === 'gate-closed'),
+  );
+  if (hasAlarm) return [];
+  return [
+    {
+      code: 'mixed-versions',
+      level: 'info',
+      sentence: `${inOrder(earlier)} last ran a release before ${peerReleaseMin}. Until that changes, a leader of a later release accepts no changes.`,
+      remedy: earlierMembersRemedy(earlier),
+      node: null,
+    },
+  ];
 }
 
 function pendingReasons(statuses: readonly NodeStatus[]): readonly Reason[] {

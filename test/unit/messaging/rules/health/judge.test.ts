@@ -411,13 +411,28 @@ test('blank, removed and damaged controllers are each reported with their own co
   t.deepEqual(found, ['damaged', 'waits-to-join', 'removed-runs']);
 });
 
+test('a member of an earlier release is named, and no advice contradicts the alarm of a member that it isolates', (t) => {
+  const upgraded = (id: string, given = {}) =>
+    statusOf(id, { version: '0.12.0', protocol: supportedVersions, ...given });
+  const remedies = (...statuses: NodeStatus[]) =>
+    judgeHealth(hearing(...statuses)).reasons.flatMap(({ code, remedy }) => (code === 'mixed-versions' ? remedy : []));
+  const ofN3 = ['Install 0.12.0 on n3, and start it. If it is gone for good: `quorate members remove n3`.'];
+  t.deepEqual(remedies(upgraded('n1'), upgraded('n2')), ofN3);
+  t.deepEqual(remedies(upgraded('n1'), upgraded('n2'), statusOf('n3')), ofN3);
+  t.deepEqual(remedies(upgraded('n1', { gates: featureGateNames }), upgraded('n2')), []);
+  const alarms = [
+    { code: 'unsupported-version', severity: 'error', message: 'no', remedy: 'Go back.', since: startAt },
+  ];
+  t.deepEqual(remedies(statusOf('n1'), statusOf('n2'), upgraded('n3', { alarms })), []);
+});
+
 test('during a rolling upgrade, health names the members still to upgrade and the features that wait for them', (t) => {
-  const upgraded = (id: string) => statusOf(id, { version: '0.2.0', protocol: supportedVersions });
+  const upgraded = (id: string) => statusOf(id, { version: '0.2.0', protocol: { min: 1, max: 2 } });
   const [mixed] = judgeHealth(hearing(statusOf('n1'), upgraded('n2'), statusOf('n3'))).reasons;
   t.is(mixed?.code, 'mixed-versions');
   t.is(
     mixed?.sentence,
-    `Members run different versions: 0.1.0 and 0.2.0. ${featureGateNames.length} features (${featureGateNames.join(', ')}) are waiting for n1 and n3.`,
+    `Members run different versions: 0.1.0 and 0.2.0. 4 features (${featureGateNames.slice(0, 4).join(', ')}) are waiting for n1 and n3.`,
   );
   t.is(mixed?.remedy, 'Finish the upgrade: n1 and n3 next.');
   t.deepEqual(codes(hearing(upgraded('n1'), upgraded('n2'), upgraded('n3'))), []);

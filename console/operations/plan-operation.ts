@@ -1,0 +1,31 @@
+/** Asks the leader for the plan of an operation that an operator has chosen. */
+import type { ApiClient, RequestOptions } from '../../messaging/clients/api/client.js';
+import { earlierMembers } from '../../messaging/rules/health/judge/earlier-members.js';
+import { earlierMembersRemedy } from '../../messaging/rules/health/word/version-reasons.js';
+import { inOrder } from '../../messaging/util/words.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { peerReleaseMin } from '../../messaging/wire/protocol.js';
+import type { ApiParams } from '../../messaging/wire/schemas/api.js';
+import type { OperationPlan } from '../../messaging/wire/schemas/operations.js';
+
+/**
+ * A leader of the previous release accepts changes beside a member of an even earlier one, but this release does not.
+ * That leader has no check for it, so the upgrade is refused here.
+ * @throws QuorateError `check-failed`
+ */
+export async function planOperation(
+  client: ApiClient,
+  parameters: ApiParams<'operation.plan'>,
+  options: RequestOptions,
+): Promise<OperationPlan> {
+  const plan = await client.request('operation.plan', parameters, options);
+  if (parameters.workflow !== 'upgrade') return plan;
+  const leader = await client.request('status.get', {}, { ...options, node: 'leader' });
+  const others = earlierMembers([leader]).filter((id) => id !== parameters.node);
+  if (others.length === 0) return plan;
+  throw new QuorateError(
+    'check-failed',
+    `after this upgrade, the cluster could accept no changes, because ${inOrder(others)} last ran a release before ${peerReleaseMin}; nothing was changed`,
+    { remedy: earlierMembersRemedy(others) },
+  );
+}
