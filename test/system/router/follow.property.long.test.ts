@@ -250,12 +250,12 @@ class World {
   }
 
   /**
-   * Answers a request for the model. Controller `c` supports neither parts nor differences, and sends the whole model.
+   * Answers a request for the model. Controller `c` has no record of differences.
    */
   async #page(controller: Controller, want: SyncRequest['want'] & { what: 'model' }): Promise<Uint8Array> {
     const difference = want.from !== undefined && controller.id !== 'c' ? controller.difference.from(want.from) : null;
     if (difference !== null) return difference;
-    const own = want.scope === 'own' && controller.id !== 'c' ? me : undefined;
+    const own = want.scope === 'own' ? me : undefined;
     return controller.model.page(want.cursor, { own, atLeast: want.atLeast });
   }
 
