@@ -19,7 +19,6 @@
  *   that version.
  */
 import { Decoder, Encoder } from '@msgpack/msgpack';
-import { featureGates } from './feature-gates.js';
 import type { Timeline } from './position.js';
 import { agreeVersion, supportedVersions, type VersionRange } from './protocol.js';
 
@@ -232,9 +231,7 @@ export function encodeRaftMessage(envelope: RaftEnvelope): Uint8Array {
   const { message, protocol } = envelope;
   const { generation = 0, toGeneration = 0 } = message;
   const values: unknown[] = [
-    // For a reused id, require the version that knows generations. An older version may still run on the removed
-    // member's directory, and would otherwise accept the message as its own.
-    toGeneration > 0 ? featureGates['id-reuse'].since : raftMessagesNeed,
+    raftMessagesNeed,
     protocol.min,
     protocol.max,
     envelope.clusterId,

@@ -123,9 +123,9 @@ test('a new generation does not campaign while its configuration names the old g
   t.is(c.role, 'follower');
 });
 
-test('generations survive encoding, and an older protocol version drops messages for a new generation', (t) => {
+test('the generations of a message survive encoding and decoding', (t) => {
   const pasts = [{ id: 'b', generation: 2, life: 3, before: 0, term: 1, index: 4 }];
-  const carry = (generations: Pick<RaftWireMessage, 'generation' | 'toGeneration'>, max: number) => {
+  const carry = (generations: Pick<RaftWireMessage, 'generation' | 'toGeneration'>) => {
     const message = {
       type: 'heartbeat',
       from: 'a',
@@ -137,9 +137,8 @@ test('generations survive encoding, and an older protocol version drops messages
       ...generations,
     } as const;
     const envelope = { protocol: { min: 1, max: 5 }, clusterId: 'one', incarnation: 1, logTimeline: null, message };
-    return decodeRaftMessage(encodeRaftMessage(envelope), 'a', 'c', { min: 1, max });
+    return decodeRaftMessage(encodeRaftMessage(envelope), 'a', 'c', envelope.protocol);
   };
-  t.like(carry({ toGeneration: 1 }, 5), { message: { generation: 0, toGeneration: 1, pasts } });
-  t.like(carry({ toGeneration: 1 }, 4), { message: undefined, isRefused: false });
-  t.like(carry({ generation: 1 }, 4), { message: { type: 'heartbeat' } });
+  t.like(carry({ toGeneration: 1 }), { message: { generation: 0, toGeneration: 1, pasts } });
+  t.like(carry({ generation: 1 }), { message: { generation: 1, toGeneration: 0 } });
 });
