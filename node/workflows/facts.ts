@@ -11,7 +11,7 @@ import type { AffectedRouters } from '../../messaging/rules/rollout-policy/allow
 import type { IndexType, Position } from '../../messaging/wire/position.js';
 import type { VersionRange } from '../../messaging/wire/protocol.js';
 import type { Place } from '../../messaging/wire/schemas/hosts.js';
-import type { Operation, OperationPlan, WorkflowParameters } from '../../messaging/wire/schemas/operations.js';
+import type { OperationPlan, OperationView, WorkflowParameters } from '../../messaging/wire/schemas/operations.js';
 import type { Member, NodeState, NodeStatus, ProgressView } from '../../messaging/wire/schemas/status.js';
 import type { restoreAnswerSchema } from '../member/transport/peer-messages.js';
 import type { RaisedGate } from '../model/index.js';
@@ -44,8 +44,8 @@ export interface Facts {
   readonly progress: readonly ProgressView[];
   /** The last status received from each controller, whether or not it is a member. */
   readonly heard: readonly Heard[];
-  /** The operation under way, if any. */
-  readonly running: Operation | null;
+  /** The operation under way, if any. Unlike its record, the view says whether it can be cancelled. */
+  readonly running: OperationView | null;
   /** Answers of the controller that the workflow is about. */
   readonly probe: Probe;
   /** Facts for a restore; null for every other workflow, and in a recheck. */

@@ -167,7 +167,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
       heard: board
         .all()
         .map((heard) => ({ status: heard.status, ageMs: now - heard.heardAtMs, twice: heard.strays > 1 })),
-      running: storedOperations(storage.model).find(isUnderWay) ?? null,
+      running: storedOperations(storage.model).filter(isUnderWay).map(inWords)[0] ?? null,
       probe: answer,
       mode: workflow.needs === 'mode' ? await modes.gather(depth) : null,
       adoption: workflow.needs === 'adoption' ? gatherAdoption(sources) : null,
