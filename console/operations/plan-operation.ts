@@ -1,7 +1,7 @@
 /** Asks the leader for the plan of an operation that an operator has chosen. */
 import type { ApiClient, RequestOptions } from '../../messaging/clients/api/client.js';
 import { earlierMembers } from '../../messaging/rules/health/judge/earlier-members.js';
-import { earlierMembersRemedy } from '../../messaging/rules/health/word/version-reasons.js';
+import { shellOperands } from '../../messaging/util/shell-word.js';
 import { inOrder } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { peerReleaseMin } from '../../messaging/wire/protocol.js';
@@ -22,10 +22,11 @@ export async function planOperation(
   if (parameters.workflow !== 'upgrade') return plan;
   const leader = await client.request('status.get', {}, { ...options, node: 'leader' });
   const others = earlierMembers([leader]).filter((id) => id !== parameters.node);
-  if (others.length === 0) return plan;
+  const [first] = others;
+  if (first === undefined) return plan;
   throw new QuorateError(
     'check-failed',
     `after this upgrade, the cluster could accept no changes, because ${inOrder(others)} last ran a release before ${peerReleaseMin}; nothing was changed`,
-    { remedy: earlierMembersRemedy(others) },
+    `Install ${peerReleaseMin} on ${first}, and start it. If it is gone for good: \`quorate members remove ${shellOperands(first)}\`.`,
   );
 }

@@ -1,6 +1,5 @@
 /** Findings about a cluster whose members run different versions: which members are behind, and which features wait for them. */
 
-import { shellOperands } from '../../../util/shell-word.js';
 import { inOrder, plural } from '../../../util/words.js';
 import { featureGateNames, featureGates, understandsGate } from '../../../wire/feature-gates.js';
 import { peerReleaseMin, peerVersionMin } from '../../../wire/protocol.js';
@@ -19,10 +18,6 @@ export function versionReasons(rows: readonly MemberRow[]): readonly Reason[] {
   ];
 }
 
-export function earlierMembersRemedy([first = 'ID']: readonly string[]): string {
-  return `Install ${peerReleaseMin} on ${first}, and start it. If it is gone for good: \`quorate members remove ${shellOperands(first)}\`.`;
-}
-
 function earlierReasons(statuses: readonly NodeStatus[], earlier: readonly string[]): readonly Reason[] {
   // A member of this release has an alarm with its own remedy, which a second one must not contradict.
   const hasAlarm = statuses.some(({ alarms }) =>
@@ -34,7 +29,8 @@ function earlierReasons(statuses: readonly NodeStatus[], earlier: readonly strin
       code: 'mixed-versions',
       level: 'info',
       sentence: `${inOrder(earlier)} last ran a release before ${peerReleaseMin}. Until that changes, a leader of a later release accepts no changes.`,
-      remedy: earlierMembersRemedy(earlier),
+      // Whether a silent member is removed or replaced is left to the plan of repair.
+      remedy: `Run ${peerReleaseMin} on ${inOrder(earlier)} first. A member that is gone for good must leave the cluster.`,
       node: null,
     },
   ];

@@ -416,7 +416,7 @@ test('a member of an earlier release is named, and no advice contradicts the ala
     statusOf(id, { version: '0.12.0', protocol: supportedVersions, ...given });
   const remedies = (...statuses: NodeStatus[]) =>
     judgeHealth(hearing(...statuses)).reasons.flatMap(({ code, remedy }) => (code === 'mixed-versions' ? remedy : []));
-  const ofN3 = ['Install 0.12.0 on n3, and start it. If it is gone for good: `quorate members remove n3`.'];
+  const ofN3 = ['Run 0.12.0 on n3 first. A member that is gone for good must leave the cluster.'];
   t.deepEqual(remedies(upgraded('n1'), upgraded('n2')), ofN3);
   t.deepEqual(remedies(upgraded('n1'), upgraded('n2'), statusOf('n3')), ofN3);
   t.deepEqual(remedies(upgraded('n1', { gates: featureGateNames }), upgraded('n2')), []);
