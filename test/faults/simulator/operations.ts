@@ -22,7 +22,13 @@ type OperationAction = Extract<Action, { readonly type: 'operation' }>;
 /** Creates the operation service of one member. */
 export function operationServiceOf(replica: Member, snapshotServer: SnapshotServer, office: Office): OperationService {
   // Restores and migrations need more parts than these, and are not started here.
-  const deps: Given<OperationDeps> = { replica, snapshotServer, board: office.board, routers: () => undefined };
+  const deps: Given<OperationDeps> = {
+    replica,
+    snapshotServer,
+    board: office.board,
+    routers: () => undefined,
+    baselineRefusal: () => undefined,
+  };
   return new OperationService(office.context, deps as OperationDeps);
 }
 

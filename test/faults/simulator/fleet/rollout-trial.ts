@@ -162,11 +162,9 @@ export class RolloutTrial {
     };
     this.#commands.add(kill);
     const client = createApiClient({ connection: connection.asNats, cluster: clusterName, from: 'ann' });
-    // Without `drive`, the command drives the rollout itself, as one of 0.4.0 does.
-    const isReleased = this.#fleet.site.random.chance(0.25);
     const request: ApiClient['request'] = (verb, params, options) => {
       if (owner.isAlive && (verb === 'rollout.advance' || verb === 'rollout.end')) this.onWrite();
-      return client.request(verb, isReleased && 'drive' in params ? { ...params, drive: undefined } : params, options);
+      return client.request(verb, params, options);
     };
     const failed = (error: unknown): void => {
       const { code, message } = toQuorateError(error);
