@@ -100,8 +100,8 @@ export class AuthStore {
   authority(cluster: string): Certificate & { readonly name: string } {
     return {
       name: authorityNamePrefix + cluster,
-      certificate: read(this.authorityFile),
-      privateKey: read(this.#authorityKeyFile),
+      certificate: readTextFile(this.authorityFile),
+      privateKey: readTextFile(this.#authorityKeyFile),
     };
   }
 
@@ -245,14 +245,6 @@ function createLock(path: string): boolean {
   } catch (error) {
     if (hasCode(error, 'EEXIST')) return false;
     throw unwritable(path, error);
-  }
-}
-
-function read(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch (error) {
-    throw new QuorateError('invalid-config', `${path} cannot be read: ${reasonOf(error)}`, { cause: error });
   }
 }
 

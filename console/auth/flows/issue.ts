@@ -1,6 +1,6 @@
 /** Gives out a key, or a token with which a router enrols its own. */
 
-import { readFileSync } from 'node:fs';
+import { readTextFile } from '../../../messaging/files/text-file.js';
 import type { OperatorAccess } from '../../../messaging/nats/credentials/permissions.js';
 import { accessIn, asRecorded, heldBy } from '../../../messaging/rules/registers/key-register.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
@@ -105,7 +105,7 @@ export async function issueToken({ out }: CommandContext, given: TokenOptions): 
     // apply to it.
     tlsFirst: (given.tlsFirst && (given.routerServers !== undefined || ofLeaves.length === 0)) || undefined,
     ...key,
-    authority: readFileSync(store.authorityFile, 'utf8'),
+    authority: readTextFile(store.authorityFile),
     expiresAt,
   });
   out.result({ router, token, expiresAt, reload: told }, () => token);

@@ -128,7 +128,8 @@ function readPem(path: string): string {
 }
 
 function isBinaryCertificate(path: string): boolean {
-  return tryOr(() => new X509Certificate(readBytes(path)).subject !== '', false);
+  // The constructor also accepts PEM, which may be the damaged text that was just refused.
+  return tryOr(() => readBytes(path).includes(new X509Certificate(readBytes(path)).raw), false);
 }
 
 function certificatesIn(text: string, path: string): readonly X509Certificate[] {

@@ -36,6 +36,7 @@ test('a PEM CA certificate is accepted, and a TLS file of the wrong kind or a mi
       .ca,
     ca,
   );
+  t.regex(asCa(written('cut.pem', `${ca}\0\0\0`)), /cut.pem contains zero bytes/);
   t.regex(asCa(certificate('client.key')), /client.key contains a private key, not a certificate/);
   t.regex(asCa(certificate('server.pem')), /is the certificate of .*, not of a certificate authority/);
   const [, base64 = ''] = /-----BEGIN CERTIFICATE-----([\s\S]*?)-----END/.exec(ca) ?? [];
