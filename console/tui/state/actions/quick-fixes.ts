@@ -146,6 +146,9 @@ function commandFor(state: State, { code, node, operation, resumable, change, sh
     case 'member-silent':
     case 'no-quorum':
       return node === null ? 'members' : `member ${node}`;
+    // The leader raises this alarm, but about another member.
+    case 'gate-closed':
+      return 'members';
     case 'no-cluster':
       return 'attention';
     case 'joint':

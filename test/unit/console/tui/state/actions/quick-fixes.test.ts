@@ -53,6 +53,15 @@ test('health problems are listed with numbered quick fixes, and a disconnected c
   );
 });
 
+test('the fix for an alarm about a member in the way does not offer to remove the leader that raises it', (t) => {
+  const alarms = [
+    { code: 'gate-closed', severity: 'error', message: 'n3 is old', remedy: 'Start n3.', since: startAt },
+  ] as const;
+  const status = { ...statusOf('n1', { alarms: [...alarms] }), sequence: 101 };
+  const state = stateAfter(healthyState(), { type: 'status', status });
+  t.is(quickFixesOf(state).find(({ reason }) => reason.code === 'gate-closed')?.command, 'members');
+});
+
 test('a quick fix opens a plan or a screen, and starts no operation', (t) => {
   const [state, effects] = reduceAll(degradedState(), keys('m', '2'));
   t.deepEqual(dialogOf(state)?.parameters, { workflow: 'replace', node: 'n3', with: 'n4', role: 'voter' });
