@@ -20,7 +20,11 @@ const refused =
   machinesRefused('systemd') ?? sshRefused() ?? (findTool('prometheus') === undefined ? 'needs prometheus' : null);
 const pages = ['deployment', 'changing-hosts', 'upgrades', 'certificates', 'monitoring', 'snapshots'];
 /** upgrade.systemd.test.ts runs the blocks of "Upgrade". */
-const unread = new Set(pages.flatMap((page) => blocksOf(`${page}.md`)).filter(({ heading }) => heading !== 'Upgrade'));
+/** upgrade.systemd.test.ts and earlier-release.systemd.test.ts follow these sections. */
+const ofUpgrades = ['Upgrade', 'Through 0.12.0', 'Directly'];
+const unread = new Set(
+  pages.flatMap((page) => blocksOf(`${page}.md`)).filter(({ heading }) => !ofUpgrades.includes(heading)),
+);
 const securityBlocks = blocksOf('security.md');
 const replacesKeys = ({ heading }: Block): boolean => heading === 'Replacing all keys';
 let machines: Machines;

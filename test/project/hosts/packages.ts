@@ -33,7 +33,9 @@ export async function writeWithDependencies(archive: string, file: string): Prom
   await unpack(archive, prefix);
   const folder = path.join(prefix, 'lib', 'node_modules');
   const manifestFile = path.join(folder, 'quorate', 'package.json');
-  const manifest = JSON.parse(readFileSync(manifestFile, 'utf8'));
+  // An earlier release gets the libraries of this checkout too, so its manifest must list those.
+  const { dependencies } = JSON.parse(readFileSync(path.join(checkoutRoot, 'package.json'), 'utf8'));
+  const manifest = { ...JSON.parse(readFileSync(manifestFile, 'utf8')), dependencies };
   const bundleDependencies = Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies });
   writeFileSync(manifestFile, JSON.stringify({ ...manifest, bundleDependencies }));
   const unused = ['*.ts', '*.cts', '*.map', '*.c', 'darwin-*', 'win32-*'].map((each) => `--exclude=${each}`);
