@@ -1,7 +1,8 @@
 /** `quorate apply`, `diff` and `import`: change the model from files, or compare it with them. */
 
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
-import { applyFiles, diffFiles } from '../../../model/apply.js';
+import { applyFiles } from '../../../model/apply.js';
+import { diffFiles } from '../../../model/diff.js';
 import { importFiles } from '../../../model/import.js';
 import { applySetTag } from '../../../model-files/formats/key-tags.js';
 import { anyText, path, text } from '../../../presentation/value-schemas.js';

@@ -1,0 +1,88 @@
+/** Shows where the model, and what the routers run, differ from a set of files. */
+
+import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
+import { onlyInModelNote, onlyInModelOf } from '../model-access/only-in-model.js';
+import type { WholeModel } from '../model-access/read-model.js';
+import { enrolledRouters } from '../model-access/read-routers.js';
+import { allRunningConfigs } from '../model-access/read-running.js';
+import { clean } from '../presentation/text.js';
+import { unfinishedRollout } from '../rollout/drive/start.js';
+import { lossText, lostServices } from '../rollout/plan/lost-services.js';
+import { pendingEntities, pendingRolloutRefusal } from '../rollout/plan/pending-entities.js';
+import { withSession } from '../session/session.js';
+import { type CommandContext, type ExitCode, followUp } from '../terminal/context.js';
+import { writeOfStep } from '../write/intent.js';
+import { privateKeyWarnings } from '../write/key-warnings.js';
+import { areAllCurrent, compareRouters, comparisonLines } from './compare-routers.js';
+import { configsOfFiles, type Input, type Manifests, planFiles, readAll, showOnly, unchangedOf } from './file-plan.js';
+import { readWhole } from './read.js';
+
+export async function diffFiles(
+  context: CommandContext,
+  given: Input & { readonly routers: boolean },
+): Promise<ExitCode> {
+  try {
+    const manifests = await readAll(given);
+    const { held, unfinished, enrolled, rows } = await withSession(context, given, async ({ client }) => {
+      const model = await readWhole(context, client);
+      return {
+        held: model,
+        unfinished: await unfinishedRollout(client, model.status),
+        enrolled: given.prune ? await enrolledRouters(client) : undefined,
+        rows: given.routers ? await allRunningConfigs(client, {}) : undefined,
+      };
+    });
+    const options = { overwrite: true, ...given, enrolled };
+    const isSnapshot = manifests.wholeModel === 'snapshot';
+    const absent = manifests.wholeModel === undefined ? [] : undescribed(held.entities, manifests);
+    const view = await planFiles(
+      context,
+      isSnapshot ? withoutNamesakes(held, absent, manifests) : held,
+      manifests,
+      options,
+    );
+    const pruned = new Set(view.plan.steps.map(({ entity }) => entityKey(entity)));
+    const onlyInModel = absent.filter((entity) => !pruned.has(entityKey(entity))).map(onlyInModelOf);
+    const pending = pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
+    const refusal = pendingRolloutRefusal(unfinished, pending);
+    const lost = lostServices(held.entities, view.plan.after);
+    const described = configsOfFiles(view, manifests);
+    const running =
+      rows && compareRouters({ held: held.entities, position: held.position, after: view.plan.after, described, rows });
+    showOnly(
+      context,
+      view,
+      '',
+      { lostServices: lost, warnings: [] },
+      { ...(onlyInModel.length > 0 && { onlyInModel }), running },
+    );
+    if (running !== undefined && !context.out.json) context.out.print(comparisonLines(running).join('\n'));
+    if (onlyInModel.length > 0)
+      context.out.warn(clean(onlyInModelNote(onlyInModel, followUp(context, 'model delete KIND NAME'))));
+    const written = view.plan.steps.map(writeOfStep).map(({ kind, patch }) => ({ ...patch, kind }));
+    const replaced = view.plan.steps.flatMap(({ type, before }) => (type === 'updated' && before) || []);
+    for (const warning of privateKeyWarnings(written, replaced)) context.out.warn(warning);
+    if (lost !== undefined) context.out.warn(clean(lossText(lost)));
+    if (refusal !== null) context.out.warn(clean(`${refusal.message}. ${refusal.remedy}`));
+    if (running !== undefined && !areAllCurrent(running)) return 1;
+    return view.plan.steps.length + pending.length + onlyInModel.length === 0 ? 0 : 1;
+  } catch (error) {
+    if (!context.signal.aborted) context.out.error(error);
+    return 2;
+  }
+}
+
+/** The entities of the model that no manifest describes, by its id or, if it gives none, by its name. */
+function undescribed(held: readonly Entity[], { entities }: Manifests): readonly Entity[] {
+  const ids = new Set(entities.flatMap(({ kind, id }) => (id === undefined ? [] : entityKey({ kind, id }))));
+  const names = new Set(entities.filter(({ id }) => id === undefined).map(nameKey));
+  return held.filter((entity) => !ids.has(entityKey(entity)) && !names.has(nameKey(entity)));
+}
+
+/** A lost entity may have been created again with another id. Its name must not keep a copy from being compared. */
+function withoutNamesakes(held: WholeModel, absent: readonly Entity[], { entities }: Manifests): WholeModel {
+  const names = new Set(entities.map(nameKey));
+  const namesakes = new Set(absent.filter((entity) => names.has(nameKey(entity))));
+  return { ...held, entities: held.entities.filter((entity) => !namesakes.has(entity)) };
+}

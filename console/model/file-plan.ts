@@ -1,0 +1,94 @@
+/** Reads the files of `apply` and `diff`, and plans the steps that make the model match them. */
+
+import { QuorateError } from '../../messaging/wire/errors.js';
+import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
+import { entityRules } from '../entity-rules.js';
+import type { WholeModel } from '../model-access/read-model.js';
+import { type Manifest, manifestOf } from '../model-files/apply/manifests.js';
+import { plural } from '../presentation/format.js';
+import { clean } from '../presentation/text.js';
+import { type ApplyOptions as PlanOptions, planApply } from '../reconcile/apply-plan.js';
+import { type DescribedConfigs, describedConfigs } from '../reconcile/described-configs.js';
+import { withSelectedConfigs } from '../reconcile/selected-configs.js';
+import { PlanView } from '../rollout/flows/plan-view.js';
+import { planJson, stageLines } from '../rollout/plan/plan-text.js';
+import type { ClientSettings } from '../session/session.js';
+import { type CommandContext, inTarget, usageError } from '../terminal/context.js';
+import type { WritePlan } from '../write/plan.js';
+import { type GivenFiles, readFiles } from './input.js';
+
+export interface Input extends ClientSettings {
+  readonly files: readonly string[];
+  readonly kind: string | undefined;
+  readonly set: string | undefined;
+  readonly prune: boolean;
+  readonly allowEmpty: boolean;
+}
+export type Manifests = Pick<GivenFiles, 'notes' | 'empty' | 'brokenLinks' | 'wholeModel'> & {
+  readonly entities: readonly Manifest[];
+};
+
+const planned = { created: 'to create', updated: 'to update', deleted: 'to delete' } as const;
+
+export function configsOfFiles({ plan: { after } }: PlanView, { entities }: Manifests): DescribedConfigs {
+  const named = new Set(entities.map(nameKey));
+  return describedConfigs(after, (entity) => named.has(nameKey(entity)));
+}
+
+export function unchangedOf({ plan: { steps, after } }: PlanView, { entities }: Manifests) {
+  const changed = new Set(steps.map(({ entity }) => entityKey(entity)));
+  const named = new Set(entities.map(nameKey));
+  return after.filter((entity) => named.has(nameKey(entity)) && !changed.has(entityKey(entity)));
+}
+
+export async function readAll({ files, kind, set, prune, allowEmpty }: Input): Promise<Manifests> {
+  if (files.length === 0) throw usageError('--file is missing', 'Give a file or a folder: -f fleet/');
+  if (prune && set === undefined)
+    throw usageError(
+      '--prune needs the name of a set',
+      'Give --applyset NAME. Only entities that were applied with that name are deleted.',
+    );
+  const { documents, ...remarks } = await readFiles(files, { kind, allowEmpty, emptyRemedy });
+  return { entities: documents.map((each) => manifestOf(each, { kind, set })), ...remarks };
+}
+
+const emptyRemedy =
+  'Check the path, and the program that wrote the file. If it is meant to be empty, for example to delete all entities of a set, give --allow-empty.';
+
+export async function planFiles(
+  { out }: CommandContext,
+  held: WholeModel,
+  { entities, notes, empty, brokenLinks }: Manifests,
+  options: Input & Pick<PlanOptions, 'overwrite' | 'enrolled'>,
+): Promise<PlanView> {
+  const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
+  const selected = withSelectedConfigs(entities, held.entities);
+  const made = planApply(selected.manifests, held.entities, rules, options);
+  const deletions = made.steps.filter(({ type }) => type === 'deleted').length;
+  const [gap] = [...brokenLinks, ...empty];
+  if (deletions > 0 && gap !== undefined) {
+    const remedy =
+      brokenLinks.length > 0
+        ? 'Correct the link, or remove it.'
+        : 'If you removed these entities on purpose, delete that file, or give --allow-empty.';
+    const message = `${gap}, and --prune would delete ${plural(deletions, 'entity')}; nothing was changed`;
+    throw new QuorateError('invalid-config', message, { remedy });
+  }
+  const allNotes = [...notes, ...selected.notes, ...made.notes];
+  for (const note of allNotes) out.warn(clean(note));
+  return new PlanView(Object.assign({}, made, { notes: allNotes }), held.entities);
+}
+
+export function showOnly(
+  context: CommandContext,
+  view: PlanView,
+  ending: string,
+  writePlan: WritePlan = { warnings: [] },
+  moreJson: object = {},
+): void {
+  const { out } = context;
+  if (out.json) out.printJson({ ...view.json(), ...planJson(writePlan), ...moreJson });
+  else if (view.plan.steps.length > 0 || writePlan.staged)
+    out.print([...view.lines(out), ...stageLines(writePlan)].join('\n'));
+  out.note(`${view.counts(planned)}${inTarget(context)}.${ending}`);
+}
