@@ -33,6 +33,9 @@ const env = {
   QUORATE_TEST_SEED: String(seed),
   // Unset, because a tour in the manual exports this variable in the developer's shell.
   QUORATE_CONFIG: undefined,
+  // A set-up writes at once. A test of the defaults gives `productDefaults`.
+  QUORATE_STAGES: 'none',
+  QUORATE_WAIT: 'false',
   // Unset, because every command would fall back to the settings of the developer's NATS tools.
   ...Object.fromEntries(natsVariables.map((name) => [`NATS_${name}`, undefined])),
   // Use React's production build, as the package does. The development build renders much more slowly.

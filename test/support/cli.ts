@@ -10,6 +10,11 @@ import { within } from './wait.js';
 const refusedMaxMs = 60_000;
 const askAgainMs = 500;
 
+/** The variables with which all tests run, so that a set-up neither bakes nor waits. */
+export const atOnce = { QUORATE_STAGES: 'none', QUORATE_WAIT: 'false' } as const;
+/** The `env` of a command that runs as it does for a user who has set nothing. */
+export const productDefaults = { QUORATE_STAGES: '', QUORATE_WAIT: '' } as const;
+
 /**
  * Like `runQuorate`, for commands that exit on their own and do not read standard input. `cwd` changes the working
  * directory of the whole process while the command runs, so only serial tests may set it.
@@ -25,7 +30,7 @@ export async function callQuorate(
     stdin: process.stdin,
     stdout: { write: (text) => (written.stdout += text) },
     stderr: { write: (text) => (written.stderr += text) },
-    env: { QUORATE_HTTP: 'off', XDG_CONFIG_HOME: temporaryDirectory('config'), ...env },
+    env: { QUORATE_HTTP: 'off', ...atOnce, XDG_CONFIG_HOME: temporaryDirectory('config'), ...env },
   });
   const code = await within(running, `the end of quorate ${args.join(' ')}`, timeoutMs).finally(() =>
     process.chdir(cwdBefore),

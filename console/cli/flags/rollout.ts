@@ -9,7 +9,7 @@ import { stagesMax } from '../../../messaging/wire/schemas/stages.js';
 import { durationMs, integer, text } from '../../presentation/value-schemas.js';
 import { waitDefaultMs } from '../../rollout/flows/wait.js';
 import { setting, switchSetting, understoodSetting } from '../config/common.js';
-import type { SettingTable } from '../config/setting.js';
+import { onOff, type SettingTable } from '../config/setting.js';
 
 export const driveSettings = {
   untilStage: setting({
@@ -25,9 +25,16 @@ export const driveSettings = {
 } as const satisfies SettingTable;
 
 export const waitSettings = {
-  wait: switchSetting({
+  wait: setting({
     flag: 'wait',
-    describe: 'Wait until every online router has applied the change; fail if one rejects it or is lost',
+    env: 'QUORATE_WAIT',
+    describe: 'Wait for the online routers that the change concerns, and fail unless they run it',
+    defaultText: 'true',
+    schema: onOff.default(true),
+  }),
+  noWait: switchSetting({
+    flag: 'no-wait',
+    describe: 'Do not wait for the routers after a change without stages; only --detach leaves stages',
   }),
   waitTimeoutMs: setting({
     flag: 'wait-timeout',

@@ -22,6 +22,7 @@ const undoWaitDefaultMs = 120_000;
 
 export interface WaitSettings {
   readonly wait: boolean;
+  readonly noWait?: boolean;
   readonly waitTimeoutMs?: number;
   readonly undoOnReject: boolean;
   readonly requestId?: string;
@@ -39,8 +40,8 @@ const undoAttemptsMax = 3;
 /** A plan lists at most this many obstacles, so a full list may be incomplete. */
 const obstaclesListedMax = 20;
 
-export function isWaiting({ wait, waitTimeoutMs, undoOnReject }: WaitSettings): boolean {
-  return wait || undoOnReject || waitTimeoutMs !== undefined;
+export function isWaiting({ wait, noWait, waitTimeoutMs, undoOnReject }: WaitSettings): boolean {
+  return undoOnReject || (noWait !== true && (wait || waitTimeoutMs !== undefined));
 }
 
 /**
