@@ -1,0 +1,126 @@
+/**
+ * Turns a router's report into one entry for each program. On the wire, the facts about a program are spread over parallel
+ * fields, and which of them are present depends on the router's release and on its number of programs. Only this module
+ * reads those fields. Pure.
+ */
+import type { Applied, Program, Rejection, RouterHealth } from '../../wire/schemas/rollout.js';
+
+/** One rule of an agent, or one `onConfig` handler. */
+export interface ProgramReport {
+  readonly types: readonly string[];
+  /** Whether it has a health check. A router that does not say so leaves that unknown until the check passes. */
+  readonly check: 'present' | 'absent' | 'unknown';
+  /** The result of its own check. Undefined if there is none. */
+  readonly health: RouterHealth | undefined;
+  /** True if it has no config, in a router with several programs. It may then be switched off. */
+  readonly isIdle: boolean;
+  readonly rejected: readonly Rejection[];
+  /** True if its check is overdue, because other work holds it up. */
+  readonly isHeldUp: boolean;
+  /** True if somebody else has changed or deleted one of its files. */
+  readonly hasDrifted: boolean;
+  /** Those of its types whose config it has lost, so that it serves nothing for them. */
+  readonly lostTypes: readonly string[];
+  /** Those of its types whose newest data gave the same files as the data before it. */
+  readonly unchangedTypes: readonly string[];
+  /**
+   * For each of its types, what it runs while it rejects something: `none`, `unknown` or a hash of the data. Empty if it
+   * rejects nothing, and undefined if no program of the router says what it runs.
+   */
+  readonly runs: ReadonlyMap<string, string> | undefined;
+}
+
+type RouterFields = 'position' | 'rejected' | 'rejectedCount' | 'replaced' | 'completeAfter' | 'health' | 'retries';
+
+/** A report as all other code reads it. */
+export interface AppliedReport extends Readonly<Pick<Applied, RouterFields>> {
+  readonly programs: readonly ProgramReport[];
+  /** False if the router reports its health and its rejections only as a whole. */
+  readonly namesPrograms: boolean;
+  /** An agent does nothing with configs of other types. Any other program may read them with `config()`. */
+  readonly isAgent: boolean;
+  /** The files that somebody else has changed or deleted, and the folders into which the agent copies edited files. */
+  readonly drift: { readonly files: readonly string[]; readonly keptIn: readonly string[] | undefined } | undefined;
+  /** For {@link wireFormOf}. */
+  readonly received: object;
+}
+
+export function readReport(applied: Applied): AppliedReport {
+  const { position, rejected, rejectedCount, replaced, completeAfter, health, retries, drift } = applied;
+  return {
+    position,
+    rejected,
+    rejectedCount,
+    replaced,
+    completeAfter,
+    health,
+    retries,
+    programs: programsIn(applied),
+    namesPrograms: applied.programs !== undefined,
+    isAgent: applied.ignoresOtherTypes === true,
+    drift: drift?.length ? { files: drift, keptIn: applied.editsKeptIn } : undefined,
+    received: applied,
+  };
+}
+
+const reportsOfViews = new WeakMap<Applied, AppliedReport>();
+
+/** The report in a view of a router. Each view is converted once. */
+export function reportOf(view: { readonly applied?: Applied | undefined } | undefined): AppliedReport | undefined {
+  const applied = view?.applied;
+  if (applied === undefined) return undefined;
+  if (!reportsOfViews.has(applied)) reportsOfViews.set(applied, readReport(applied));
+  return reportsOfViews.get(applied);
+}
+
+/** The report as the router has sent it, with the positions that the leader may have lifted since. */
+export function wireFormOf({ received, position, rejected, rejectedCount }: AppliedReport): Applied {
+  return { ...received, position, rejected, rejectedCount };
+}
+
+/** The rule or handler for a config type. */
+export function programOf(report: AppliedReport | undefined, type: string): ProgramReport | undefined {
+  return report?.programs.find(({ types }) => types.includes(type));
+}
+
+function programsIn(applied: Applied): readonly ProgramReport[] {
+  const { configTypes = [], programs, idle = [], rejected, health } = applied;
+  // If all programs are idle, both lists have them.
+  const active = (programs ?? []).filter(({ types }) => !idle.some((each) => each.types[0] === types[0]));
+  const listedAs =
+    (isIdle: boolean) =>
+    ({ types, health, unchecked, rejects = [] }: Program) =>
+      entryOf(applied, {
+        types,
+        health,
+        isIdle,
+        check: unchecked ? 'absent' : 'present',
+        rejected: rejected.filter(({ id }) => rejects.includes(id)),
+      });
+  const listed = [...active.map(listedAs(false)), ...idle.map(listedAs(true))];
+  const others = configTypes.filter((type) => !listed.some(({ types }) => types.includes(type)));
+  if (others.length === 0) return listed;
+  if (programs === undefined) {
+    const check = health?.healthy ? 'present' : 'unknown';
+    return [entryOf(applied, { types: others, health, isIdle: false, check, rejected }), ...listed];
+  }
+  // Idle programs are not listed while none of them has a result or a rejection.
+  const unlisted = { health: undefined, isIdle: true, check: 'unknown', rejected: [] } as const;
+  return [...listed, ...others.map((type) => entryOf(applied, { ...unlisted, types: [type] }))];
+}
+
+function entryOf(
+  { heldUp, drift, driftTypes, notServing, unchanged, runs }: Applied,
+  program: Pick<ProgramReport, 'types' | 'health' | 'isIdle' | 'check' | 'rejected'>,
+): ProgramReport {
+  const { types } = program;
+  const own = (listed: readonly string[] = []) => listed.filter((type) => types.includes(type));
+  return {
+    ...program,
+    isHeldUp: own(heldUp).length > 0,
+    hasDrifted: Boolean(drift?.length) && own(driftTypes ?? types).length > 0,
+    lostTypes: own(notServing),
+    unchangedTypes: own(unchanged),
+    runs: runs && new Map(Object.entries(runs).filter(([type]) => types.includes(type))),
+  };
+}
