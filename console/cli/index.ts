@@ -55,6 +55,7 @@ export async function runCli(args: readonly string[], io: Io): Promise<ExitCode>
       isDaemon = line.command.runsUntilStopped === true;
       code = await runCommand(line, out, args);
     }
+    out.release();
     // A daemon prints only its log, and a failure to write the log must not affect the exit code.
     const failure = isDaemon || code > 128 ? null : await outputFailure(io);
     if (failure === null) return code;
@@ -64,6 +65,8 @@ export async function runCli(args: readonly string[], io: Io): Promise<ExitCode>
     out.error(error);
     if (!isDaemon) await io.flush?.();
     return exitCodeOf(error);
+  } finally {
+    out.end();
   }
 }
 

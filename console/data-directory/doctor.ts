@@ -12,6 +12,7 @@ import { plural } from '../presentation/format.js';
 import type { ClientSettings } from '../session/session.js';
 import type { CommandContext, ExitCode } from '../terminal/context.js';
 import { findingLines } from '../terminal/operation-lines.js';
+import { pending } from '../terminal/output.js';
 import { noSuchDirectory } from './reset.js';
 
 /** Reports on the data directory, together with the findings about its host. */
@@ -39,13 +40,13 @@ export async function examineStopped(
   const doubt = isReadOnly
     ? `is on a read-only disk, and ${hasLostWrites ? 'has lost writes' : 'is undamaged'}`
     : 'can start, but has lost writes';
-  const withoutFailures =
+  const withoutFailures = () =>
     hasLostWrites || isReadOnly
-      ? `${out.style('warn', '▲')} ${directory} ${doubt}`
+      ? pending(out, `${directory} ${doubt}`)
       : `${out.style('good', '✔')} ${directory}: nothing is wrong`;
   const verdict =
     wrong.length === 0
-      ? withoutFailures
+      ? withoutFailures()
       : `${out.style('bad', '✖')} ${subject}: ${plural(wrong.length, 'thing is', 'things are')} wrong`;
   const { meta, damage } = factsAtStart.model;
   const save = `quorate snapshot save FILE --data-dir ${shellWord(directory)}`;

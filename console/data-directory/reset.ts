@@ -8,7 +8,7 @@ import { formatPosition } from '../../messaging/wire/position.js';
 import * as storage from '../../node/storage/index.js';
 import { type ConfirmFlags, confirm, namedInScript, refuseUnnamed } from '../terminal/confirm.js';
 import type { CommandContext } from '../terminal/context.js';
-import type { Output } from '../terminal/output.js';
+import { type Output, pending } from '../terminal/output.js';
 
 type Contents = ReturnType<typeof storage.contentsOf>;
 
@@ -103,7 +103,7 @@ function contentLines(out: Output, directory: string, found: Contents): readonly
   for (const sentence of found.damage) lines.push(['damage', sentence]);
   return [
     ...lines.map(([title, value]) => `${out.style('dim', title.padEnd(10))} ${value}`),
-    ...warningsOf(directory, found).map((warning) => `${out.style('warn', '▲')} ${warning}`),
+    ...warningsOf(directory, found).map((warning) => pending(out, warning)),
   ];
 }
 

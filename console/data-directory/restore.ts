@@ -16,6 +16,7 @@ import { countsInWords, formatBytes, listed } from '../presentation/format.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import type { CommandContext } from '../terminal/context.js';
 import { findingLines } from '../terminal/operation-lines.js';
+import { pending } from '../terminal/output.js';
 
 export interface RestoreOptions extends Omit<ClientSettings, 'cluster'> {
   readonly file: string;
@@ -105,6 +106,16 @@ interface Told {
 function printRestoreResult({ out }: CommandContext, { found, restored, ...about }: Told): void {
   const { path: file, sizeBytes, sha256, manifest } = found;
   const { clusterName, createdAt, createdBy, countByKind, meta } = manifest;
+  const { directory, node, cluster, start, missing } = about;
+  const warnings =
+    cluster === clusterName
+      ? []
+      : [
+          pending(
+            out,
+            `The file was written by the cluster ${clusterName}, not ${cluster}: routers of ${clusterName} will not find this one.`,
+          ),
+        ];
   if (out.json) {
     const of = { cluster: clusterName, createdAt, createdBy, position: meta.position };
     const result = { clusterId: restored?.clusterId ?? null, position: restored?.position ?? null };
@@ -116,7 +127,6 @@ function printRestoreResult({ out }: CommandContext, { found, restored, ...about
       restored: restored !== null,
     });
   }
-  const { directory, node, cluster, start, missing } = about;
   const pairs = [
     ['file', `${file} (${formatBytes(sizeBytes)}): complete and undamaged`],
     [
@@ -127,17 +137,8 @@ function printRestoreResult({ out }: CommandContext, { found, restored, ...about
     ['becomes', `the cluster ${cluster}, with ${node} as its only voter, in ${directory}`],
     ...(restored === null ? [] : [['position', formatPosition(restored.position)]]),
   ];
-  const warnings =
-    cluster === clusterName
-      ? []
-      : [
-          `The file was written by the cluster ${clusterName}, not ${cluster}: routers of ${clusterName} will not find this one.`,
-        ];
   out.print(
-    [
-      ...pairs.map(([title = '', value]) => `${out.style('dim', title.padEnd(10))} ${value}`),
-      ...warnings.map((warning) => `${out.style('warn', '▲')} ${warning}`),
-    ].join('\n'),
+    [...pairs.map(([title = '', value]) => `${out.style('dim', title.padEnd(10))} ${value}`), ...warnings].join('\n'),
   );
   if (restored === null) {
     out.note('Nothing was changed.');

@@ -61,9 +61,8 @@ export async function showEvents(context: CommandContext, given: EventOptions): 
         : readPast(context, session, { since: from, until, kinds: given.kinds }, show));
       const notes = cuts.flatMap((cut) => cutNotes(cut, from));
       for (const note of notes) out.note(note);
-      // Stdout holds only events. No error can follow, so stderr still has one object at most.
-      if (out.json && !out.quiet && once && notes.length > 0)
-        out.io.stderr.write(`${JSON.stringify({ cuts, notes })}\n`);
+      // Stdout holds only events.
+      if (out.json && !out.quiet && once && notes.length > 0) out.printAside({ cuts, notes });
     };
     return replay(session, read, once, show, done.signal);
   });

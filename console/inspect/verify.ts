@@ -41,12 +41,12 @@ export async function verifyModels(
       .request('model.compare', {})
       .catch((error: unknown) => out.warn(`the leader could not be notified: ${toQuorateError(error).message}`));
   if (given.acknowledge && agree) await acknowledge(context, client, members, compared);
+  for (const { node, reason } of missing) out.warn(`${node} was not compared: ${reason}`);
   if (out.json) {
     out.printJson({ agree, position: compared.position, groups: compared.groups, agreeing, differing, missing });
     return agree ? 0 : 1;
   }
   const at = formatPosition(compared.position);
-  for (const { node, reason } of missing) out.warn(`${node} was not compared: ${reason}`);
   if (agree) {
     const [group] = compared.groups;
     const nodes = group?.nodes ?? [];

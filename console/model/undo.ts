@@ -28,6 +28,7 @@ import { type ClientSettings, withSession } from '../session/session.js';
 import { type ConfirmFlags, refuseOutdated, replanning } from '../terminal/confirm.js';
 import { type CommandContext, type ExitCode, followUp, inTarget } from '../terminal/context.js';
 import { diffLines } from '../terminal/diff-lines.js';
+import { pending } from '../terminal/output.js';
 import { warnOfShownKeys } from '../write/key-warnings.js';
 import { ownRollout, type WritePlan } from '../write/plan.js';
 import { rolloutNotices, runWrite, type Write } from '../write/run.js';
@@ -158,7 +159,7 @@ function planLines(context: CommandContext, plan: UndoPlan, hasStages = false): 
         ]
       : []),
     ...(total > 1 ? [out.style('dim', undoPartsText(total))] : []),
-    ...undoWarnings(plan, hasStages).map((warning) => `${out.style('warn', '▲')} ${warning}`),
+    ...undoWarnings(plan, hasStages).map((warning) => pending(out, warning)),
     ...obstacles.flatMap((each) => obstacleLines(context, each)),
     '',
   ];

@@ -13,6 +13,7 @@ import type { ClientSettings, Session } from '../session/session.js';
 import { type ConfirmFlags, confirm, namedInScript, refuseUnnamed } from '../terminal/confirm.js';
 import { type CommandContext, followUp, inTarget } from '../terminal/context.js';
 import { findingLines } from '../terminal/operation-lines.js';
+import { pending } from '../terminal/output.js';
 import { elsewhereFindings, lookElsewhere, refuseBesideLeader } from './elsewhere.js';
 import { chooseFounders, replannedHosts, unseenFindings } from './founders.js';
 import { begin, blankAmong, collectMs, planBeginning } from './leaderless.js';
@@ -87,7 +88,7 @@ export async function beginEmpty(
   const signs = signsOf(founders);
   const preview = [
     ...findingLines(out, [...doubts, ...unseenFindings(founders)]),
-    ...signs.map((sign) => `${out.style('warn', '▲')} ${sign}`),
+    ...signs.map((sign) => pending(out, sign)),
     `${listed(controllers)} would begin an empty cluster. It holds none of the earlier one's entities.`,
   ].join('\n');
   if (given.dryRun)

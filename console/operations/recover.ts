@@ -13,7 +13,7 @@ import { formatTime, listed, plural } from '../presentation/format.js';
 import { survivorDifferences } from '../presentation/recovery.js';
 import { type ConfirmFlags, confirm, namedInScript, type Question, refuseUnnamed } from '../terminal/confirm.js';
 import { type CommandContext, followUp } from '../terminal/context.js';
-import type { Output } from '../terminal/output.js';
+import { type Output, pending } from '../terminal/output.js';
 import { tableLines } from '../terminal/table.js';
 import { lookElsewhere, refuseBesideLeader } from './elsewhere.js';
 import {
@@ -135,15 +135,14 @@ export function showSurvivors(
   losses: readonly string[],
   doubts: readonly string[] = [],
 ): void {
-  if (out.json) return;
-  const warning = (text: string): string => `${out.style('warn', '▲')} ${out.aimed(text)}`;
+  const warning = (text: string): string => pending(out, text);
   const lines = [
     ...doubts.flatMap((each) => [warning(each), '']),
     ...survivorLines(out, view, chosen),
     '',
     ...losses.map(warning),
   ];
-  if (dryRun) out.print(lines.join('\n'));
+  if (dryRun && !out.json) out.print(lines.join('\n'));
   else out.note(`${lines.join('\n')}\n`);
 }
 

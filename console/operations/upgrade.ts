@@ -40,6 +40,7 @@ export async function upgradeMembers(
   for (const node of members) {
     const requestId = given.requestId === undefined ? undefined : `${given.requestId}-${node}`;
     const code = await runOperation(context, { ...given, requestId }, { workflow: 'upgrade', node, from: null });
+    out.release();
     if (code !== 0 || signal.aborted) return code;
   }
   if (!given.dryRun) out.note(`${inOrder(members)}: upgraded.`);

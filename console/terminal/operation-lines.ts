@@ -33,6 +33,7 @@ export function findingLines(out: Output, findings: readonly Finding[]): readonl
 
 /** A finding or a reason: its sentence behind the mark of its level, and its remedy below. */
 export function markedLines(out: Output, said: Omit<ShownFinding, 'outcome'>, mark = glyphs[said.level]): string[] {
+  if (said.level === 'warn') out.warnInJson(said.sentence);
   const width = out.wrapWidth - 4;
   const [first = '', ...rest] = shellLines(out.aimed(said.sentence), width);
   return [

@@ -1,7 +1,8 @@
 /**
  * Output of commands: results go to stdout, progress and notes to stderr. Colours appear only on terminals. With --json, stdout
- * contains nothing but JSON.
+ * contains nothing but JSON, and stderr at most one object.
  */
+
 import { stripVTControlCharacters } from 'node:util';
 import type { Destination } from '../../messaging/files/destination.js';
 import { mapTexts } from '../../messaging/util/private-keys.js';
@@ -11,6 +12,7 @@ import { toJson, toYaml } from '../model-files/formats/serialize.js';
 import { type Aim, aimedText, shellLines } from '../presentation/aimed-commands.js';
 import type { Emphasis } from '../presentation/operation.js';
 import { cells, clean, cut, harmless } from '../presentation/text.js';
+import { JsonResults } from './json-results.js';
 import { type Io, PlainOutput, type Stream, type Style } from './plain-output.js';
 
 export type { Io, Stream, Style };
@@ -43,9 +45,15 @@ export class Output extends PlainOutput {
   readonly quiet: boolean;
   /** Where suggested commands must lead. It is set as soon as the command's settings are known. */
   aim: Aim | undefined;
+  readonly #results: JsonResults;
+  readonly #hasResults: boolean;
+  /** With --json, the object for stderr. It is null once an error has taken its place. */
+  #aside: object | null | undefined;
 
-  constructor(io: Io, options: OutputOptions) {
+  constructor(io: Io, options: OutputOptions, results = new JsonResults(), hasResults = true) {
     super(io, options.noColor);
+    this.#results = results;
+    this.#hasResults = hasResults;
     this.format = options.json ? 'json' : (options.format ?? 'text');
     this.json = this.format === 'json' || this.format === 'yaml';
     this.quiet = options.quiet;
@@ -53,14 +61,22 @@ export class Output extends PlainOutput {
 
   /** The output for the summary of a written file. Beside data that goes through a descriptor, that is standard error. */
   beside({ type }: Pick<Destination, 'type'>): Output {
-    if (type !== 'descriptor') return this;
+    return type === 'descriptor' ? this.#to(this.io.stderr) : this;
+  }
+
+  /** The output for a step of a command that prints a document of its own. With --json, the step adds only its warnings. */
+  ofStep(): Output {
+    return this.json ? this.#to({ write: () => true }, false) : this;
+  }
+
+  #to(stdout: Stream, hasResults = true): Output {
     const options = {
       format: this.format === 'text' ? undefined : this.format,
       json: false,
       quiet: this.quiet,
       noColor: this.noColor,
     };
-    return Object.assign(new Output({ ...this.io, stdout: this.io.stderr }, options), { aim: this.aim });
+    return Object.assign(new Output({ ...this.io, stdout }, options, this.#results, hasResults), { aim: this.aim });
   }
 
   /** Width at which text is wrapped; very large without a terminal, so that lines stay whole. */
@@ -107,20 +123,47 @@ export class Output extends PlainOutput {
     );
   }
 
-  /** Prints a single document, indented for readability. */
+  /** Prints a single document, indented for readability. It is written by `release`, with all warnings until then. */
   printJson(value: unknown): void {
-    this.io.stdout.write(this.format === 'yaml' ? toYaml(value) : `${toJson(value, 2)}\n`);
+    if (this.#hasResults)
+      this.#results.hold(value, (whole) =>
+        this.io.stdout.write(this.format === 'yaml' ? toYaml(whole) : `${toJson(whole, 2)}\n`),
+      );
   }
 
-  /** Prints the result of a command: `json` for a program, and otherwise the text or the lines that `describe` returns. */
+  /** Writes the document of `printJson`. The end of the command does that, and so does any later result or error. */
+  release(): void {
+    this.#results.release();
+  }
+
+  /** With --json, prints these fields on stderr when the command ends without an error. */
+  printAside(fields: object): void {
+    this.#aside = fields;
+  }
+
+  /** Ends the output of a command. Warnings that no result and no error has taken go to stderr. */
+  end(): void {
+    this.release();
+    if (this.#aside === null || (this.#aside === undefined && !this.#results.hasWarnings)) return;
+    this.io.stderr.write(`${toJson(this.#results.withWarnings(this.#aside ?? {}))}\n`);
+  }
+
+  /**
+   * Prints the result of a command: `json` for a program, and otherwise the text or the lines that `describe` returns.
+   * `describe` is called in both cases, because it may find warnings.
+   */
   result(json: unknown, describe: () => string | readonly string[]): void {
+    const lines = [describe()].flat();
     if (this.json) this.printJson(json);
-    else this.print([describe()].flat().join('\n'));
+    else this.print(lines.join('\n'));
   }
 
   /** Prints one of several documents; as JSON, each takes one line. */
   printJsonLine(value: unknown): void {
-    this.io.stdout.write(this.format === 'yaml' ? `---\n${toYaml(value)}` : `${toJson(value)}\n`);
+    if (!this.#hasResults) return;
+    this.release();
+    const whole = this.#results.withWarnings(value);
+    this.io.stdout.write(this.format === 'yaml' ? `---\n${toYaml(whole)}` : `${toJson(whole)}\n`);
   }
 
   /** Prints additional information on stderr; not with --quiet or --json. */
@@ -133,7 +176,13 @@ export class Output extends PlainOutput {
     if (!this.quiet && !this.json) this.io.stderr.write(`${this.asText(text, this.io.stderr)}\n`);
   }
 
+  /** Adds a warning to the JSON, for a caller that shows it within the text of its result. */
+  warnInJson(text: string): void {
+    if (this.json) this.#results.warn(withoutKeys(stripVTControlCharacters(text), hidden));
+  }
+
   warn(text: string): void {
+    this.warnInJson(text);
     if (this.json) return;
     const { stderr } = this.io;
     stderr.write(
@@ -146,7 +195,9 @@ export class Output extends PlainOutput {
     const error = withoutSecrets(toQuorateError(thrown));
     const { stderr } = this.io;
     if (this.json) {
-      stderr.write(`${toJson({ error: error.toWire() })}\n`);
+      this.release();
+      this.#aside = null;
+      stderr.write(`${toJson(this.#results.withWarnings({ error: error.toWire() }))}\n`);
       return;
     }
     const width = stderr.isTTY === true ? (stderr.columns ?? 80) : 1000;
@@ -214,7 +265,9 @@ export function done(out: Output, sentence: string): string {
   return `${out.style('good', '✔')} ${sentence}`;
 }
 
+/** A line of a result that warns, or that names what is left to do. With --json, the sentence goes into `warnings`. */
 export function pending(out: Output, sentence: string): string {
+  out.warnInJson(sentence);
   return `${out.style('warn', '▲')} ${out.aimed(sentence)}`;
 }
 

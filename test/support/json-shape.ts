@@ -31,7 +31,9 @@ export function checkJsonShape(args: readonly string[], stdout: string): void {
     const parsed = schema.safeParse(value);
     if (!parsed.success) throw new Error(`quorate ${args.join(' ')} printed something else: ${parsed.error.message}`);
     // Parsing drops unknown fields, so a difference means that the output has more than the schema.
-    if (!isDeepStrictEqual(JSON.parse(JSON.stringify(parsed.data)), value))
+    // Every result may have `warnings`, which the published file describes.
+    const { warnings } = Object(value);
+    if (!isDeepStrictEqual(JSON.parse(JSON.stringify({ warnings, ...Object(parsed.data) })), value))
       throw new Error(`quorate ${args.join(' ')} printed more than docs/reference/json.md says: ${each}`);
     const problems = problemsOf('commands.json', definition, value);
     if (problems !== '') throw new Error(`docs/schemas refuses the output of quorate ${args.join(' ')}: ${problems}`);

@@ -60,10 +60,6 @@ function report(
   const code = exitCodeOf(access, applied);
   const again = (options = ''): string =>
     `quorate auth revoke ${role} ${shellOperands(name, `${flagsOf(access).dirAndNats}${options}`)}`;
-  if (out.json) {
-    out.printJson({ role, name, ...appliedJson(applied), model: isUntold ? 'not-told' : marked });
-    return code;
-  }
   const outcome = {
     done: `${role} ${name} is revoked`,
     pending:
@@ -82,7 +78,9 @@ function report(
     ...(marked === null || isUntold ? [] : ['  the controllers refuse it too']),
     ...(isUntold ? [`  ${pending(out, `the controllers could not be notified: ${marked.message}`)}`, ...repair] : []),
   ];
-  out.print(out.aimed(lines.join('\n')));
+  out.result({ role, name, ...appliedJson(applied), model: isUntold ? 'not-told' : marked }, () =>
+    out.aimed(lines.join('\n')),
+  );
   for (const sentence of applied.unchecked ?? []) out.warn(sentence);
   if (role === 'controller' && modeOf(access).signsKeys) out.note(remainingAccess);
   return code;

@@ -23,7 +23,7 @@ import { runOperation } from '../../operations/run.js';
 import { type ClientSettings, withSession } from '../../session/session.js';
 import { type CheckFlags, confirm, replanning } from '../../terminal/confirm.js';
 import type { CommandContext, ExitCode } from '../../terminal/context.js';
-import { done, Output } from '../../terminal/output.js';
+import { done } from '../../terminal/output.js';
 import { plannedHost, withoutHost } from '../plan.js';
 import { adoptHosts } from '../write-bundles.js';
 import {
@@ -115,10 +115,8 @@ export function runWorkflow(
   given: HostOptions,
   workflow: WorkflowParameters,
 ): Promise<ExitCode> {
-  const { io, json } = context.out;
-  const silent = new Output({ ...io, stdout: { write: () => true } }, { json, quiet: true, noColor: true });
   const settings = { ...given, detach: false, requestId: undefined };
-  return runOperation(json ? { ...context, out: silent } : context, settings, workflow);
+  return runOperation({ ...context, out: context.out.ofStep() }, settings, workflow);
 }
 
 /**

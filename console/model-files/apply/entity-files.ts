@@ -163,6 +163,7 @@ function entitiesIn(document: YamlDocument, where: string, notes: string[]): rea
   const isKnown = ([key, each]: readonly [string, unknown]): boolean => {
     if (key === holder || key === '$schema' || key.startsWith('x-') || (isExport && exportKeys.includes(key)))
       return true;
+    if (key === 'warnings' && Array.isArray(each) && each.every((text) => typeof text === 'string')) return true;
     // The command line prints `routers` only beside a position. Anywhere else, it is probably a list of entities.
     const isOutput = !isExport && 'position' in value && outputKeys.includes(key) && !Array.isArray(each);
     return isOutput || source?.within(key).isTemplate() === true;

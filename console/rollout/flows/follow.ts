@@ -182,6 +182,7 @@ export function printCompleted(
   const { out } = context;
   const { position } = rollout;
   warnIfUnhandled(context, routers);
+  if (rollout.excused !== undefined) out.warnInJson(clean(excusedText(rollout.excused)));
   if (out.json) return out.printJson({ ...more, position, routers, rollout });
   if (rollout.excused !== undefined) out.print(`  ${out.style('warn', '!')} ${clean(excusedText(rollout.excused))}`);
   if (isUnfinished(rollout)) {

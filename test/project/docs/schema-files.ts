@@ -4,7 +4,11 @@ import { errorOutputSchema, jsonOutputs } from './json-output.js';
 import { jsonSchemaOf, protocolDefinitions } from './protocol-parts.js';
 
 function outputDefinitions(): Readonly<Record<string, object>> {
-  const of = (source: string, schema: z.ZodType) => jsonSchemaOf(source, schema, 'output', 'protocol.json');
+  const warnings = { type: 'array', items: { type: 'string' } };
+  const of = (source: string, schema: z.ZodType) => {
+    const own: { readonly properties?: object } = jsonSchemaOf(source, schema, 'output', 'protocol.json');
+    return { ...own, properties: { warnings, ...own.properties } };
+  };
   const commands = Object.entries(jsonOutputs).flatMap(
     ([words, { source, schema, withFlag = {}, withoutArguments }]) => {
       const name = words.replaceAll(' ', '.');

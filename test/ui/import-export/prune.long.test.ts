@@ -176,3 +176,19 @@ test.serial('an OpenZiti file with posture checks but no policy needs only --yes
   write('ziti.json', '{"services":[{"name":"z"}],"servicePolicies":[],"postureChecks":[{"name":"os"}]}');
   t.is((await run('import ziti.json --yes')).code, 0);
 });
+
+test.serial('JSON has the warnings of the text, and `apply` reads a result that has some', async (t) => {
+  write('marks.yaml', 'kind: service\nname: marks\ntags: { site: }\n');
+  const warningsOf = (text: string) => Array.from(text.matchAll(/^warning: (.*)/gm), ([, each]) => each);
+  const expected = warningsOf((await run('diff -f marks.yaml')).stderr);
+  t.is(expected.length, 1);
+  for (const command of ['diff', 'apply --dry-run', 'model create']) {
+    const { stdout, stderr } = await run(`${command} -f marks.yaml --json`);
+    t.deepEqual([JSON.parse(stdout).warnings, stderr], [expected, ''], command);
+    write('result.json', stdout);
+  }
+  const refused = JSON.parse((await run('model create -f marks.yaml --json')).stderr);
+  t.deepEqual([typeof refused.error.code, refused.warnings], ['string', expected]);
+  const again = await run('apply -f result.json');
+  t.deepEqual([again.code, warningsOf(again.stderr)], [0, []]);
+});

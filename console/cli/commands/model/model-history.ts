@@ -153,10 +153,10 @@ export const modelDiffCommand = defineSessionCommand({
         missing,
         `See the entity after the change: \`quorate model history ${kind} ${shellOperands(ref, ' --json')}\`.`,
       );
+    for (const warning of privateKeyWarnings([], [found.before ?? {}, found.entity])) out.warn(warning);
     if (out.json) return out.printJson({ change: found, fields });
     out.note(`${changeHead(found)}`);
     const changes = shownFieldsOf(found) ?? [];
-    for (const warning of privateKeyWarnings([], [found.before ?? {}, found.entity])) out.warn(warning);
     // A table would cut a value that is wider than its column.
     const room = (out.io.stdout.isTTY ? (out.io.stdout.columns ?? 80) : Infinity) / 4;
     const { values = [], wide = [] } = Object.groupBy(

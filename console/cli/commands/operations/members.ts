@@ -10,7 +10,7 @@ import { listed } from '../../../presentation/format.js';
 import { choice } from '../../../presentation/value-schemas.js';
 import { type ClusterView, followCluster, readWholeCluster } from '../../../session/cluster-view.js';
 import type { Session } from '../../../session/session.js';
-import type { Output } from '../../../terminal/output.js';
+import { type Output, pending } from '../../../terminal/output.js';
 import { type Shown, watch } from '../../../terminal/watch.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import type { Asked } from '../../config/setting.js';
@@ -95,10 +95,7 @@ function show(out: Output, view: ClusterView, known: Committed | Error): Shown {
   if (others.length > 0)
     lines.push('', `Not members: ${others.map((row) => `${row.id} (${memberStanding(row).text})`).join(', ')}`);
   if (known instanceof Error)
-    lines.push(
-      '',
-      `${out.style('warn', '▲')} No leader answers (${known.message}); this is what the controllers report.`,
-    );
+    lines.push('', pending(out, `No leader answers (${known.message}); this is what the controllers report.`));
   return { json, lines };
 }
 
