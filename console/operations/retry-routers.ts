@@ -1,6 +1,7 @@
 /** Asks routers for another attempt at rejected changes and drifted files, and reports the outcome. */
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { reportOf } from '../../messaging/rules/rollout/programs.js';
 import { judgeReports } from '../../messaging/rules/rollout/report-verdict.js';
 import {
   healthReasonOf,
@@ -14,7 +15,6 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import { retriedAtOnceMax } from '../../messaging/wire/schemas/rollout.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import { allRouters } from '../model-access/read-routers.js';
-import { hasDrifted } from '../presentation/columns/routers.js';
 import { clean } from '../presentation/text.js';
 import { pollReports } from '../rollout/drive/poll-reports.js';
 import { waitDefaultMs } from '../rollout/flows/wait.js';
@@ -72,9 +72,10 @@ export async function retryRouters(
 }
 
 function editsOf(routers: readonly RouterView[]) {
-  return routers
-    .filter(hasDrifted)
-    .map(({ id, applied }) => ({ router: id, files: applied?.drift ?? [], keptIn: applied?.editsKeptIn }));
+  return routers.flatMap((view) => {
+    const drift = view.online ? reportOf(view)?.drift : undefined;
+    return drift === undefined ? [] : { router: view.id, ...drift };
+  });
 }
 
 function editLines(routers: readonly RouterView[]): readonly string[] {
@@ -88,7 +89,7 @@ function routersToRetry(routers: readonly RouterView[], id: string | undefined):
   const named = routers.filter((each) => each.online && (id === undefined || each.id === id));
   if (id !== undefined && named.length === 0)
     throw new QuorateError('not-found', `no router with the id ${id} is online`, { remedy: 'See `quorate routers`.' });
-  return named.filter(({ applied }) => needsRetry(applied) || (id !== undefined && isUnhealthyAgent(applied)));
+  return named.filter((view) => needsRetry(reportOf(view)) || (id !== undefined && isUnhealthyAgent(reportOf(view))));
 }
 
 async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<void> {
@@ -99,9 +100,11 @@ async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<v
 
 /** A router keeps a rejection in its report during the attempt, and then removes it or counts the attempt. */
 function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[]): Outcome {
-  const reports = new Map(routers.filter(({ online }) => online).map(({ id, applied }) => [id, applied]));
+  const reports = new Map(routers.filter(({ online }) => online).map((view) => [view.id, reportOf(view)]));
   const outcome: Outcome = { applied: [], rejected: [], pending: [], drifted: [], reloading: [], unhealthy: [] };
-  for (const { id: router, applied: before } of asked) {
+  for (const view of asked) {
+    const { id: router } = view;
+    const before = reportOf(view);
     const report = reports.get(router);
     const again = report?.rejected.find(
       ({ kind, id, attempts }) =>
@@ -117,7 +120,7 @@ function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[])
     else if (report?.position != null && !needsRetry(report)) outcome.applied.push(router);
     else {
       outcome.pending.push(router);
-      if (report?.drift?.length) outcome.drifted.push({ router, reason: report.drift.join(', ') });
+      if (report?.drift) outcome.drifted.push({ router, reason: report.drift.files.join(', ') });
     }
   }
   return outcome;

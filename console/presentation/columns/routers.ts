@@ -1,6 +1,8 @@
 /** Columns of the table of routers. */
+
 import { staleAfterMs } from '../../../messaging/rules/health/judge/limits.js';
 import { type ClusterFacts, leaderOf } from '../../../messaging/rules/health/judge/members.js';
+import { lostTypesOf, reportOf } from '../../../messaging/rules/rollout/programs.js';
 import { type ApplyState, applyStateOf, healthReasonOf } from '../../../messaging/rules/rollout/reports.js';
 import { comparable, type Position } from '../../../messaging/wire/position.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
@@ -91,12 +93,12 @@ export function reportsHealth(router: RouterView): boolean {
   return healthFindings(router).length > 0;
 }
 
-export function isNotServing({ online, applied }: RouterView): boolean {
-  return online && Boolean(applied?.notServing?.length);
+export function isNotServing(router: RouterView): boolean {
+  return router.online && lostTypesOf(reportOf(router)).length > 0;
 }
 
-export function hasDrifted({ online, applied }: RouterView): boolean {
-  return online && Boolean(applied?.drift?.length);
+export function hasDrifted(router: RouterView): boolean {
+  return router.online && reportOf(router)?.drift !== undefined;
 }
 
 export function isUnhealthy({ online, applied }: RouterView): boolean {
@@ -105,16 +107,16 @@ export function isUnhealthy({ online, applied }: RouterView): boolean {
 
 /** What the router reports about its program, worst first. Nothing is known while the router is offline. */
 export function healthFindings(router: RouterView): readonly Cell[] {
-  const { online, applied } = router;
+  const applied = reportOf(router);
   const found: Cell[] = [];
-  if (isNotServing(router)) found.push(stateCell('bad', `not serving: ${applied?.notServing?.join(', ')}`));
+  if (isNotServing(router)) found.push(stateCell('bad', `not serving: ${lostTypesOf(applied).join(', ')}`));
   const since = router.unhealthyForMs === undefined ? '' : ` (for ${formatAge(router.unhealthyForMs)})`;
   if (isUnhealthy(router)) found.push(stateCell('bad', `unhealthy: ${healthReasonOf(applied)}${since}`));
-  if (hasDrifted(router)) found.push(stateCell('warn', `drift: ${applied?.drift?.join(', ')}`));
+  if (hasDrifted(router)) found.push(stateCell('warn', `drift: ${applied?.drift?.files.join(', ')}`));
   // A rejection and drift have their own text.
   const unproven = applied?.rejectedCount || hasDrifted(router) ? [] : unprovenConfigs(router);
   for (const { type, reason } of unproven) found.push(stateCell('warn', `${type}: ${reason}`));
-  return found.length === 0 && online && applied?.health !== undefined ? [stateCell('ok', 'healthy')] : found;
+  return found.length === 0 && router.online && applied?.health !== undefined ? [stateCell('ok', 'healthy')] : found;
 }
 
 export function routerHealth(router: RouterView): Cell {

@@ -1,4 +1,5 @@
-import { handlesType, ignoresSuccessor, namesText } from '../../../messaging/rules/rollout/reports.js';
+import { type ProgramReport, reportOf } from '../../../messaging/rules/rollout/programs.js';
+import { ignoresSuccessor, namesText } from '../../../messaging/rules/rollout/reports.js';
 import { routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
 import { admitRollout, isWellIn, type ProposedRollout } from '../../../messaging/rules/rollout-policy/admission.js';
 import {
@@ -55,7 +56,7 @@ export function usesStages(
   const effects = routerEffects(change.before, change.after);
   const able = change.routers.filter((view) =>
     changed.includes(view.id)
-      ? view.applied?.configTypes !== undefined
+      ? Boolean(reportOf(view)?.programs.length)
       : mayServeByHand(view, effects.get(view.id)?.changedTypes ?? []),
   );
   if (!change.isOptional || able.length > (change.policy?.allowance.limit ?? 0)) return true;
@@ -63,13 +64,10 @@ export function usesStages(
 }
 
 /** The leader allows a router's first config at once. The commands do not, because it may replace files written by hand. */
-export function mayServeByHand(view: RouterView, types: readonly string[] = view.applied?.configTypes ?? []): boolean {
-  const { applied, refused } = view;
-  return (
-    isInService(view) &&
-    refused === null &&
-    types.some((type) => handlesType(applied, type) && !applied?.notServing?.includes(type))
-  );
+export function mayServeByHand(view: RouterView, among?: readonly string[]): boolean {
+  const mayServe = ({ types, lostTypes }: ProgramReport): boolean =>
+    types.some((type) => among?.includes(type) !== false && !lostTypes.includes(type));
+  return isInService(view) && view.refused === null && reportOf(view)?.programs.some(mayServe) === true;
 }
 
 interface Attempt extends Omit<ProposedRollout, 'plan'> {

@@ -1,5 +1,6 @@
 /** Splits the stages that lack a canary, or would break `--spread` or the policy: some of their routers go first. Pure. */
 
+import { reportOf } from '../../../messaging/rules/rollout/programs.js';
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { parseStages, type StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
 import {
@@ -35,7 +36,7 @@ export function fleetOf(routers: readonly RouterView[]): Required<Omit<Fleet, 'm
   return {
     isOnline: (id) => views.get(id)?.online === true,
     isInService: (id) => inService.has(id),
-    appliedOf: (id) => views.get(id)?.applied,
+    appliedOf: (id) => reportOf(views.get(id)),
   };
 }
 

@@ -10,6 +10,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { ownValue, patchBetween } from '../../../messaging/rules/model/patch.js';
+import type { AppliedReport } from '../../../messaging/rules/rollout/programs.js';
 import {
   handlesType,
   ignoresSuccessor,
@@ -98,11 +99,7 @@ export interface Placed {
  * that stage has; `too-large`
  */
 export function planStages(given: StageInput): StagePlan | null {
-  const input = {
-    ...given,
-    routers: given.routers.map(inChange(() => given)),
-    sizes: withoutFinalAll(given.sizes, given.after),
-  };
+  const input = { ...given, sizes: withoutFinalAll(given.sizes, given.after) };
   const placed = placeSteps(input);
   const withoutStages = input.policy ? '`--stages none --i-understand CLUSTER`' : '`--stages none`';
   const views = new Map(input.routers.map((view) => [view.id, view]));
@@ -111,17 +108,19 @@ export function planStages(given: StageInput): StagePlan | null {
     placed.flatMap((each) => stagedRouters(each.placement).map((router) => ({ router, ...each }))),
     ({ router }) => router,
   );
-  const { appliedOf, isInService, isOnline } = fleetOf(input.routers);
+  const { appliedOf: wholeReportOf, isInService, isOnline } = fleetOf(input.routers);
+  const reportIn = inChange(() => given);
+  const appliedOf = (id: string) => reportIn(id, wholeReportOf(id));
   const ignores = (id: string, type: string): boolean => ignoresType(appliedOf(id), type);
   const effects = routerEffects(input.before, input.after, ignoresSuccessor(appliedOf, input.policy != null));
   // Only a policy protects an offline router from being stopped.
   const counts = input.policy ? isInService : isOnline;
   if (!all.some((id) => views.has(id) && (input.policy || isOnline(id) || !effects.get(id)?.stops))) return null;
   const canTakePart = (id: string): boolean => {
-    const applied = views.get(id)?.applied;
+    const applied = appliedOf(id);
     if (applied === undefined || effects.get(id)?.changedTypes.some((type) => ignores(id, type))) return false;
     const needed = staged.get(id)?.filter(({ placement }) => placement.type === 'shared') ?? [];
-    return needed.every(({ step }) => applied.configTypes?.includes(typeOfConfig(step.entity)));
+    return needed.every(({ step }) => handlesType(applied, typeOfConfig(step.entity)));
   };
   const online = all.filter((id) => views.get(id)?.online === true);
   const affected = online.filter((id) => staged.has(id));
@@ -134,7 +133,7 @@ export function planStages(given: StageInput): StagePlan | null {
   const unhealthy = online.filter((id) => isTroubled(appliedOf(id)));
   const sharedOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
-  const best = bestFirst(affected.filter(canTakePart), input, effects, sharedOf);
+  const best = bestFirst(affected.filter(canTakePart), input, { effects, appliedOf, sharedOf });
   const cutOff = new Set(input.cutOff?.filter((id) => !unhealthy.includes(id)));
   const losers = best.filter((id) => cutOff.has(id));
   const candidates = [...new Set([...losers, ...best])];
@@ -176,15 +175,20 @@ function holdersIn(stages: RolloutPlan['stages'], { holders, untried }: Replacem
   return { returning: holders.filter((id) => later.has(id)), untried: untried.filter((id) => first.has(id)) };
 }
 
+interface RouterFacts {
+  readonly effects: ReadonlyMap<string, RouterEffect>;
+  readonly appliedOf: (id: string) => AppliedReport | undefined;
+  /** Names the shared configs of which the router gets new data. */
+  readonly sharedOf: (id: string) => string;
+}
+
 /** Orders the routers as canaries: first those that test most of the change, then those whose failure costs least. */
 function bestFirst(
   ids: readonly string[],
-  { after, routers, policy, spread = '', repeated, replacement }: StageInput,
-  effects: ReadonlyMap<string, RouterEffect>,
-  sharedOf: (id: string) => string,
+  { after, policy, spread = '', repeated, replacement }: StageInput,
+  { effects, appliedOf, sharedOf }: RouterFacts,
 ): readonly string[] {
   const entities = routersById(after);
-  const { appliedOf } = fleetOf(routers);
   // A router that already counts against the policy can be the canary again without a wait.
   const counted = new Set(policy?.allowance.used.map(({ router }) => router));
   const preferred = ids.toSorted((one, other) => Number(counted.has(other)) - Number(counted.has(one)));

@@ -9,10 +9,10 @@ import { QuorateError } from '../../wire/errors.js';
 import { configIdsOf } from '../../wire/kinds/config.js';
 import { entityKey } from '../../wire/model/entity-key.js';
 import type { Entity } from '../../wire/schemas/model.js';
-import type { Applied } from '../../wire/schemas/rollout.js';
 import type { Admission, CurrentPolicy } from '../../wire/schemas/rollout-policy.js';
 import type { RolloutPlan } from '../../wire/schemas/stages.js';
 import { ownValue } from '../model/patch.js';
+import type { AppliedReport } from '../rollout/programs.js';
 import { handlesType, ignoresSuccessor, namesText } from '../rollout/reports.js';
 import { newDataByRouter, routerEffects } from '../rollout/router-effects.js';
 import { countOf, parseStages, type StageSize } from '../rollout/stage-sizes.js';
@@ -35,7 +35,7 @@ export interface Fleet {
   readonly isOnline: (router: string) => boolean;
   readonly isInService: (router: string) => boolean;
   /** The router's last report, which names the config types that it handles. */
-  readonly appliedOf?: (router: string) => Applied | undefined;
+  readonly appliedOf?: (router: string) => AppliedReport | undefined;
 }
 
 export const isWellIn =

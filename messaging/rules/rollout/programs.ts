@@ -83,6 +83,16 @@ export function programOf(report: AppliedReport | undefined, type: string): Prog
   return report?.programs.find(({ types }) => types.includes(type));
 }
 
+/** The programs that the router's health stands for: those with a config, or all if none has one. */
+export function activePrograms({ programs }: AppliedReport): readonly ProgramReport[] {
+  const active = programs.filter(({ isIdle }) => !isIdle);
+  return active.length > 0 ? active : programs;
+}
+
+export function lostTypesOf(report: AppliedReport | undefined): readonly string[] {
+  return report?.programs.flatMap(({ lostTypes }) => lostTypes) ?? [];
+}
+
 function programsIn(applied: Applied): readonly ProgramReport[] {
   const { configTypes = [], programs, idle = [], rejected, health } = applied;
   // If all programs are idle, both lists have them.

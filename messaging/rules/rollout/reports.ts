@@ -7,8 +7,9 @@ import { formatCount, listed, someNames } from '../../util/words.js';
 import { canonicalJson } from '../../wire/model/entity-hash.js';
 import { comparable, type Position } from '../../wire/position.js';
 import type { Content } from '../../wire/schemas/changes.js';
-import type { Applied, LostRouter, Program, ReportSummary, UnhealthyRouters } from '../../wire/schemas/rollout.js';
+import type { LostRouter, ReportSummary, UnhealthyRouters } from '../../wire/schemas/rollout.js';
 import type { RouterView } from '../../wire/schemas/router.js';
+import { type AppliedReport, activePrograms, type ProgramReport, programOf } from './programs.js';
 
 /**
  * How far a router has applied the model. `received` means that its program does not report, so it is unknown whether
@@ -25,7 +26,9 @@ export function applyStateOf({
   applied,
   position,
   inSync,
-}: Pick<RouterView, 'applied' | 'position' | 'inSync'>): ApplyState {
+}: Pick<RouterView, 'position' | 'inSync'> & {
+  readonly applied?: Pick<AppliedReport, 'position' | 'rejectedCount'> | undefined;
+}): ApplyState {
   if (applied === undefined) return 'received';
   if (applied.rejectedCount > 0) return 'rejected';
   return inSync && position !== null && hasReached(applied.position, position) ? 'applied' : 'pending';
@@ -51,7 +54,7 @@ function fieldsOf(content: Content | null): ReadonlyMap<string, string> {
 
 /** Counts the online routers whose health check fails, and lists the first `listedMax`. Undefined if there are none. */
 export function unhealthyOf(
-  among: Iterable<Pick<RouterView, 'id' | 'applied'>>,
+  among: Iterable<{ readonly id: string; readonly applied?: AppliedReport | undefined }>,
   listedMax: number,
 ): UnhealthyRouters | undefined {
   const all = [...among].filter(({ applied }) => applied?.health?.healthy === false);
@@ -60,35 +63,34 @@ export function unhealthyOf(
 }
 
 /** Whether the report shows something that a `retry` message can resolve: a rejection, or drift. */
-export function needsRetry(applied: RouterView['applied']): boolean {
-  return Boolean(applied?.rejectedCount || applied?.drift?.length);
+export function needsRetry(report: AppliedReport | undefined): boolean {
+  return Boolean(report?.rejectedCount || report?.drift);
 }
 
-export function isTroubled(applied: RouterView['applied']): boolean {
-  return applied?.health?.healthy === false || Boolean(applied?.rejectedCount);
+export function isTroubled(report: AppliedReport | undefined): boolean {
+  return report?.health?.healthy === false || Boolean(report?.rejectedCount);
 }
 
-/** Whether a program that handles one of these types is troubled. A router that names no programs counts as one. */
-export function isTroubledIn(applied: RouterView['applied'], types: readonly string[]): boolean {
-  const own = applied?.programs?.filter((each) => each.types.some((type) => types.includes(type))) ?? [];
-  if (own.length === 0 || own.some(({ unchecked }) => unchecked)) return isTroubled(applied);
-  return own.some(({ health, rejects }) => health?.healthy === false || rejects !== undefined);
+/** Whether a program that handles one of these types is troubled. Without a check, it is as troubled as its router. */
+export function isTroubledIn(report: AppliedReport | undefined, types: readonly string[]): boolean {
+  const own = types.flatMap((type) => programOf(report, type) ?? []);
+  if (own.length === 0 || own.some(({ check }) => check !== 'present')) return isTroubled(report);
+  return own.some(({ health, rejected }) => health?.healthy === false || rejected.length > 0);
 }
 
 /** Its program may run another revision than its files have, which a retry repairs. */
-export function isUnhealthyAgent(applied: RouterView['applied']): boolean {
-  return applied?.ignoresOtherTypes === true && applied.health?.healthy === false;
+export function isUnhealthyAgent(report: AppliedReport | undefined): boolean {
+  return report?.isAgent === true && report.health?.healthy === false;
 }
 
-/** Empty unless the router reports on several programs. */
-export function unhealthyPrograms(applied: RouterView['applied']): readonly Program[] {
-  return applied?.programs?.filter(({ health }) => health?.healthy === false) ?? [];
+export function unhealthyPrograms(report: AppliedReport): readonly ProgramReport[] {
+  return activePrograms(report).filter(({ health }) => health?.healthy === false);
 }
 
 /** Of several programs, each reason begins with the types. These come first too, because a long text may be cut. */
-export function healthReasonOf(applied: RouterView['applied']): string {
-  const ill = unhealthyPrograms(applied);
-  if (ill.length < 2) return applied?.health?.reason || 'no reason was given';
+export function healthReasonOf(report: AppliedReport | undefined): string {
+  const ill = report?.namesPrograms ? unhealthyPrograms(report) : [];
+  if (ill.length < 2) return report?.health?.reason || 'no reason was given';
   return `${listed(ill.map(({ types }) => types.join(', ')))} (${ill.map(({ health }) => health?.reason).join('; ')})`;
 }
 
@@ -182,16 +184,16 @@ function more(count: number): readonly string[] {
 }
 
 /** Whether the router says that it does nothing with configs of this type, as an agent without a rule for it does. */
-export function ignoresType(applied: Applied | undefined, type: string): boolean {
-  return applied?.ignoresOtherTypes === true && applied.configTypes?.includes(type) !== true;
+export function ignoresType(report: AppliedReport | undefined, type: string): boolean {
+  return report?.isAgent === true && !handlesType(report, type);
 }
 
-export function handlesType(applied: Applied | undefined, type: string): boolean {
-  return applied?.configTypes?.includes(type) === true;
+export function handlesType(report: AppliedReport | undefined, type: string): boolean {
+  return programOf(report, type) !== undefined;
 }
 
 /** Whether a router stops if `type` replaces `lost`. Without a policy, a program is trusted to read it with `config()`. */
-export function ignoresSuccessor(appliedOf: (router: string) => Applied | undefined, isUnderPolicy: boolean) {
+export function ignoresSuccessor(appliedOf: (router: string) => AppliedReport | undefined, isUnderPolicy: boolean) {
   return (router: string, type: string, lost: string): boolean => {
     const applied = appliedOf(router);
     return ignoresType(applied, type) || (isUnderPolicy && handlesType(applied, lost) && !handlesType(applied, type));

@@ -3,7 +3,7 @@
 import { configIdsOf, nextOfConfig, typeOfConfig } from '../../wire/kinds/config.js';
 import { canonicalJson } from '../../wire/model/entity-hash.js';
 import type { Entity } from '../../wire/schemas/model.js';
-import type { Applied } from '../../wire/schemas/rollout.js';
+import { type AppliedReport, lostTypesOf, programOf } from './programs.js';
 
 export interface RouterEffect {
   /** The router is deleted or disabled, or loses a config without a successor. No health check can object to that. */
@@ -79,19 +79,16 @@ export function newDataByRouter(
  */
 export function unintendedStop(
   { before, after }: { readonly before: readonly string[]; readonly after: readonly string[] },
-  {
-    notServing = [],
-    configTypes = [],
-    ignoresOtherTypes,
-  }: Pick<Applied, 'notServing' | 'configTypes' | 'ignoresOtherTypes'>,
+  report: AppliedReport,
   isUnderPolicy: boolean,
 ): string | undefined {
   const added = after.filter((type) => !before.includes(type));
-  for (const lost of before.filter((type) => notServing.includes(type) && !after.includes(type))) {
+  const isServed = (type: string): boolean => programOf(report, type)?.lostTypes.includes(type) === false;
+  for (const lost of lostTypesOf(report).filter((type) => before.includes(type) && !after.includes(type))) {
     const versions = added.filter((type) => areVersionsOfOneType(lost, type));
-    if (!isUnderPolicy && (versions.length === 0 || ignoresOtherTypes === true)) continue;
+    if (!isUnderPolicy && (versions.length === 0 || report.isAgent)) continue;
     const successors = versions.length > 0 ? versions : added;
-    if (successors.length > 0 && !successors.some((type) => configTypes.includes(type) && !notServing.includes(type)))
+    if (successors.length > 0 && !successors.some(isServed))
       return `it stopped serving ${lost}, and has not taken up ${successors.join(' or ')}`;
   }
   return undefined;

@@ -2,34 +2,34 @@
  * The health of a router that has a rule for each of several programs. A rule without a config is *idle*: its program may be
  * switched off, so its health counts only for a change of its own types. Pure.
  */
+
 import type { Entity } from '../../wire/schemas/model.js';
-import { type Applied, worstHealthOf } from '../../wire/schemas/rollout.js';
+import { worstHealthOf } from '../../wire/schemas/rollout.js';
+import type { AppliedReport } from './programs.js';
 import { touchedTypesIn } from './router-effects.js';
 
 /** The report with the health that counts for a change of these config types. */
-export function reportFor(applied: Applied, changed: readonly string[]): Applied {
-  const { health, ...rest } = applied;
-  const { idle = [], configTypes = [], programs } = applied;
-  const concerned = idle.filter(({ types }) => types.some((type) => changed.includes(type)));
-  if (concerned.length === 0) return applied;
-  const hasActive = idle.flatMap(({ types }) => types).length < configTypes.length;
+export function reportFor(report: AppliedReport, changed: readonly string[]): AppliedReport {
+  const concerned = report.programs.filter(
+    ({ isIdle, types }) => isIdle && types.some((type) => changed.includes(type)),
+  );
+  if (concerned.length === 0) return report;
+  const hasActive = report.programs.some(({ isIdle }) => !isIdle);
   return {
-    ...rest,
-    ...worstHealthOf(hasActive ? [{ health }, ...concerned] : concerned),
-    ...(programs && { programs: hasActive ? [...programs, ...concerned] : concerned }),
+    ...report,
+    health: worstHealthOf(hasActive ? [report, ...concerned] : concerned).health,
+    programs: report.programs.map((each) => (concerned.includes(each) ? { ...each, isIdle: false } : each)),
   };
 }
 
-export type InChange = <Router extends { readonly id: string; readonly applied?: Applied | undefined }>(
-  router: Router,
-) => Router;
+export type InChange = (router: string, report: AppliedReport | undefined) => AppliedReport | undefined;
 
 /** Applies {@link reportFor} to routers. `read` is called at most once, when the first one with an idle rule appears. */
 export function inChange(read: () => Readonly<Record<'before' | 'after', readonly Entity[]>>): InChange {
   let typesOf: ((router: string) => readonly string[]) | undefined;
-  return (router) => {
-    if (router.applied?.idle === undefined) return router;
+  return (router, report) => {
+    if (!report?.programs.some(({ isIdle }) => isIdle)) return report;
     typesOf ??= touchedTypesIn(read());
-    return { ...router, applied: reportFor(router.applied, typesOf(router.id)) };
+    return reportFor(report, typesOf(router));
   };
 }

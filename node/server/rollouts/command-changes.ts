@@ -3,12 +3,13 @@
  * an entity, so this also tracks which of the command's versions have been replaced since.
  */
 
+import type { AppliedReport } from '../../../messaging/rules/rollout/programs.js';
 import { hasReached, ignoresType, keepsChange } from '../../../messaging/rules/rollout/reports.js';
 import { configIdsOf, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { comparable, type Position } from '../../../messaging/wire/position.js';
-import type { Applied, Rejection, ReplacedVersion } from '../../../messaging/wire/schemas/rollout.js';
+import type { Rejection, ReplacedVersion } from '../../../messaging/wire/schemas/rollout.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import { type ChangeRow, commandIdOf, contentBefore, type ModelStore } from '../../model/index.js';
 import { changesBack } from '../changes/past-changes.js';
@@ -109,7 +110,7 @@ export class CommandChanges {
 
   /** Whether the command gave the router new data of a type that it ignores. */
   isIgnoredBy({ id, applied }: Pick<Progress, 'id' | 'applied'>): boolean {
-    if (applied?.ignoresOtherTypes !== true) return false;
+    if (applied?.isAgent !== true) return false;
     const typesOf = (configs: readonly string[]) => configs.flatMap((config) => this.#typeOf(config) ?? []);
     const added = this.#addedConfigs.get(id) ?? [];
     if (typesOf(added).some((type) => ignoresType(applied, type))) return true;
@@ -184,7 +185,7 @@ export class CommandChanges {
   }
 
   /** Whether a rejection that is still in force concerns this command. */
-  #isRejectedBy(rejection: Rejection, applied: Applied): boolean {
+  #isRejectedBy(rejection: Rejection, applied: AppliedReport): boolean {
     const written = this.#written.get(entityKey(rejection));
     if (written === undefined) return this.#hasBrought(rejection);
     if (isInherited(written, rejection.reason, applied)) return false;
@@ -202,7 +203,7 @@ export class CommandChanges {
   }
 
   /** Whether a replaced version is the one that the command wrote, or a later one with the same data. */
-  #isVersionOf(written: Written, version: ReplacedVersion, applied: Applied): boolean {
+  #isVersionOf(written: Written, version: ReplacedVersion, applied: AppliedReport): boolean {
     const index = this.#indexOf(version);
     if (index !== undefined) return index >= written.index && index < written.replacedAt;
     // The version was in the router's initial model, which may have held an earlier entity with the same id.
@@ -210,13 +211,13 @@ export class CommandChanges {
   }
 
   /** Whether the report proves that the router applied a version that has been replaced since. */
-  #wasApplied(written: Written, applied: Applied): boolean {
+  #wasApplied(written: Written, applied: AppliedReport): boolean {
     const isListed = (version: ReplacedVersion): boolean =>
       entityKey(version) === entityKey(written) && this.#isVersionOf(written, version, applied);
     return this.#isCompleteFor(written, applied) && applied.replaced?.some(isListed) !== true;
   }
 
-  #isCompleteFor({ index }: Written, { completeAfter }: Applied): boolean {
+  #isCompleteFor({ index }: Written, { completeAfter }: AppliedReport): boolean {
     return completeAfter !== undefined && !hasReached(completeAfter, { ...this.#target, index });
   }
 
@@ -246,7 +247,7 @@ export function stateAt(target: Position, { position, applied }: Report): 'appli
 }
 
 /** Whether the command changed only the tags of a config whose previous version was rejected for the same reason. */
-function isInherited(written: Written, reason: string | undefined, { replaced = [] }: Applied): boolean {
+function isInherited(written: Written, reason: string | undefined, { replaced = [] }: AppliedReport): boolean {
   if (written.kind !== 'config' || written.type !== 'updated' || written.changesSpec) return false;
   return replaced.some(
     (each) => entityKey(each) === entityKey(written) && each.version === written.version - 1 && each.reason === reason,

@@ -3,6 +3,7 @@
  * rollout have their own rules. A router without a rejection runs the model at the position that it has applied. Any other
  * router reports the hash of what it runs. Pure.
  */
+import { reportOf } from '../../../messaging/rules/rollout/programs.js';
 import { handlesType, ignoresType } from '../../../messaging/rules/rollout/reports.js';
 import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
@@ -103,9 +104,10 @@ function givenAt(history: History, router: Reporting, row: number): Map<string, 
   return new Map(configs.toReversed().flatMap((config) => (config ? [[config.type, givenBy(config, router)]] : [])));
 }
 
-function givenBy(config: ConfigState, { id, applied }: Reporting): Given {
+function givenBy(config: ConfigState, router: Reporting): Given {
+  const report = reportOf(router);
   const isEarly =
-    config.staged?.routers.has(id) === true && (applied === undefined || handlesType(applied, config.type));
+    config.staged?.routers.has(router.id) === true && (report === undefined || handlesType(report, config.type));
   return { config, data: (isEarly && config.staged) || config.stable };
 }
 
@@ -127,7 +129,7 @@ function judge(
   const { applied } = router;
   if (applied === undefined)
     return unknown(router.online ? 'no rule or handler' : 'offline since before this leader started');
-  if (ignoresType(applied, type)) return unknown('no rule or handler');
+  if (ignoresType(reportOf(router), type)) return unknown('no rule or handler');
   if (applied.drift !== undefined && applied.driftTypes?.includes(type) !== false)
     return unknown('a file was changed by hand');
   const unproven = applied.rejected.find(
@@ -147,7 +149,7 @@ function judge(
   }
   if (applied.position === null) return unknown('still starting');
   // A router that names what one handler runs does so for every handler with a rejection.
-  const mayReject = applied.runs === undefined || !handlesType(applied, type);
+  const mayReject = applied.runs === undefined || !handlesType(reportOf(router), type);
   const rejects = applied.rejected.some(
     ({ kind, unverified }) => (kind === 'config' || kind === 'router') && !unverified,
   );

@@ -128,8 +128,9 @@ export class PolicyGuard {
     const remembered = { failures, repeats: repeated && failedChangeSchema.parse(repeated) };
     if (policy === null) return remembered;
     if (isOverridden) return { ...remembered, overridesPolicy: true };
+    const reportIn = inChange(() => change);
     const reports = new Map(
-      [...this.#deps.reports().progress()].map(inChange(() => change)).map(({ id, applied }) => [id, applied]),
+      Array.from(this.#deps.reports().progress(), ({ id, applied }) => [id, reportIn(id, applied)]),
     );
     const fleet = {
       model: change.before,

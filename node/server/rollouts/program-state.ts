@@ -5,7 +5,9 @@
  * Example: the exporter was down at the start, and the change is of nginx. The exporter is left out, so the router is good
  * if nginx is healthy, and harmed if nginx or a third program falls ill.
  */
-import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
+
+import { type AppliedReport, activePrograms } from '../../../messaging/rules/rollout/programs.js';
+import type { Rejection, RouterHealth } from '../../../messaging/wire/schemas/rollout.js';
 import { type Condition, programKeyOf, type RouterReport, type RouterState } from './router-state.js';
 
 export interface ProgramView {
@@ -13,7 +15,7 @@ export interface ProgramView {
   readonly key: string;
   readonly condition: Condition;
   /** The router's report, with only the health and the rejections of this program. */
-  readonly applied: Applied | undefined;
+  readonly applied: AppliedReport | undefined;
   /** The changed types that it handles. */
   readonly types: readonly string[];
 }
@@ -26,36 +28,41 @@ export interface JudgedProgram extends ProgramView {
 /** A report or a stored rollout may say nothing about programs. The router then counts as one. */
 export function programsOf(
   condition: Condition,
-  applied: Applied | undefined,
+  applied: AppliedReport | undefined,
   changed: readonly string[],
 ): readonly ProgramView[] {
   const { programFaults: faults, offlineAtStage } = condition;
   const whole = { key: '', condition, applied, types: changed };
-  if (faults === undefined || applied?.programs === undefined) return [whole];
-  const { programs } = applied;
-  const only = (isOwn: (id: string) => boolean, health: Applied['health']): Applied => {
-    const rejected = applied.rejected.filter(({ id }) => isOwn(id));
-    return { ...applied, programs: undefined, health, rejected, rejectedCount: rejected.length };
-  };
+  if (faults === undefined || !applied?.namesPrograms) return [whole];
+  const programs = activePrograms(applied);
+  const only = (rejected: readonly Rejection[], health: RouterHealth | undefined): AppliedReport => ({
+    ...applied,
+    namesPrograms: false,
+    health,
+    rejected: [...rejected],
+    rejectedCount: rejected.length,
+  });
   const views = programs.flatMap((program) => {
+    const { check, health, rejected } = program;
     const key = programKeyOf(program);
     const types = changed.filter((type) => program.types.includes(type));
-    const isOwn = (id: string): boolean => program.rejects?.includes(id) === true;
     const rejectedFor = faults.rejecting.find(([each]) => each === key)?.slice(1) ?? [];
-    // A rule without `health` has the health of its router.
-    if (program.unchecked && program.health === undefined)
-      return types.length === 0 && program.rejects === undefined
+    // A program without a check is as ill as its router.
+    if (check !== 'present' && health === undefined)
+      return types.length + rejected.length === 0
         ? []
-        : { key, types, condition: { ...condition, rejectedFor }, applied: only(isOwn, applied.health) };
+        : { key, types, condition: { ...condition, rejectedFor }, applied: only(rejected, applied.health) };
     const [wasUnhealthy, unhealthyAtStage] = [faults.unhealthy.includes(key), faults.unhealthyAtStage.includes(key)];
     const own = { wasUnhealthy, unhealthyAtStage, rejectedFor, offlineAtStage };
-    return { key, types, condition: own, applied: only(isOwn, program.health) };
+    return { key, types, condition: own, applied: only(rejected, health) };
   });
   // The router's program may also read configs without a handler, and reject entities of other kinds.
   const types = changed.filter((type) => !programs.some((program) => program.types.includes(type)));
-  const rest = only((id) => !programs.some(({ rejects }) => rejects?.includes(id)), applied.health);
-  const hasRest = types.length > 0 || rest.rejectedCount > 0 || views.length === 0;
-  return hasRest ? [...views, { ...whole, types, applied: rest }] : views;
+  const others = applied.rejected.filter(
+    ({ id }) => !programs.some(({ rejected }) => rejected.some((each) => each.id === id)),
+  );
+  const hasRest = types.length + others.length > 0 || views.length === 0;
+  return hasRest ? [...views, { ...whole, types, applied: only(others, applied.health) }] : views;
 }
 
 export function isIllWithoutChange({ condition, report }: JudgedProgram): boolean {
@@ -79,7 +86,7 @@ function rankOf(program: JudgedProgram): number {
 }
 
 /** The health of the programs that were healthy when the rollout started, if one of them no longer is. */
-export function newIllnessOf(condition: Condition, applied: Applied | undefined): Applied | undefined {
+export function newIllnessOf(condition: Condition, applied: AppliedReport | undefined): AppliedReport | undefined {
   return programsOf(condition, applied, []).find(
     (each) => each.applied?.health?.healthy === false && !each.condition.wasUnhealthy,
   )?.applied;

@@ -180,7 +180,7 @@ export function summaryOf(
 /** Whether the router's state follows from its positions alone, whatever the command changed. */
 function isDecidedByPosition({ presence, position, applied, ended }: Progress, target: Position): boolean {
   const hasMovedOn = hasReached(position, { ...target, index: target.index + 1 });
-  const hasRemarks = applied?.rejectedCount || applied?.replaced || applied?.ignoresOtherTypes;
+  const hasRemarks = applied?.rejectedCount || applied?.replaced || applied?.isAgent;
   return presence === 'online' && ended.length === 0 && !hasMovedOn && !hasRemarks;
 }
 

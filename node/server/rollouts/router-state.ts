@@ -1,8 +1,9 @@
 /** Classifies a router that was given a change, by what the rollout has recorded of it and by its reports. Pure. */
 
 import { createHash } from 'node:crypto';
+import { type AppliedReport, activePrograms, type ProgramReport } from '../../../messaging/rules/rollout/programs.js';
 import { unhealthyPrograms } from '../../../messaging/rules/rollout/reports.js';
-import type { Applied, LostRouter, Program, Rejection } from '../../../messaging/wire/schemas/rollout.js';
+import type { LostRouter, Rejection } from '../../../messaging/wire/schemas/rollout.js';
 import type { ProgramFaults, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 import type { RouterVerdict } from './command-changes.js';
@@ -64,7 +65,7 @@ export function stateOf(condition: Condition, report: RouterReport): RouterState
 function hasEarlierCause(
   rejection: Rejection,
   { rejectedFor }: Condition,
-  applied: Applied | undefined,
+  applied: AppliedReport | undefined,
   isSick: boolean,
 ): boolean {
   const { id, reason, reverted, unverified, step } = rejection;
@@ -87,7 +88,7 @@ function causeOf({ reason }: Rejection): string {
 /** A change can harm routers that do not get it. The record has room for this many of them. */
 const elsewhereMax = 1_000;
 
-export const programKeyOf = ({ types }: Program): string => types[0] ?? '';
+export const programKeyOf = ({ types }: ProgramReport): string => types[0] ?? '';
 
 const noFaultsOf = (router: string): ProgramFaults => ({ router, unhealthy: [], unhealthyAtStage: [], rejecting: [] });
 
@@ -149,7 +150,9 @@ export function conditionsWith(
     applied?.rejectedCount && !exposed.includes(id) ? [[id, ...new Set(applied.rejected.map(causeOf))]] : [],
   );
   const isWatched = ({ presence, applied }: Report): boolean =>
-    presence === 'online' && (applied?.programs ?? [applied]).some((each) => each?.health?.healthy);
+    presence === 'online' &&
+    applied !== undefined &&
+    [applied, ...activePrograms(applied)].some(({ health }) => health?.healthy);
   const watched = others.filter(isWatched).slice(0, elsewhereMax);
   const started = { ...rollout, programFaults: faultsAtStart([...reports, ...watched], exposed) };
   return {
@@ -166,12 +169,11 @@ type Report = Pick<Progress, 'id' | 'presence' | 'applied'>;
 
 function faultsAtStart(reports: readonly Report[], exposed: readonly string[]): ProgramFaults[] {
   return reports.flatMap(({ id, applied }) => {
-    if (applied?.programs === undefined || exposed.includes(id)) return [];
+    if (!applied?.namesPrograms || exposed.includes(id)) return [];
     const unhealthy = unhealthyPrograms(applied).map(programKeyOf);
-    const rejecting = applied.programs.flatMap((program) => {
-      const own = applied.rejected.filter((each) => program.rejects?.includes(each.id));
-      return own.length > 0 ? [[programKeyOf(program), ...new Set(own.map(causeOf))]] : [];
-    });
+    const rejecting = activePrograms(applied)
+      .filter(({ rejected }) => rejected.length > 0)
+      .map((program) => [programKeyOf(program), ...new Set(program.rejected.map(causeOf))]);
     return unhealthy.length + applied.rejectedCount > 0 ? { ...noFaultsOf(id), unhealthy, rejecting } : [];
   });
 }
@@ -188,8 +190,8 @@ function faultsAtStage(
   for (const { id, applied } of reports) {
     const known = conditionOf(id).programFaults;
     if (!joined.has(id) || exposed.includes(id) || known === undefined) continue;
-    const ill = unhealthyPrograms(applied).map(programKeyOf);
-    if (applied?.programs === undefined) faults.delete(id);
+    const ill = applied?.namesPrograms ? unhealthyPrograms(applied).map(programKeyOf) : undefined;
+    if (ill === undefined) faults.delete(id);
     else if (ill.length > 0 || faults.has(id))
       faults.set(id, {
         ...known,

@@ -1,4 +1,5 @@
 /** Turns the participants of a rollout and their reports into the facts that decide its stage. Pure. */
+import { lostTypesOf, programOf } from '../../../messaging/rules/rollout/programs.js';
 import { handlesType } from '../../../messaging/rules/rollout/reports.js';
 import { unintendedStop } from '../../../messaging/rules/rollout/router-effects.js';
 import { exposedTo } from '../../../messaging/rules/rollout-policy/failed-changes.js';
@@ -85,7 +86,8 @@ export function factsOf(
     const { condition, report, state } = worst;
     const { verdict } = report;
     if (participant.isNew && report.presence !== 'online' && report.ended === undefined) return [];
-    const isSame = ({ type }: { readonly type: string }) => report.applied?.unchanged?.includes(type) === true;
+    const isSame = ({ type }: { readonly type: string }) =>
+      programOf(report.applied, type)?.unchangedTypes.includes(type) === true;
     const goodTypes = programs.flatMap((each) => (each.state.type === 'good' ? each.types : []));
     const isPartlyGood = state.type !== 'good' && goodTypes.length > 0;
     const shown = configs.filter(({ type }) => !isPartlyGood || goodTypes.includes(type));
@@ -183,7 +185,7 @@ export function factsOf(
 function withOverdueChecks(router: Progress | undefined, overdue: readonly string[]): Progress | undefined {
   if (router?.applied === undefined || overdue.length === 0) return router;
   const health = { healthy: false, reason: `the health check of ${overdue.join(', ')} is held up by other work` };
-  const programs = router.applied.programs?.map((each) =>
+  const programs = router.applied.programs.map((each) =>
     each.types.some((type) => overdue.includes(type)) ? { ...each, health } : each,
   );
   return { ...router, applied: { ...router.applied, health, programs } };
@@ -200,8 +202,8 @@ function checkedVerdict(
 ): RouterVerdict {
   // Since the plan was made, the router's program was replaced with one that does not take part in stages.
   if (configs.some(({ type, isStaged }) => isStaged && !handlesType(applied, type))) return pending;
-  const isChecked = applied?.notServing?.length && verdict.state !== 'pending';
-  const reason = isChecked ? unintendedStop(types(), applied, isUnderPolicy) : undefined;
+  const mayHaveStopped = applied !== undefined && lostTypesOf(applied).length > 0 && verdict.state !== 'pending';
+  const reason = mayHaveStopped ? unintendedStop(types(), applied, isUnderPolicy) : undefined;
   if (reason === undefined) return verdict;
   return { state: 'rejected', final: true, rejection: { kind: 'router', id, version: 1, reason } };
 }

@@ -69,10 +69,8 @@ export class StageJudge {
   /** The reports of all routers, with the health that counts for this rollout. */
   reportsOn({ reports, policy }: JudgeContext, rollout: StagedRollout, plan: RolloutPlan): readonly Progress[] {
     const read = () => policy.changeOf(plan, originalsIn({ rollout, plan, model: this.#storage.model }));
-    return Array.from(
-      reports.progress(),
-      cached<string, InChange>(this.#inChange, rollout.id, () => inChange(read)),
-    );
+    const reportIn = cached<string, InChange>(this.#inChange, rollout.id, () => inChange(read));
+    return Array.from(reports.progress(), (each) => ({ ...each, applied: reportIn(each.id, each.applied) }));
   }
 
   /** @param drives whether the caller keeps the bake time running */

@@ -131,7 +131,7 @@ export class StageWatch {
     this.#end ??= { atMs: nowMs, heardAt: new Map(online.map(({ id, heardAt }) => [id, heardAt])) };
     const unheard = online.filter(({ id, heardAt, applied }) => {
       if (heardAt === this.#end?.heardAt.get(id)) return true;
-      const now = applied?.heldUp ?? [];
+      const now = applied?.programs.flatMap(({ isHeldUp, types }) => (isHeldUp ? types : [])) ?? [];
       const still = (this.#heldUp.get(id) ?? now).filter((type) => now.includes(type));
       this.#heldUp.set(id, still);
       return still.length > 0 && this.overdueChecks(id, timeoutMs, nowMs).length === 0;

@@ -1,9 +1,9 @@
 /** Decides when a router's health check makes an event. Followers learn from the leader's events, so a new leader repeats none. */
 
+import type { AppliedReport } from '../../../messaging/rules/rollout/programs.js';
 import { healthReasonOf, unhealthyPrograms } from '../../../messaging/rules/rollout/reports.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
 import type { RouterEvent } from '../../../messaging/wire/schemas/events.js';
-import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
 import { serviceLimits as limits } from './limits.js';
 
 /** A program turns unhealthy at most once in this time. If it still is afterwards, that is published then. */
@@ -26,14 +26,14 @@ export class HealthEvents {
   readonly #published = boundedCache<string, Published>(limits.routersMax);
 
   /** Returns the event that is due, and takes it for published. */
-  take(router: string, applied: Applied, nowMs: number): HealthEvent | undefined {
+  take(router: string, applied: AppliedReport, nowMs: number): HealthEvent | undefined {
     const before = this.#published.get(router) ?? nothingPublished;
     if (applied.health?.healthy !== false) {
       if (before.isHealthy || applied.health === undefined) return undefined;
       this.note(router, 'router-healthy', nowMs);
       return { type: 'router-healthy', message: `router ${router} is healthy again` };
     }
-    const programs = applied.programs && unhealthyPrograms(applied).map(({ types }) => types);
+    const programs = applied.namesPrograms ? unhealthyPrograms(applied).map(({ types }) => [...types]) : undefined;
     const { still = [], fallen = [] } = Object.groupBy(keysOf(programs), (key) =>
       before.ill.includes(key) ? 'still' : 'fallen',
     );

@@ -3,6 +3,7 @@
  * prompts routers whose report a client is waiting for.
  */
 
+import { lostTypesOf } from '../../../messaging/rules/rollout/programs.js';
 import {
   type ApplyState,
   isUnhealthyAgent,
@@ -94,10 +95,10 @@ export class RouterReports {
     const rejecting = all.filter(({ applied }) => applied.rejectedCount > 0).length;
     const stuck = all.filter((each) => each.stuck).map(({ id }) => id);
     const unhealthy = unhealthyOf(all, namedInStatusMax);
-    const notServing = all.flatMap(({ id, applied: { notServing: types } }) =>
-      types?.length ? { router: id, types } : [],
-    );
-    const drifted = all.flatMap(({ id, applied: { drift: files } }) => (files?.length ? { router: id, files } : []));
+    const notServing = all
+      .map(({ id, applied }) => ({ router: id, types: [...lostTypesOf(applied)] }))
+      .filter(({ types }) => types.length > 0);
+    const drifted = all.flatMap(({ id, applied: { drift } }) => (drift ? { router: id, files: [...drift.files] } : []));
     const stalled = this.#options.presence.views.stalled();
     const duplicated = this.#options.presence.duplicates.duplicated(this.#options.now());
     return {
@@ -123,11 +124,9 @@ export class RouterReports {
   /** The unhealthy programs of the online routers, each named by its config types. */
   unhealthyPrograms(): readonly Readonly<Record<'router' | 'types', string>>[] {
     const all = [...this.#options.presence.views.reporting('troubled')].flatMap(({ id, applied }) => {
-      const only = applied.health?.healthy === false ? [{ types: applied.configTypes ?? [] }] : [];
-      return (applied.programs ? unhealthyPrograms(applied) : only).map(({ types }) => ({
-        router: id,
-        types: types.join(),
-      }));
+      const isBare = applied.programs.length === 0 && applied.health?.healthy === false;
+      const names = isBare ? [''] : unhealthyPrograms(applied).map(({ types }) => types.join());
+      return names.map((types) => ({ router: id, types }));
     });
     return all.slice(0, namedInMetricsMax);
   }

@@ -2,9 +2,11 @@
  * Plays a rollout on every small fleet: each condition of each router, each reaction to the change, and each order in
  * which the reports can arrive. The planner, the record, the classification and the decision are the real ones.
  */
+
 import test from 'ava';
 import { planWithinPolicy } from '../../../console/rollout/plan/policy.js';
 import { healthOfRules } from '../../../messaging/clients/router/config/rule-health.js';
+import { reportOf as reportInView } from '../../../messaging/rules/rollout/programs.js';
 import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
 import { exposedTo, failuresWith } from '../../../messaging/rules/rollout-policy/failed-changes.js';
 import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
@@ -77,6 +79,7 @@ const withExporter = (exporter: 'down' | 'breaks') =>
   );
 const appliedWith = { none: appliedBy, down: withExporter('down'), breaks: withExporter('breaks') };
 const appliedOf = (kind: Kind | undefined, status: Status) => appliedWith[kind?.exporter ?? 'none'][status];
+const reportOf = (kind: Kind | undefined, status: Status) => reportInView({ applied: appliedOf(kind, status) });
 const presenceOf = (status: Status | undefined) => (status === 'offline' ? 'offline' : 'online');
 const subjects = [wholeChange];
 const plans = new Map<string, { stages: string[][]; exposed: readonly string[] } | null>();
@@ -135,8 +138,7 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
     });
   const joining = (run: Run, stage: number, latest: readonly string[]): Run => {
     const reports = run.known.map(
-      (status, at) =>
-        ({ id: String(at), presence: presenceOf(status), applied: appliedOf(fleet[at], status) }) as const,
+      (status, at) => ({ id: String(at), presence: presenceOf(status), applied: reportOf(fleet[at], status) }) as const,
     );
     const rollout = {
       ...run.rollout,
@@ -164,7 +166,7 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
       .filter((each) => each.stage <= stage)
       .map((each) => {
         const hasTime = run.time === 'early' && each.stage === stage;
-        const views = programsOf(each.condition, appliedOf(fleet[each.at], each.status), ['web.v1']);
+        const views = programsOf(each.condition, reportOf(fleet[each.at], each.status), ['web.v1']);
         const programs = views.map((view) => {
           const { applied } = view;
           const verdict = applied?.rejectedCount
@@ -205,7 +207,7 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
         given.filter(({ state }) => state.type !== 'offline').length +
         later.filter(({ presence }) => presence === 'able').length,
       illAhead: later.flatMap(({ id, at, status, condition }) =>
-        newIllnessOf(condition, appliedOf(fleet[at], status)) ? id : [],
+        newIllnessOf(condition, reportOf(fleet[at], status)) ? id : [],
       ),
       silent: [],
       onlineAtStart: 0,

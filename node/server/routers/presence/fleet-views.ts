@@ -1,8 +1,8 @@
 /** Reads the records of all routers for the status, for lists and for rollouts. It changes none. Pure. */
 
+import type { AppliedReport } from '../../../../messaging/rules/rollout/programs.js';
 import { type ApplyState, applyStateOf } from '../../../../messaging/rules/rollout/reports.js';
 import { firstMatching } from '../../../../messaging/util/binary-search.js';
-import type { Applied } from '../../../../messaging/wire/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { Holding } from '../verification/objections.js';
 import type { Liveness } from './liveness.js';
@@ -70,7 +70,7 @@ export class FleetViews {
    */
   *reporting(
     among: 'all' | 'troubled',
-  ): Generator<{ readonly id: string; readonly applied: Applied; readonly stuck: boolean }> {
+  ): Generator<{ readonly id: string; readonly applied: AppliedReport; readonly stuck: boolean }> {
     for (const seen of among === 'all' ? this.#parts.routers.values() : this.#parts.troubled) {
       const { id, online, applied } = seen;
       if (online && applied !== undefined) yield { id, applied, stuck: isStuck(seen, this.#parts.liveness.listenedMs) };

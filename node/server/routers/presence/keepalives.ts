@@ -12,7 +12,7 @@ export class Keepalives {
     if (heartbeat.serial === undefined) return this.forget(heartbeat.router);
     // A hash answers one request, and must not be taken for the answer to a later one.
     const { report: _report, sum: _sum, applied, ...state } = heartbeat;
-    this.#last.set(heartbeat.router, { ...state, applied: withShortReasons(applied) });
+    this.#last.set(heartbeat.router, { ...state, applied: applied && withShortReasons(applied) });
   }
 
   forget(router: string): void {

@@ -8,11 +8,11 @@
  * for their readers. This module is pure: the caller passes in the time.
  */
 
+import { type AppliedReport, lostTypesOf } from '../../../../messaging/rules/rollout/programs.js';
 import { needsRetry } from '../../../../messaging/rules/rollout/reports.js';
 import { isInService } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';
 import type { Position } from '../../../../messaging/wire/position.js';
-import type { Applied } from '../../../../messaging/wire/schemas/rollout.js';
 import type { Heartbeat, HelloRequest } from '../../../../messaging/wire/schemas/router.js';
 import { lifted } from '../directed/lifted.js';
 import type { ContentsReport } from '../verification/expected-contents.js';
@@ -368,7 +368,7 @@ export class Presence {
   }
 
   /** Returns what the router's program has applied, if the router is online. */
-  appliedOf(router: string): Applied | undefined {
+  appliedOf(router: string): AppliedReport | undefined {
     const seen = this.#routers.get(router);
     return seen?.online === true ? seen.applied : undefined;
   }
@@ -478,7 +478,7 @@ export class Presence {
     const isTroubled =
       sessions.isPending ||
       needsRetry(applied) ||
-      Boolean(applied?.notServing?.length) ||
+      lostTypesOf(applied).length > 0 ||
       applied?.health?.healthy === false;
     if ((online && isTroubled) || seen.stall.cause !== undefined) this.#troubled.add(seen);
     else this.#troubled.delete(seen);

@@ -1,4 +1,5 @@
 /** How a hello or a heartbeat changes the record of a router, and whether the router should send a new hello. Pure. */
+import { readReport } from '../../../../messaging/rules/rollout/programs.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';
 import { comparable, type Position } from '../../../../messaging/wire/position.js';
 import type { Heartbeat, HelloRequest } from '../../../../messaging/wire/schemas/router.js';
@@ -29,7 +30,7 @@ export function recordHello(
     ...(hello.directed === true && { scope: 'own' }),
     directed: hello.directed === true,
     hearsAll: hello.broadcasts === 'heard',
-    applied: withShortReasons(hello.applied),
+    applied: hello.applied && readReport(withShortReasons(hello.applied)),
     refused,
     left: false,
     told: refused === null ? { model, atMs: nowMs } : null,
@@ -72,7 +73,7 @@ export function recordHeartbeat(
     indexTypes: heartbeat.indexTypes ?? seen.indexTypes,
     // A router that is reloading has no position, and its report describes the model that it is giving up.
     report: heartbeat.position === null ? null : (heartbeat.sum ?? heartbeat.report ?? seen.report),
-    applied: withShortReasons(heartbeat.applied),
+    applied: heartbeat.applied && readReport(withShortReasons(heartbeat.applied)),
     expected: standing,
     follows:
       (!seen.isOverdue && keptUp(position, expected.model, standing.model)) || !isBehind(position, standing.model),

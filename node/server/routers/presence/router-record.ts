@@ -1,5 +1,6 @@
 /** What a controller has recorded about one router, and the states that follow from that record. Pure. */
 
+import type { AppliedReport } from '../../../../messaging/rules/rollout/programs.js';
 import { hasReached } from '../../../../messaging/rules/rollout/reports.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';
 import type { HistoryMark, KeptModel } from '../../../../messaging/wire/history-mark.js';
@@ -70,7 +71,7 @@ export interface Seen {
   /** The router's last report of its contents. */
   report: ContentsReport | null;
   /** What the router's program has applied. Absent if the program does not report this. */
-  applied?: Applied;
+  applied?: AppliedReport | undefined;
   /**
    * The process that was online under this id when another process sent a hello, and the number of heartbeats that the
    * earlier process has sent since.
@@ -163,8 +164,7 @@ export function newRecord(id: string, heardAt: number, silentSince: number): See
   };
 }
 
-export function withShortReasons(applied: Applied | undefined): Applied | undefined {
-  if (applied === undefined) return applied;
+export function withShortReasons(applied: Applied): Applied {
   const { rejected, rejectedCount, replaced, health, programs } = applied;
   return {
     ...applied,

@@ -1,3 +1,4 @@
+import { wireFormOf } from '../../../../messaging/rules/rollout/programs.js';
 import type { Position } from '../../../../messaging/wire/position.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { Liveness, PresenceState } from './liveness.js';
@@ -16,7 +17,7 @@ export type RouterSummary = Pick<
 > & { readonly arrivedBytes?: number };
 
 /** How far one router has got in receiving and applying changes. */
-export interface Progress extends Pick<RouterView, 'id' | 'position' | 'applied' | 'keepaliveMs'> {
+export interface Progress extends Report, Pick<RouterView, 'id' | 'keepaliveMs'> {
   readonly ended: readonly EndedSession[];
   /** For a directed router, moves the report of an ended session over the changes that did not concern it. */
   readonly lift?: (report: Report) => Report;
@@ -70,7 +71,8 @@ export function viewOf(
     online: seen.online,
     version: seen.version,
     protocolVersion: seen.protocolVersion,
-    ...report,
+    position: report.position,
+    applied: report.applied && wireFormOf(report.applied),
     endpointsIndex: seen.endpoints?.index ?? 0,
     ...sync,
     ...(seen.kept?.[0] && { kept: [...seen.kept] }),

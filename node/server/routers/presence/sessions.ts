@@ -3,14 +3,15 @@
  * records this, so a new leader can tell which routers were lost during a change. Pure.
  */
 
+import type { AppliedReport } from '../../../../messaging/rules/rollout/programs.js';
 import { hasReached } from '../../../../messaging/rules/rollout/reports.js';
 import { comparable, type Position } from '../../../../messaging/wire/position.js';
-import type { Applied, LostRouter } from '../../../../messaging/wire/schemas/rollout.js';
+import type { LostRouter } from '../../../../messaging/wire/schemas/rollout.js';
 
 /** What a router has received and applied. */
 export interface Report {
   readonly position: Position | null;
-  readonly applied?: Applied | undefined;
+  readonly applied?: AppliedReport | undefined;
 }
 
 /** A period in which one process of a router was online, with its last report. */
@@ -82,7 +83,7 @@ export class Sessions {
   }
 
   /** The time is counted for a fixed position, because under constant writes no router ever has the newest one. */
-  #await(applied: Applied | undefined, model: Position | null, nowMs: number): void {
+  #await(applied: AppliedReport | undefined, model: Position | null, nowMs: number): void {
     if (applied === undefined || model === null || hasReached(applied.position, model)) {
       this.#awaited = null;
       return;

@@ -1,6 +1,7 @@
 /** Routers that are only their reports, so that a thousand can be simulated hundreds of times. */
 
 import { healthOfRules } from '../../../../messaging/clients/router/config/rule-health.js';
+import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
 import type { Applied } from '../../../../messaging/wire/schemas/rollout.js';
 import type { Progress } from '../../../../node/server/routers/index.js';
 import type { Random } from '../../../support/random.js';
@@ -105,7 +106,9 @@ export class NoisyFleet {
       return {
         id,
         position: written,
-        applied: this.#applied[fault === 'ill' ? 'ill' : fault === 'rejects' ? 'rejecting' : 'well'],
+        applied: reportOf({
+          applied: this.#applied[fault === 'ill' ? 'ill' : fault === 'rejects' ? 'rejecting' : 'well'],
+        }),
         presence: fault === 'offline' ? 'offline' : 'online',
         isSilent: fault === 'offline',
         ended: this.#sessions.get(id) ?? [],

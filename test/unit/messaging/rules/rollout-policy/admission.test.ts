@@ -1,7 +1,9 @@
 /** Which rollouts a policy admits. */
+
 import test from 'ava';
 import * as fc from 'fast-check';
 import { planStages } from '../../../../../console/rollout/plan/stage-plan.js';
+import { readReport } from '../../../../../messaging/rules/rollout/programs.js';
 import { countOf, parseStages } from '../../../../../messaging/rules/rollout/stage-sizes.js';
 import { admitRollout, type ProposedRollout } from '../../../../../messaging/rules/rollout-policy/admission.js';
 import { checkPolicy } from '../../../../../messaging/rules/rollout-policy/settings.js';
@@ -73,7 +75,12 @@ function migration(configs: string[], upgraded: string) {
   const input = { ...change, routers, sizes: parseStages(policy.stages) ?? [] };
   const plan = planStages(input)?.plan ?? { stages: [], writes: [] };
   return {
-    admitInOrder: () => admitRollout(policy, { plan, bakeMs: 1_000 }, { model: before, ...allOnline, appliedOf }),
+    admitInOrder: () =>
+      admitRollout(
+        policy,
+        { plan, bakeMs: 1_000 },
+        { model: before, ...allOnline, appliedOf: (id) => readReport(appliedOf(id)) },
+      ),
     plan: () => planStages({ ...input, policy })?.plan,
   };
 }

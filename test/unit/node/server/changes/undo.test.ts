@@ -1,7 +1,9 @@
 /** An undo consists of ordinary changes: their content, their order, and their conflicts. */
+
 import test from 'ava';
 import * as fc from 'fast-check';
 import type { Entity } from '../../../../../messaging/index.js';
+import { readReport } from '../../../../../messaging/rules/rollout/programs.js';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
 import { nthRequestId, revertIdOf } from '../../../../../messaging/wire/identifiers.js';
 import type { ApiParsedParams } from '../../../../../messaging/wire/schemas/api.js';
@@ -317,7 +319,7 @@ test('the undo of a correction names the router that rejected the earlier versio
   for (const role of ['bad', 'us']) model.update('service', 'web', { spec: { roleAttributes: [role] } });
   const { steps } = await plan(model, at(model));
   const replaced = [{ kind: 'service', id: 'web', version: 2, reason: 'no such role' }];
-  const reports = [{ id: 'edge-1', applied: { position: null, rejected: [], rejectedCount: 0, replaced } }];
+  const reports = [{ id: 'edge-1', applied: readReport({ position: null, rejected: [], rejectedCount: 0, replaced }) }];
   t.regex((await failedBefore(model.store, steps, reports))?.[0]?.message ?? '', /failed on edge-1: no such role/);
   t.is(await failedBefore(model.store, steps, []), undefined);
 });

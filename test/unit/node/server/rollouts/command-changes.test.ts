@@ -1,5 +1,7 @@
 /** Which routers ignore what a command has changed. */
+
 import test from 'ava';
+import { readReport } from '../../../../../messaging/rules/rollout/programs.js';
 import { CommandChanges } from '../../../../../node/server/rollouts/command-changes.js';
 import { FleetModel } from '../../../../support/fleet-model.js';
 
@@ -8,7 +10,7 @@ test('an agent ignores a command only if that gives it new data of a type withou
   const applied = { position: null, rejected: [], rejectedCount: 0, configTypes: ['web.v1'], ignoresOtherTypes: true };
   const ignoring = async () => {
     const command = await CommandChanges.at(model.store, model.position);
-    return ['a', 'b'].filter((id) => command.isIgnoredBy({ id, applied }));
+    return ['a', 'b'].filter((id) => command.isIgnoredBy({ id, applied: readReport(applied) }));
   };
   model.createConfig('dns', 'dns.v1');
   t.deepEqual(await ignoring(), []);

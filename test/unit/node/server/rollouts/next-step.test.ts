@@ -1,5 +1,7 @@
 /** The smaller rules of a rollout. */
+
 import test from 'ava';
+import { readReport } from '../../../../../messaging/rules/rollout/programs.js';
 import { skipRefusal } from '../../../../../messaging/rules/rollout/report-verdict.js';
 import { unintendedStop } from '../../../../../messaging/rules/rollout/router-effects.js';
 import type { Rejection } from '../../../../../messaging/wire/schemas/rollout.js';
@@ -23,13 +25,13 @@ test('a troubled router is harmed only by a rejection that its earlier fault doe
   const reportOf = (rejected: Rejection[], healthy: boolean) => ({
     id: 'a',
     presence: 'online' as const,
-    applied: {
+    applied: readReport({
       position: written,
       rejected,
       rejectedCount: rejected.length,
       health: { healthy },
       ignoresOtherTypes: true,
-    },
+    }),
   });
   const site = of('site', 'line 7: bad site');
   const table: [
@@ -58,7 +60,7 @@ test('a troubled router is harmed only by a rejection that its earlier fault doe
 
   const rejection = of('web', 'reload is not possible');
   const verdict = { state: 'rejected', rejection, final: true } as const;
-  const applied = { ...reportOf([rejection], false).applied, ignoresOtherTypes: undefined };
+  const applied = { ...reportOf([rejection], false).applied, isAgent: false };
   const sick = conditionsIn({ ...firstStage, unhealthy: ['a'] })('a');
   const state = stateOf(sick, { presence: 'online', applied, verdict, isSettled: true, hasTime: true });
   t.is(state.type, 'harmed', 'only the wording of an agent is read');
@@ -108,7 +110,13 @@ test('a router may stop serving a type only if it takes up the replacement, or w
     [['p.v1'], [], [], true, false],
     [[], ['p.v2'], [], true, false],
   ] as const) {
-    const report = { notServing: ['p.v1'], configTypes: ['p.v1', ...handled] };
+    const report = readReport({
+      position: null,
+      rejected: [],
+      rejectedCount: 0,
+      notServing: ['p.v1'],
+      configTypes: ['p.v1', ...handled],
+    });
     t.is(unintendedStop({ before, after }, report, isUnderPolicy) !== undefined, fails, `${before} to ${after}`);
   }
 });

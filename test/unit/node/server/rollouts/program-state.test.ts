@@ -1,7 +1,9 @@
 /** A stage on a site with several programs. The site `a` is the canary, and gets new data of the `changed` types. */
+
 import test from 'ava';
 import * as fc from 'fast-check';
 import { healthOfRules } from '../../../../../messaging/clients/router/config/rule-health.js';
+import { readReport } from '../../../../../messaging/rules/rollout/programs.js';
 import type { Applied } from '../../../../../messaging/wire/schemas/rollout.js';
 import { type StagedRollout, stagedRolloutSchema } from '../../../../../messaging/wire/schemas/stages.js';
 import type { RouterVerdict } from '../../../../../node/server/rollouts/command-changes.js';
@@ -40,7 +42,15 @@ function reportOf(site: Site, nowMs: number): Progress {
     ...(site.isOld && { programs: undefined }),
   };
   const ended = site.restarts ? [restart] : [];
-  return { id: 'a', position: written, applied, presence: 'online', isSilent: false, ended, heardAt: nowMs };
+  return {
+    id: 'a',
+    position: written,
+    applied: readReport(applied),
+    presence: 'online',
+    isSilent: false,
+    ended,
+    heardAt: nowMs,
+  };
 }
 
 /** Returns the leader's first step. `late` marks one that has waited for a timeout. */

@@ -1,6 +1,8 @@
 /** Rule 7: when the routers of a stalled rollout return to the stable data, and which of them fail with it. */
+
 import test from 'ava';
 import { shouldReturn } from '../../../../../console/rollout/plan/replace.js';
+import { readReport } from '../../../../../messaging/rules/rollout/programs.js';
 import { returnStateOf } from '../../../../../node/server/rollouts/replacement.js';
 
 const reporting = (healthy: boolean) => ({ position: null, rejected: [], rejectedCount: 0, health: { healthy } });
@@ -28,5 +30,5 @@ for (const [presence, isHealthy, state, expected] of [
   ['offline', false, 'applied', 'offline'],
 ] as const)
   test(`${presence}, ${isHealthy ? 'healthy' : 'unhealthy'} and ${state} counts as ${expected}`, (t) => {
-    t.is(returnStateOf({ presence, applied: reporting(isHealthy) }, { state }), expected);
+    t.is(returnStateOf({ presence, applied: readReport(reporting(isHealthy)) }, { state }), expected);
   });

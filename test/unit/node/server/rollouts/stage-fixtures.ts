@@ -1,4 +1,5 @@
 /** A stage of a rollout on a fleet in memory, judged on injected time. Each letter is a router. */
+import { readReport } from '../../../../../messaging/rules/rollout/programs.js';
 import type { Applied, Rejection } from '../../../../../messaging/wire/schemas/rollout.js';
 import type { PlannedWrite, StagedRollout } from '../../../../../messaging/wire/schemas/stages.js';
 import { type RouterVerdict, stateAt } from '../../../../../node/server/rollouts/command-changes.js';
@@ -69,7 +70,15 @@ function reportsOf(ids: readonly string[], fleet: Fleet, sites: string, nowMs = 
     ] as const;
     return is('unheard')
       ? []
-      : { id, position: written, applied, presence, isSilent: is('silent'), ended, heardAt: is('mute') ? 0 : nowMs };
+      : {
+          id,
+          position: written,
+          applied: readReport(applied),
+          presence,
+          isSilent: is('silent'),
+          ended,
+          heardAt: is('mute') ? 0 : nowMs,
+        };
   });
 }
 

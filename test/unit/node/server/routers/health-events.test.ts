@@ -1,5 +1,6 @@
 import test from 'ava';
 import { healthOfRules } from '../../../../../messaging/clients/router/config/rule-health.js';
+import { readReport } from '../../../../../messaging/rules/rollout/programs.js';
 import { HealthEvents } from '../../../../../node/server/routers/health-events.js';
 
 const report = (healthy: boolean) => ({ position: null, rejected: [], rejectedCount: 0, health: { healthy } });
@@ -8,7 +9,7 @@ test('a flapping check makes two events a minute', (t) => {
   const events = new HealthEvents();
   const seconds = Array.from({ length: 100 }, (_, second) => second);
   t.deepEqual(
-    seconds.filter((second) => events.take('r', report(second % 2 === 0), second * 1_000)),
+    seconds.filter((second) => events.take('r', readReport(report(second % 2 === 0)), second * 1_000)),
     [1, 2, 61, 62],
   );
 });
@@ -17,7 +18,7 @@ test('a new leader publishes only the recovery', (t) => {
   const events = new HealthEvents();
   events.note('r', 'router-unhealthy', 0);
   t.deepEqual(
-    [false, true].map((healthy) => events.take('r', report(healthy), 99_000)?.type),
+    [false, true].map((healthy) => events.take('r', readReport(report(healthy)), 99_000)?.type),
     [undefined, 'router-healthy'],
   );
 });
@@ -30,7 +31,7 @@ test('a second program that fails makes an event at once, which names both', (t)
       isIdle: false,
       health: { healthy: !ill.includes(type), reason: 'down' },
     }));
-    return events.take('r', { ...report(true), ...healthOfRules(rules) }, nowMs);
+    return events.take('r', readReport({ ...report(true), ...healthOfRules(rules) }), nowMs);
   };
   t.like(take(0, 'web'), { message: 'router r is unhealthy: web: down', programs: [['web']] });
   t.like(take(1, 'web', 'dns'), { message: 'router r is unhealthy: web and dns (web: down; dns: down)' });

@@ -6,6 +6,7 @@ import {
   namingRule,
   type RuleHealth,
 } from '../../../../../../messaging/clients/router/config/rule-health.js';
+import { readReport } from '../../../../../../messaging/rules/rollout/programs.js';
 import { inChange, reportFor } from '../../../../../../messaging/rules/rollout/rule-health.js';
 import { appliedSchema } from '../../../../../../messaging/wire/schemas/rollout.js';
 import { config, router } from '../../../../../system/rollouts/plan-fixtures.js';
@@ -39,7 +40,7 @@ for (const [web, vpn, changed, expected] of [
   ['idle, up', 'idle, down', 'vpn', 'vpn: down'],
 ] as const)
   test(`web (${web}) and vpn (${vpn}), in a change of ${changed}: ${expected}`, (t) => {
-    const { health } = reportFor(reportOf(rule('web', web), rule('vpn', vpn)), [changed]);
+    const { health } = reportFor(readReport(reportOf(rule('web', web), rule('vpn', vpn))), [changed]);
     t.is(health?.reason ?? health?.healthy, expected);
   });
 
@@ -51,7 +52,7 @@ test('an idle rule counts only on the routers that gain or lose its config', (t)
     after: [site, router('gains', ['site']), router('loses', []), router('neither', [])],
   }));
   t.deepEqual(
-    ['gains', 'loses', 'neither'].map((id) => judged({ id, applied }).applied.health?.healthy),
+    ['gains', 'loses', 'neither'].map((id) => judged(id, readReport(applied))?.health?.healthy),
     [false, false, true],
   );
 });
