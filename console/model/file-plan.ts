@@ -9,7 +9,6 @@ import { plural } from '../presentation/format.js';
 import { clean } from '../presentation/text.js';
 import { type ApplyOptions as PlanOptions, planApply } from '../reconcile/apply-plan.js';
 import { type DescribedConfigs, describedConfigs } from '../reconcile/described-configs.js';
-import { withSelectedConfigs } from '../reconcile/selected-configs.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
 import { planJson, stageLines } from '../rollout/plan/plan-text.js';
 import type { ClientSettings } from '../session/session.js';
@@ -62,8 +61,7 @@ export async function planFiles(
   options: Input & Pick<PlanOptions, 'overwrite' | 'enrolled'>,
 ): Promise<PlanView> {
   const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
-  const selected = withSelectedConfigs(entities, held.entities);
-  const made = planApply(selected.manifests, held.entities, rules, options);
+  const made = planApply(entities, held.entities, rules, options);
   const deletions = made.steps.filter(({ type }) => type === 'deleted').length;
   const [gap] = [...brokenLinks, ...empty];
   if (deletions > 0 && gap !== undefined) {
@@ -74,7 +72,7 @@ export async function planFiles(
     const message = `${gap}, and --prune would delete ${plural(deletions, 'entity')}; nothing was changed`;
     throw new QuorateError('invalid-config', message, { remedy });
   }
-  const allNotes = [...notes, ...selected.notes, ...made.notes];
+  const allNotes = [...notes, ...made.notes];
   for (const note of allNotes) out.warn(clean(note));
   return new PlanView(Object.assign({}, made, { notes: allNotes }), held.entities);
 }

@@ -67,7 +67,9 @@ export async function readFiles(
   for (const [path, { length }] of found)
     if (length === 0 && !values.hasReadIn(path))
       refuseEmpty(`the folder ${path} has no file that ends in .yaml, .yml, .json, .csv or .tsv`);
-  const documents = read.flatMap((each) => each.documents);
+  const documents = read.flatMap((file) =>
+    file.documents.map((each) => (file.wholeModel ? { ...each, isExported: true } : each)),
+  );
   if (documents.length === 0) refuseEmpty(empty.join('; '));
   const wholeModel = read.find((each) => each.wholeModel !== undefined)?.wholeModel;
   return {

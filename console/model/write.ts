@@ -18,7 +18,7 @@ import {
   refuseSelector,
   tagsOfNew,
 } from '../model-files/formats/entity-document.js';
-import { withoutKeyTags, withoutSetTag } from '../model-files/formats/key-tags.js';
+import { withoutApplyTags, withoutKeyTags } from '../model-files/formats/key-tags.js';
 import { editFileName, keptEditText, submitCommand } from '../presentation/kept-edit.js';
 import { clean } from '../presentation/text.js';
 import { prepareWait, type WaitSettings } from '../rollout/flows/wait.js';
@@ -93,7 +93,7 @@ export async function updateEntities(context: CommandContext, given: Input & Sta
         `the name or id of the ${kind} to change is missing`,
         'Name it after the kind, or give its id in the file.',
       );
-    const tags = given.file === undefined ? each.tags : each.tags && withoutSetTag(withoutKeyTags(kind, each.tags));
+    const tags = given.file === undefined ? each.tags : each.tags && withoutApplyTags(withoutKeyTags(kind, each.tags));
     const patch = { name: each.name, tags, spec: each.spec };
     return { kind, ref, version: given.version ?? each.version, patch, unquoted: each.unquoted };
   });

@@ -51,7 +51,7 @@ export async function commandOfApply(client: ApiClient, input: ApplyInput): Prom
 /** The id prefix for this input. It does not depend on the order or the formatting of the files. */
 export function prefixOf({ manifests, set, prune }: Omit<ApplyInput, 'writes'>): string {
   const hash = createHash('sha256').update(canonicalJson({ set, prune }));
-  const texts = manifests.map(({ kind, id, name, tags, spec, routers }) =>
+  const texts = manifests.map(({ kind, id, name, tags, spec, recordedRouters, routers = recordedRouters }) =>
     canonicalJson([kind, name, id, tags, spec, ...(routers === undefined ? [] : [routers])]),
   );
   for (const text of texts.sort()) hash.update(text);

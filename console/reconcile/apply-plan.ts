@@ -15,10 +15,19 @@ import { atPlace, type EntityRules } from '../entity-rules.js';
 import type { Step } from '../model-access/step.js';
 import { byReferences, TrialModel } from '../model-access/trial-model.js';
 import type { Manifest } from '../model-files/apply/manifests.js';
-import { applySetTag, hasKeyTags } from '../model-files/formats/key-tags.js';
+import {
+  applySetTag,
+  hasKeyTags,
+  isSelectorTag,
+  storedSelector,
+  withSelector,
+} from '../model-files/formats/key-tags.js';
 import { idFromName } from '../model-files/formats/made-id.js';
 import { uncheckedTexts } from '../model-files/formats/unquoted.js';
-import { fieldChanges } from '../presentation/field-changes.js';
+import { type FieldChange, fieldChanges } from '../presentation/field-changes.js';
+import { selectedConfigs } from './selected-configs.js';
+import { type Fleet, selectionsOf } from './selections.js';
+import { checkSelectors } from './selector-checks.js';
 
 /** Quorate itself manages the tags with this prefix, so a file cannot change or remove them on an existing entity. */
 const reservedPrefix = 'quorate.';
@@ -64,6 +73,7 @@ interface Match {
 class ApplyPlanning {
   readonly #rules: EntityRules;
   readonly #options: ApplyOptions;
+  readonly #held: readonly Entity[];
   readonly #trial: TrialModel;
   readonly #notes: string[] = [];
   /** The manifest of each entity that the files describe, by its kind and id. */
@@ -76,13 +86,26 @@ class ApplyPlanning {
   constructor(held: readonly Entity[], rules: EntityRules, options: ApplyOptions) {
     this.#rules = rules;
     this.#options = options;
+    this.#held = held;
     this.#trial = new TrialModel(rules, held);
   }
 
   plan(manifests: readonly Manifest[]): ApplyPlan {
     const matched = this.#matched(manifests);
     this.#pruned = new Map(this.#surplus().map((entity) => [entityKey(entity), entity]));
-    for (const { manifest, held } of inWritingOrder(matched)) {
+    const { early = [], late = [] } = Object.groupBy(inWritingOrder(matched), ({ manifest }) =>
+      byReferences(manifest.kind, 'router') < 0 ? 'early' : 'late',
+    );
+    this.#write(early);
+    // The configs now have their final ids, names and selectors.
+    this.#write(this.#withSelectedConfigs(late));
+    const unchanged = manifests.length - this.#steps.length;
+    this.#prune();
+    return { steps: this.#steps, writes: this.#writes, unchanged, notes: this.#notes, after: this.#trial.all() };
+  }
+
+  #write(matched: readonly Match[]): void {
+    for (const { manifest, held } of matched) {
       try {
         this.#freeName(manifest, held);
         const step = held === undefined ? this.#create(manifest) : this.#update(manifest, held);
@@ -94,9 +117,42 @@ class ApplyPlanning {
         throw located(manifest, toQuorateError(error));
       }
     }
-    const unchanged = manifests.length - this.#steps.length;
-    this.#prune();
-    return { steps: this.#steps, writes: this.#writes, unchanged, notes: this.#notes, after: this.#trial.all() };
+  }
+
+  #withSelectedConfigs(matched: readonly Match[]): readonly Match[] {
+    const fleet = this.#fleet(matched);
+    const selections = selectionsOf(fleet);
+    if (selections.length === 0) return matched;
+    this.#notes.push(...checkSelectors(selections, fleet));
+    const { added, notes } = selectedConfigs(selections, fleet);
+    this.#notes.push(...notes);
+    return matched.map(({ manifest, held }) => {
+      const ids = added.get(manifest) ?? [];
+      // A `configs` that is no list is refused when the router is checked.
+      if (ids.length === 0 || !Array.isArray(manifest.spec['configs'] ?? [])) return { manifest, held };
+      const spec = { ...manifest.spec, configs: [...configIdsOf(manifest), ...ids] };
+      return { manifest: { ...manifest, spec }, held };
+    });
+  }
+
+  #fleet(matched: readonly Match[]): Fleet {
+    const before = new Map(this.#held.flatMap((each) => (each.kind === 'config' ? [[each.id, each] as const] : [])));
+    const staying = this.#trial.all().filter((each) => this.#described.has(entityKey(each)) || !this.#mayPrune(each));
+    return {
+      heldConfigs: before,
+      configs: staying
+        .filter(({ kind }) => kind === 'config')
+        .map((config) => ({ config, manifest: this.#described.get(entityKey(config)) })),
+      routers: matched
+        .filter(({ manifest }) => manifest.kind === 'router')
+        .map(({ manifest, held }) => ({
+          manifest,
+          held,
+          set: this.#options.set ?? held?.tags[applySetTag],
+          named: configIdsOf(manifest).flatMap((ref) => this.#referred('config', String(ref)) ?? []),
+        })),
+      otherRouters: staying.filter((each) => each.kind === 'router' && !this.#described.has(entityKey(each))),
+    };
   }
 
   #add(step: Step): void {
@@ -164,12 +220,12 @@ class ApplyPlanning {
 
   #create(manifest: Manifest): Step {
     const { kind, name, id = idFromName(kind, name) } = manifest;
-    const tags = this.#inSet(manifest.tags);
+    const tags = this.#withApplyTags(manifest, manifest.tags);
     const given = this.#specOf(manifest, tags);
     const spec = this.#rules.checkNew({ kind, id: manifest.id, name, tags, spec: given });
     const entity = this.#trial.tryCreate({ kind, id, name, tags, spec });
     this.#notes.push(...manifest.droppedTags.map((warning) => `${manifest.placeOf()}: ${warning}`));
-    const fields = fieldChanges(null, { tags, spec: given });
+    const fields = withSelectorField(fieldChanges(null, { tags, spec: given }), {}, tags);
     return { type: 'created', kind, entity, before: null, fields, version: undefined };
   }
 
@@ -178,20 +234,31 @@ class ApplyPlanning {
     this.#refuseOtherSet(held);
     const isReserved = ([key]: readonly [string, string]): boolean => key.startsWith(reservedPrefix);
     const own = Object.entries(manifest.tags).filter((tag) => !isReserved(tag));
-    const tags = this.#inSet(Object.fromEntries([...own, ...Object.entries(held.tags).filter(isReserved)]));
+    const tags = this.#withApplyTags(
+      manifest,
+      Object.fromEntries([...own, ...Object.entries(held.tags).filter(isReserved)]),
+    );
     const spec = this.#rules.checkNew({ kind, id, name, tags, spec: this.#specOf(manifest, tags) });
     const before = { name: held.name, tags: held.tags, spec: comparedFields(held, spec) };
-    const fields = fieldChanges(before, { name, tags, spec });
+    const fields = withSelectorField(fieldChanges(before, { name, tags, spec }), held.tags, tags);
     if (fields.length === 0) return null;
-    const outdated = checkVersion(held, this.#options.overwrite ? null : (manifest.version ?? null));
+    const overwritesNothing = fields.every((each) => each.field === selectorField && each.before === undefined);
+    const outdated = checkVersion(
+      held,
+      this.#options.overwrite || overwritesNothing ? null : (manifest.version ?? null),
+    );
     if (outdated !== undefined) throw new QuorateError(outdated.code, outdated.message);
     const current = this.#current(held);
     const entity = this.#trial.tryUpdate(current, patchBetween(before, { name, tags, spec }), undefined);
     return { type: 'updated', kind, entity, before: held, fields, version: current.version };
   }
 
-  #inSet(tags: Manifest['tags']): Manifest['tags'] {
+  #withApplyTags(
+    { kind, recordedRouters, routers = recordedRouters }: Manifest,
+    given: Manifest['tags'],
+  ): Manifest['tags'] {
     const { set } = this.#options;
+    const tags = kind === 'config' ? withSelector(given, routers) : given;
     return set === undefined ? tags : merge(tags, { [applySetTag]: set });
   }
 
@@ -207,10 +274,7 @@ class ApplyPlanning {
   /** The spec from the file, with references by name resolved to ids. */
   #specOf({ kind, name, spec: given }: Manifest, tags: Manifest['tags']): Spec {
     const spec = merge({}, withoutEmptyConfigs(given));
-    const idOf = (of: string, ref: string): string => {
-      const byId = this.#pruned.has(entityKey({ kind: of, id: ref })) ? undefined : this.#trial.get(of, ref);
-      return (byId ?? this.#trial.named(of, ref))?.id ?? ref;
-    };
+    const idOf = (of: string, ref: string): string => this.#referred(of, ref)?.id ?? ref;
     const resolve = (field: string, one: (item: string) => string): void => {
       const items = spec[field];
       if (Array.isArray(items)) spec[field] = items.map((item) => (typeof item === 'string' ? one(item) : item));
@@ -223,6 +287,11 @@ class ApplyPlanning {
       this.#notes.push(`the router ${name} stays disabled, because its key was revoked`);
     }
     return spec;
+  }
+
+  #referred(kind: string, ref: string): Entity | undefined {
+    const byId = this.#pruned.has(entityKey({ kind, id: ref })) ? undefined : this.#trial.get(kind, ref);
+    return byId ?? this.#trial.named(kind, ref);
   }
 
   #hasKeys(entity: Entity): boolean {
@@ -294,6 +363,19 @@ function inWritingOrder(matched: readonly Match[]): readonly Match[] {
       }
       return chain.reverse();
     });
+}
+
+const selectorField = 'routers';
+
+/** Shows a selector as the files write it, in place of the tags that store it. */
+function withSelectorField(
+  fields: readonly FieldChange[],
+  was: Entity['tags'],
+  is: Entity['tags'],
+): readonly FieldChange[] {
+  const others = fields.filter(({ field }) => !isSelectorTag(field.replace(/^tags\./, '')));
+  const [before, after] = [storedSelector(was), storedSelector(is)];
+  return before === after ? others : [{ field: selectorField, before, after }, ...others];
 }
 
 const retireCommand = ({ id }: Entity): string => `quorate routers retire ${shellOperands(id)}`;

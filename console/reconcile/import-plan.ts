@@ -14,7 +14,7 @@ import type { EntityRules } from '../entity-rules.js';
 import { type OnlyInModel, onlyInModelOf } from '../model-access/only-in-model.js';
 import { byReferences, TrialModel } from '../model-access/trial-model.js';
 import { invalidImport } from '../model-files/formats/invalid-import.js';
-import { withoutKeyTags, withoutSetTag } from '../model-files/formats/key-tags.js';
+import { withoutApplyTags, withoutKeyTags } from '../model-files/formats/key-tags.js';
 import type { AnySource, Remark, Wanted } from '../model-files/formats/source.js';
 
 /** The model's entities of one kind, in pages, in the order of their ids. */
@@ -284,8 +284,8 @@ export function isSame({ entity, kind, name, tags, spec }: Wanted, held: Entity)
   // Compare only the given fields: the existing entity also has defaults, and perhaps fields from a newer version.
   const hasSameFields = Object.keys(spec).every((field) => isSameJson(spec[field], held.spec[field]));
   const hasSameTags = isSameJson(
-    withoutSetTag(withoutKeyTags(kind, tags)),
-    withoutSetTag(withoutKeyTags(kind, held.tags)),
+    withoutApplyTags(withoutKeyTags(kind, tags)),
+    withoutApplyTags(withoutKeyTags(kind, held.tags)),
   );
   return hasSameStamps && name === held.name && hasSameTags && hasSameFields;
 }

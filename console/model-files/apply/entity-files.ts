@@ -17,6 +17,8 @@ import { type YamlDocument, type YamlOptions, yamlDocuments, yamlError } from '.
 export type PlacedDocument = EntityDocument & {
   /** `FILE:LINE` of the entity, or of a field such as `data.listen`. */
   readonly placeOf: (field?: string) => string;
+  /** Set in an export or a snapshot, where a router lists all its configs. */
+  readonly isExported?: boolean | undefined;
 };
 
 export interface EntityFile {

@@ -4,9 +4,12 @@ import { merge } from '../../../messaging/rules/model/patch.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Draft } from '../../entity-rules.js';
 import { tagsOfNew } from '../formats/entity-document.js';
+import { storedSelector, withSelector } from '../formats/key-tags.js';
 import type { PlacedDocument } from './entity-files.js';
 
-export interface Manifest extends Draft, Pick<PlacedDocument, 'placeOf' | 'unquoted' | 'routers'> {
+export interface Manifest extends Draft, Pick<PlacedDocument, 'placeOf' | 'unquoted' | 'routers' | 'isExported'> {
+  /** The selector in the tags, as `model get` and `export` print it. The key `routers` wins over it. */
+  readonly recordedRouters?: string | undefined;
   /** The version on which the file was based. */
   readonly version?: number | undefined;
   /** Warnings about tags that are dropped. They matter only if the entity is new. */
@@ -21,7 +24,7 @@ export function manifestOf(
   document: PlacedDocument,
   given: { readonly kind?: string | undefined; readonly set?: string | undefined } = {},
 ): Manifest {
-  const { kind = given.kind, id, name = id, version, spec = {}, placeOf, unquoted, routers } = document;
+  const { kind = given.kind, id, name = id, version, spec = {}, placeOf, unquoted, routers, isExported } = document;
   const refusal = (problem: string, remedy: string) =>
     new QuorateError('invalid-config', `${placeOf()}: ${problem}`, { remedy });
   if (kind === undefined) throw refusal('the entity has no kind', 'Write `kind:`, or give --kind.');
@@ -31,6 +34,22 @@ export function manifestOf(
       `only a config can select routers, not a ${kind}`,
       'Remove the key `routers`, or move it into `spec`.',
     );
-  const { tags, warnings } = tagsOfNew(document.tags, given.set);
-  return { kind, id, name, version, tags, spec: merge({}, spec), placeOf, unquoted, routers, droppedTags: warnings };
+  const { tags, warnings } = tagsOfNew(withSelector(document.tags ?? {}, undefined), given.set);
+  const selection = {
+    routers,
+    recordedRouters: kind === 'config' ? storedSelector(document.tags) : undefined,
+    isExported,
+  };
+  return {
+    kind,
+    id,
+    name,
+    version,
+    tags,
+    spec: merge({}, spec),
+    placeOf,
+    unquoted,
+    ...selection,
+    droppedTags: warnings,
+  };
 }

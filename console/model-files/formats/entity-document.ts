@@ -16,7 +16,7 @@ import {
   specFields,
 } from '../../../messaging/wire/schemas/model.js';
 import { type YamlDocument, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
-import { applySetTag, withoutSetTag } from './key-tags.js';
+import { applySetTag, selectorTag, storedSelector, withoutApplyTags } from './key-tags.js';
 import { toYaml } from './serialize.js';
 import { asNumber, asText, specValues } from './spec-values.js';
 import { lookalikesIn, type UnquotedText } from './unquoted.js';
@@ -30,7 +30,7 @@ const documentSchema = z.strictObject({
   tags: z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.null()])).optional(),
   spec: z.record(z.string(), z.unknown()).optional(),
   /** For a config: a selector, or `all`. */
-  routers: z.string({ error: 'must be one selector as text, such as region=north, or all' }).min(1).optional(),
+  routers: z.string({ error: 'must be one selector as text, such as region=north, or all' }).trim().min(1).optional(),
   createdAt: z.unknown().optional(),
   updatedAt: z.unknown().optional(),
 });
@@ -151,11 +151,13 @@ export function tagsOfNew(
   const warnings = Object.entries(given).flatMap(([key, value]) => {
     if (value === null)
       return `the tag ${key} has no value, and is dropped; quote it to keep a text such as "" or "null"`;
+    if (key === selectorTag)
+      return `the tag ${key} is dropped; only \`quorate apply\` gives a config to the routers that it selects`;
     return key === applySetTag && value !== set
       ? `the tag ${key} is dropped; only --applyset adds an entity to a set`
       : [];
   });
-  return { tags: merge({}, withoutSetTag(given)), warnings };
+  return { tags: merge({}, withoutApplyTags(given)), warnings };
 }
 
 export function entityYaml(entity: Entity): string {
@@ -166,7 +168,7 @@ export function entityYaml(entity: Entity): string {
 
 /**
  * The patch that turns `entity` into `document`. Keys that the document lacks are deleted.
- * @throws QuorateError `invalid-config` if the document belongs to another entity.
+ * @throws QuorateError `invalid-config` if the document belongs to another entity, or changes the selector.
  */
 export function patchOf(entity: Entity, document: EntityDocument): EntityPatch {
   if ((document.id ?? entity.id) !== entity.id || (document.kind ?? entity.kind) !== entity.kind) {
@@ -175,5 +177,12 @@ export function patchOf(entity: Entity, document: EntityDocument): EntityPatch {
     });
   }
   const { name = entity.name, tags = {}, spec = {} } = document;
+  const selector = storedSelector(tags);
+  if (selector !== undefined && selector !== storedSelector(entity.tags))
+    throw new QuorateError(
+      'invalid-config',
+      `an edit of the tag ${selectorTag} would give the config to no router, and take it from none`,
+      "Leave the tag as it is. Change `routers` in the config's file, and use `quorate apply -f FOLDER`.",
+    );
   return patchBetween(entity, { name, tags: merge({}, tags), spec: merge({}, spec) });
 }

@@ -14,6 +14,16 @@ import type { Entity } from '../../wire/schemas/model.js';
 export type Labels = Pick<Entity, 'tags' | 'spec'>;
 export type Selector = (entity: Labels) => boolean;
 
+export interface Term {
+  readonly key: string;
+  /** Absent if any value will do. */
+  readonly values?: readonly string[];
+  readonly isNegated: boolean;
+}
+
+/** The key of a term such as `#edge`. */
+export const attributesKey = 'spec.roleAttributes';
+
 const key = '([A-Za-z0-9_.:/-]+)';
 const forms = {
   attribute: new RegExp(`^(!?)\\s*#${key}$`),
@@ -26,8 +36,15 @@ export const termsOf = (text: string): readonly string[] => text.split(/,(?![^(]
 
 /** @throws QuorateError `usage` */
 export function parseSelector(text: string): Selector {
-  const terms = termsOf(text).map(parseTerm);
-  return (entity) => terms.every((term) => term(entity));
+  return selectorOf(termsOf(text).map(parseTerm));
+}
+
+export function selectorOf(terms: readonly Term[]): Selector {
+  const tests = terms.map(({ key: name, values, isNegated }): Selector => {
+    const wanted = values && new Set(values);
+    return (entity) => valuesOf(entity, name).some((value) => wanted?.has(value) ?? true) !== isNegated;
+  });
+  return (entity) => tests.every((test) => test(entity));
 }
 
 /**
@@ -44,26 +61,24 @@ export function labelOf(entity: Labels | undefined, name: string): string {
   return entity === undefined ? '' : valuesOf(entity, name).join(',');
 }
 
-function parseTerm(term: string): Selector {
-  const has = (name: string, wanted: readonly string[], isNegated: boolean): Selector => {
-    return (entity) => valuesOf(entity, name).some((value) => wanted.includes(value)) !== isNegated;
-  };
-  const [, notAttribute, attribute] = forms.attribute.exec(term) ?? [];
-  if (attribute !== undefined) return has('spec.roleAttributes', [attribute], notAttribute === '!');
-  const [, not, present] = forms.exists.exec(term) ?? [];
-  if (present !== undefined) return (entity) => (valuesOf(entity, present).length === 0) === (not === '!');
-  const [, name, operator, given = ''] = forms.equals.exec(term) ?? forms.among.exec(term) ?? [];
+/** @throws QuorateError `usage` */
+export function parseTerm(text: string): Term {
+  const [, notAttribute, attribute] = forms.attribute.exec(text) ?? [];
+  if (attribute !== undefined) return { key: attributesKey, values: [attribute], isNegated: notAttribute === '!' };
+  const [, not, present] = forms.exists.exec(text) ?? [];
+  if (present !== undefined) return { key: present, isNegated: not === '!' };
+  const [, name, operator, given = ''] = forms.equals.exec(text) ?? forms.among.exec(text) ?? [];
   if (name === undefined)
-    throw new QuorateError('usage', `${JSON.stringify(term)} is not a term of a selector`, {
+    throw new QuorateError('usage', `${JSON.stringify(text)} is not a term of a selector`, {
       remedy:
         "Write terms such as site=berlin, site!=berlin, 'site in (berlin,paris)', site, '!site' or '#edge', with commas between them.",
     });
-  const wanted = operator?.endsWith('in') ? given.split(',').map((each) => each.trim()) : [given];
-  return has(name, wanted, operator === '!=' || operator === 'notin');
+  const values = operator?.endsWith('in') ? given.split(',').map((each) => each.trim()) : [given];
+  return { key: name, values, isNegated: operator === '!=' || operator === 'notin' };
 }
 
 /** The values of a tag or field: several for a list, and none if it is missing. */
-function valuesOf({ tags, spec }: Labels, name: string): readonly string[] {
+export function valuesOf({ tags, spec }: Labels, name: string): readonly string[] {
   const inside = (value: unknown, at: string): unknown =>
     isJsonMap(value) && Object.hasOwn(value, at) ? value[at] : undefined;
   const value = inside(tags, name) ?? name.split('.').reduce(inside, name.startsWith('spec.') ? { spec } : null);
