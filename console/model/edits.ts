@@ -69,9 +69,10 @@ export function runUpdates(
     const earlier = staging && (await completedUnder(client, state.leader, given.requestId));
     const isRepeated =
       ownRollout(state, identity) !== undefined || (earlier !== null && earlier.input === identity.input);
-    const change = needsSteps && !isRepeated ? await changeOf(context, client, edits, staging) : undefined;
+    const change = needsSteps && !isRepeated ? await changeOf(context, client, edits, given, staging) : undefined;
     const hasNewData = change ? changesField(change.steps, 'spec.data') : edits.some(({ kind }) => kind === 'config');
-    const reportRollout = rolloutReport(context, client, edits, staging?.isDefault === true && !hasNewData);
+    const inLines = staging?.isImplied === true || (staging?.isDefault === true && !hasNewData);
+    const reportRollout = rolloutReport(context, client, edits, inLines);
     if (earlier && isRepeated) {
       const ended = { rollout: earlier, routers: undefined };
       await reportRollout((json) => printCompleted(context, ended, json), { warnings: [] }, ended);
@@ -80,7 +81,6 @@ export function runUpdates(
     const isStaged = staging !== null && (change ? needsStages(change, staging) : isRepeated);
     if (change && staging && !isStaged && !staging.isOptional)
       out.note('No stages: the change gives no router another config.');
-    const limits = staging?.isPreference ? { mayStop: hasNewData, mayFallBack: !hasNewData } : {};
     const writes = updates.map((update, at) => ({ type: 'updated' as const, id: update.ref, ...update, ...edits[at] }));
     return {
       state,
@@ -90,7 +90,7 @@ export function runUpdates(
         ...identity,
         claims: edits.map(entityKey),
         retry: given.retry,
-        staging: isStaged ? { ...staging, ...limits } : null,
+        staging: isStaged ? staging : null,
       },
       announce(plan) {
         if (change !== undefined && plan.staged !== undefined && !out.json) {
@@ -113,12 +113,11 @@ function changeOf(
   { out, signal }: CommandContext,
   client: ApiClient,
   edits: readonly Edit[],
+  { requestId }: RunSettings,
   staging: GivenStaging | null,
 ): Promise<Change | undefined> {
   const reading = out.during('Reading the model', stepsOfEdits(client, edits, signal));
-  return staging?.isPreference && edits.every(({ kind }) => kind !== 'config')
-    ? reading.catch(ignoring('version-mismatch'))
-    : reading;
+  return staging?.isImplied && requestId !== undefined ? reading.catch(ignoring('version-mismatch')) : reading;
 }
 
 /** @param inLines keeps the JSON that an update of several routers has without stages: one line for each entity */

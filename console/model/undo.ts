@@ -75,10 +75,8 @@ async function prepareUndo(
   ];
   const preview = (writePlan: WritePlan): void =>
     out.result({ ...plan, ...planJson(writePlan) }, () => [...linesOf(writePlan), 'Nothing was changed (--dry-run).']);
-  // The stages of the config file do not apply to an undo.
-  const flags = { ...given, defaultStages: undefined };
   const intent = await undoIntent(state, params, answer, {
-    flags,
+    flags: given,
     signal,
     mayContinue: !given.dryRun && !state.isOverride,
   });

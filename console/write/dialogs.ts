@@ -17,9 +17,9 @@ import { byText } from '../presentation/format.js';
 import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../rollout/drive/drive.js';
 import { startRollout } from '../rollout/drive/start.js';
 import { type Edit, inputOfEdits, stepsOfEdits } from '../rollout/plan/edit-plan.js';
-import { readRolloutState, type StagedWrite, type Staging } from '../rollout/plan/plan-delivery.js';
+import { planDelivery, readRolloutState, type StagedWrite, type Staging } from '../rollout/plan/plan-delivery.js';
 import { type Series, startPart } from '../rollout/plan/plan-parts.js';
-import { stagingOf } from '../rollout/plan/stage-flags.js';
+import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
 import { type Author, type IntendedWrite, type Intent, writeOfStep } from './intent.js';
 import { privateKeyWarnings } from './key-warnings.js';
 import { planWrite, type WritePlan } from './plan.js';
@@ -29,6 +29,7 @@ export interface Planning {
   readonly client: ApiClient;
   readonly author: Author;
   readonly signal: AbortSignal;
+  readonly defaultStages?: StageFlags['defaultStages'];
 }
 
 type Versioned = Pick<Entity, 'kind' | 'id' | 'version'>;
@@ -45,12 +46,14 @@ export interface Reach {
   readonly routers: number;
   /** Why the rollout policy forbids making the write at once, if it does. */
   readonly forbidden?: string;
+  /** Whether the command line would roll the write out in the default stages, or refuse it because it cannot. */
+  readonly needsStages?: true;
   readonly warnings?: readonly string[];
 }
 
 /** @throws QuorateError the error with which the leader would refuse the write, or that of reading the model */
 export async function checkWrite(
-  { client, author, signal }: Planning,
+  { client, author, signal, defaultStages }: Planning,
   write: EntityWrite,
   unquoted?: IntendedWrite['unquoted'],
 ): Promise<Reach> {
@@ -73,7 +76,10 @@ export async function checkWrite(
   const { refusal, warnings } = await planWrite(state, intent, author);
   // The dialog offers stages or an override for what the policy forbids.
   if (refusal !== undefined && refusal.code !== 'policy-violation') throw withClusterName(refusal, status.cluster);
+  const staging = state.policy === null && kind === 'config' ? stagingOf({ defaultStages, retry: true }) : null;
+  const byDefault = staging && (await planDelivery(state, { ...change, input: '' }, { staging }));
   return {
+    ...((byDefault?.staged ?? byDefault?.refusal) && { needsStages: true }),
     concerned: [...concerned].map((id) => names.get(id) ?? id).sort(byText),
     routers: names.size,
     ...(refusal && { forbidden: forbiddenBy(refusal) }),

@@ -11,6 +11,7 @@ import type { UnfinishedRollout } from '../rollout/drive/start.js';
 import { type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
 import { planDelivery, type RolloutState } from '../rollout/plan/plan-delivery.js';
 import { planInParts, type SeriesPlan } from '../rollout/plan/plan-parts.js';
+import { namingNoStages, pausedRefusal } from '../rollout/plan/refusal-text.js';
 import { asReplacement } from '../rollout/plan/replace.js';
 import { writeChecks } from './checks.js';
 import type { Author, Intent } from './intent.js';
@@ -27,7 +28,17 @@ export interface WritePlan extends SeriesPlan {
 /** Returns every refusal in the plan, next to the warnings that explain it. @throws QuorateError if a request fails */
 export async function planWrite(state: RolloutState, intent: Intent, author: Author): Promise<WritePlan> {
   const continues = ownRollout(state, intent);
-  if (continues !== undefined) return { continues, warnings: [] };
+  if (continues !== undefined) {
+    const refusal = pausedRefusal(continues.rollout, intent.staging?.untilStage);
+    return refusal === null ? { continues, warnings: [] } : { refusal, warnings: [] };
+  }
+  const plan = await planNewWrite(state, intent, author);
+  if (plan.refusal === undefined || !intent.staging?.isImplied) return plan;
+  const atOnce = await planNewWrite(state, { ...intent, staging: null }, author);
+  return atOnce.refusal ? plan : { ...plan, refusal: namingNoStages(plan.refusal) };
+}
+
+async function planNewWrite(state: RolloutState, intent: Intent, author: Author): Promise<WritePlan> {
   const wanted = intent.change
     ? { ...intent.change, input: intent.input ?? '' }
     : await changeOfWrites(state, intent.writes);

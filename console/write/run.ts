@@ -4,11 +4,12 @@ import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { belongsToUnfinishedSeries } from '../../messaging/rules/rollout/parts.js';
 import type { Position } from '../../messaging/wire/position.js';
 import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
+import { isPaused } from '../../messaging/wire/schemas/stages.js';
 import { clean } from '../presentation/text.js';
 import { startRollout } from '../rollout/drive/start.js';
 import { type CompletedRollout, followRollout, printCompleted, warnOfOtherParts } from '../rollout/flows/follow.js';
 import { afterRollout, warnIfNotCurrent } from '../rollout/flows/not-current.js';
-import { type CompletedSeries, continueRollout, pauseNotice, runParts } from '../rollout/flows/parts.js';
+import { type CompletedSeries, continueRollout, runParts } from '../rollout/flows/parts.js';
 import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
 import { type RolloutState, readRolloutState } from '../rollout/plan/plan-delivery.js';
 import { type Operator, requireAccess } from '../session/access.js';
@@ -180,7 +181,8 @@ async function rollOut(
 
 /** Says what the plan would do with an unfinished rollout. */
 export function rolloutNotices({ aborts, continues }: WritePlan): readonly string[] {
-  if (continues !== undefined) return [`The unfinished rollout would continue.${pauseNotice(continues.rollout)}`];
+  if (continues !== undefined)
+    return [`The unfinished rollout would ${isPaused(continues.rollout) ? 'stay paused' : 'continue'}.`];
   return aborts === undefined ? [] : [abortNotice(aborts)];
 }
 

@@ -27,9 +27,11 @@ export async function undoIntent(
   state: RolloutState,
   target: UndoTarget,
   plan: ApiResult<'model.plan-undo'>,
-  { flags, signal, mayContinue }: Options,
+  { flags: given, signal, mayContinue }: Options,
 ): Promise<Intent> {
   const { client, policy, unfinished } = state;
+  // The way back must be quick, so only a policy or a flag gives it stages.
+  const flags = { ...given, defaultStages: null };
   const name = `undo ${target.change}`;
   const input = seriesPrefix(`${name} ${target.only === true}`);
   // The leader also knows of conflicts that are not among the listed steps.

@@ -65,15 +65,18 @@ const bakeSchema = z.preprocess((raw) => (raw === 0 || raw === '0' ? '0s' : raw)
 
 export const stageDefaults = {
   defaultStages: setting({
+    env: 'QUORATE_STAGES',
     key: 'rollout.stages',
     placeholder: 'LIST',
-    describe: 'The stages of `apply` and of edits of configs, unless --stages is given',
+    describe: 'The stages of a change, or none, unless --stages is given or the cluster has a rollout policy',
+    defaultText: '1,25%,100%',
     schema: stagesSchema,
   }),
   defaultBakeMs: setting({
     key: 'rollout.bake',
     placeholder: 'TIME',
-    describe: 'The bake time, unless --bake is given',
+    describe: 'The bake time, unless --bake is given or the cluster has a rollout policy',
+    defaultText: exactDuration(defaultBakeMs),
     schema: bakeSchema,
   }),
 } as const satisfies SettingTable;
@@ -96,8 +99,9 @@ export const stageSettings = {
     flag: 'stages',
     placeholder: 'LIST',
     describe:
-      'Roll the change out in stages: counts, percentages, selectors or @names, such as 1,25%,100% or site=lab,50%; a rollout policy replaces the default',
-    defaultText: 'rollout.stages in the config file, else none',
+      'Roll the change out in stages: counts, percentages, selectors or @names, such as 1,25%,100% or site=lab,50%; none writes it at once',
+    defaultText:
+      'those of the rollout policy, else QUORATE_STAGES, else rollout.stages in the config file, else 1,25%,100%',
     schema: stagesSchema,
   }),
   bakeMs: setting({
@@ -111,7 +115,7 @@ export const stageSettings = {
   tolerate: setting({
     flag: 'tolerate',
     placeholder: 'AMOUNT',
-    describe: 'How many routers may fail without undoing the rollout: a count, or a percentage of those reached so far',
+    describe: 'How many routers may fail without failing the command: a count, or a percentage of those reached so far',
     defaultText: 'that of the rollout policy, else 0',
     schema: z.preprocess(String, toleranceSchema).optional(),
   }),
@@ -130,4 +134,15 @@ export const stageSettings = {
   message: messageSetting,
   ...driveSettings,
   ...stageDefaults,
+} as const satisfies SettingTable;
+
+/** For a command that has no stages, but that the default stages can refuse. */
+export const noStagesSettings = {
+  stages: setting({
+    flag: 'stages',
+    placeholder: 'none',
+    describe: 'Turn off the refusals of the default stages',
+    schema: stagesSchema.refine((sizes) => sizes == null, 'must be none, because this command has no stages'),
+  }),
+  defaultStages: stageDefaults.defaultStages,
 } as const satisfies SettingTable;

@@ -6,12 +6,7 @@ import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { plural } from '../../../messaging/util/words.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { parsePartId } from '../../../messaging/wire/identifiers.js';
-import {
-  type CompletedParts,
-  isPaused,
-  isUnfinished,
-  type StagedRollout,
-} from '../../../messaging/wire/schemas/stages.js';
+import { type CompletedParts, isPaused, isUnfinished } from '../../../messaging/wire/schemas/stages.js';
 import { capital } from '../../presentation/format.js';
 import { causeText, stageText } from '../../presentation/stages.js';
 import { clean } from '../../presentation/text.js';
@@ -116,13 +111,9 @@ export function continueRollout(
   settings: DriveSettings,
 ): Promise<CompletedRollout> {
   const at = stageText(rollout.stage, rollout.stages.length);
-  context.out.note(
-    `Continuing the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.${pauseNotice(rollout)}`,
-  );
+  if (!isPaused(rollout))
+    context.out.note(`Continuing the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.`);
   const run = () => followRollout(context, client, { rollout, stages: details.stages }, settings);
   const series = parsePartId(rollout.id)?.series;
   return series === undefined ? run() : withStayingParts(context, client, series, run);
 }
-
-export const pauseNotice = (rollout: StagedRollout): string =>
-  isPaused(rollout) ? ' A pause does not hold back a command with the same change.' : '';

@@ -26,6 +26,7 @@ import type { Step } from '../../model-access/step.js';
 import type { DriveSettings } from '../drive/drive.js';
 import { type UnfinishedRollout, unfinishedRollout } from '../drive/start.js';
 import { blindSpotWarnings } from './blind-spots.js';
+import { concernsSeveral, hasTester, impliedPolicy, showsLoss, stopRefusal } from './default-stages.js';
 import type { Change } from './edit-plan.js';
 import { type LostServices, lossText, lostServices } from './lost-services.js';
 import { atOnceRefusal, impactOf, mayServeByHand, planWithinPolicy, usesStages } from './policy.js';
@@ -63,12 +64,10 @@ export interface Staging extends DriveSettings {
   readonly bakeMs: number;
   readonly tolerate?: string;
   readonly spread?: string | undefined;
-  /** True if only the policy asks for stages. They are then used only for routers that get new data. */
+  /** True if no flag insists on stages. They are then used only for routers that get new data. */
   readonly isOptional?: boolean;
-  /** Whether the steps may stop more routers than the first stage has. */
-  readonly mayStop?: boolean;
-  /** Whether the change is written at once, with a warning, if it cannot be staged. */
-  readonly mayFallBack?: boolean;
+  /** True for the default stages of a cluster without a policy. */
+  readonly isImplied?: boolean;
   /** The position of the change that the rollout takes back. */
   readonly undoes?: string;
 }
@@ -124,12 +123,24 @@ export async function planDelivery(
   const lost = lostServices(change.before, change.after);
   const withLoss = (plan: Delivery): Delivery =>
     lost === undefined ? plan : { ...plan, lostServices: lost, warnings: [lossText(lost), ...plan.warnings] };
-  if (staging == null || change.steps.length === 0) return withLoss(await planAtOnce(state, change, options));
+  const isFlexible = staging?.isImplied === true && staging.isOptional === true && replacement === undefined;
+  const isSmall = isFlexible && (lost?.cutOff.length ?? 0) < 2 && !concernsSeveral(change);
+  if (staging == null || change.steps.length === 0 || isSmall)
+    return withLoss(await planAtOnce(state, change, options));
 
   const routers = await settledRouters(client);
-  const cutOff = cutOffInStages(change, lost).filter(fleetOf(routers).isInService);
-  const input = { ...change, ...staging, policy, routers, cutOff, retry: options.retry === true };
-  const isWanted = policy === null || replacement !== undefined || usesStages(input, { rollout: unfinished?.rollout });
+  const fleet = { ...change, ...staging, routers };
+  const losing = cutOffInStages(change, lost).filter(fleetOf(routers).isInService);
+  const cutOff = isFlexible && !showsLoss(fleet, losing) ? [] : losing;
+  const input = {
+    ...fleet,
+    policy: staging.isImplied ? impliedPolicy(fleet, staging.bakeMs) : policy,
+    cutOff,
+    retry: options.retry === true,
+  };
+  const isWanted = isFlexible
+    ? hasTester(fleet)
+    : policy === null || replacement !== undefined || usesStages(input, { rollout: unfinished?.rollout });
   // Stages that only guard services must not refuse a change that the policy allows at once, nor admit a forbidden one.
   const atOnce = isWanted ? undefined : await planAtOnce(state, change, options, routers);
   if (atOnce !== undefined && (atOnce.refusal || !options.guardsServices || cutOff.length === 0))
@@ -160,7 +171,7 @@ export async function planDelivery(
     const { code, message } = error;
     const isNew = repeatedChange(failures, change, change.input) === undefined;
     const isUnstageable = unstageableCodes.includes(code) || (code === 'policy-violation' && isNew);
-    if (!isUnstageable || (isWanted && !staging.mayFallBack)) return refused(error);
+    if (!isUnstageable || isWanted) return refused(error);
     const plan = atOnce ?? (await planAtOnce(state, change, options, routers));
     return withLoss({ ...plan, warnings: [`the default stages are not used: ${message}`, ...plan.warnings] });
   }
@@ -209,7 +220,7 @@ function stageWarnings({ plan, repeated, stopped }: StagePlan, routers: readonly
 async function planAtOnce(
   state: RolloutState,
   change: Change,
-  { retry, args }: DeliveryOptions,
+  { retry, args, staging }: DeliveryOptions,
   known?: readonly RouterView[],
 ): Promise<Delivery> {
   const { client, leader, policy } = state;
@@ -227,7 +238,9 @@ async function planAtOnce(
   if (!isDecisive && (await client.request('routers.list', { limit: 1 })).provisional) return { warnings: [] };
   const routers = known ?? (await settledRouters(client));
   const impact = impactOf({ before, after, policy, routers });
-  const refusal = policy && atOnceRefusal(impact, { after, policy, routers, args, cluster: leader.cluster });
+  const refusal = policy
+    ? atOnceRefusal(impact, { after, policy, routers, args, cluster: leader.cluster })
+    : staging?.isImplied && stopRefusal({ before, after, routers, sizes: staging.sizes });
   if (refusal) return refused(refusal);
   const stopping = impact.stopped.length < 2 ? [] : impact.stopped;
   const running = routers.flatMap((view) => (firsts.has(view.id) && mayServeByHand(view) ? view.id : []));

@@ -14,7 +14,7 @@ import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import type { FailedChange } from '../../../messaging/wire/schemas/stages.js';
-import { nounOf, stopRemedy } from './refusal-text.js';
+import { enforced, nounOf, stopRemedy } from './refusal-text.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 import { planStages, type StageInput, type StagePlan } from './stage-plan.js';
 
@@ -81,10 +81,15 @@ interface Attempt extends Omit<ProposedRollout, 'plan'> {
 export function planWithinPolicy(input: StageInput & Attempt): StagePlan | null {
   const repeated = repeatedChange(input.failures ?? [], input, input.input);
   const planned = planStages({ ...input, repeated });
-  const { policy } = input;
+  const policy = enforced(input.policy);
   if (planned === null) return null;
   const fleet = { model: input.before, ...fleetOf(input.routers) };
-  const repetition = repetitionRefusal(repeated, { ...input, stages: planned.plan.stages, isWell: isWellIn(fleet) });
+  const repetition = repetitionRefusal(repeated, {
+    ...input,
+    policy,
+    stages: planned.plan.stages,
+    isWell: isWellIn(fleet),
+  });
   if (repetition !== null) throw repetition;
   if (!policy) return planned;
   const { canaries, stopped } = admitted(planned, () => admitRollout(policy, { ...input, plan: planned.plan }, fleet));

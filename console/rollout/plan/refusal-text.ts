@@ -4,13 +4,32 @@ import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { formatDuration, plural } from '../../../messaging/util/words.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import { isPaused, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Step } from '../../model-access/step.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 
 export function nounOf(ids: readonly string[], routers: FleetChange['routers']): string {
   return ids.every(fleetOf(routers).isOnline) ? 'online router' : 'router';
+}
+
+/** The policy that the leader enforces, if there is one. */
+export const enforced = (policy: FleetChange['policy']) => (policy?.isImplied ? null : (policy ?? null));
+
+/** The flags that write a change at once. */
+export const withoutStagesUnder = (policy: FleetChange['policy']): string =>
+  enforced(policy) ? '`--stages none --i-understand CLUSTER`' : '`--stages none`';
+
+export function tooManyStoppedError(
+  routers: readonly string[],
+  input: Pick<FleetChange, 'after' | 'policy' | 'routers'>,
+): QuorateError {
+  const names = namesText(routers, routers.length);
+  return new QuorateError(
+    'check-failed',
+    `the change disables or deletes ${routers.length} ${nounOf(routers, input.routers)}s, or takes a config from them (${names}); no stage could notice if that does harm`,
+    `Nothing was changed. ${stopRemedy(routers, input)}`,
+  );
 }
 
 /** How to stop routers on purpose. An override would also take the stages from the rest of the change. */
@@ -22,9 +41,10 @@ export function stopRemedy(
   const deleted = stopped.filter((id) => !remaining.has(id));
   if (deleted.length > 0)
     return `To remove ${namesText(deleted, deleted.length)} for good, let an administrator run \`quorate routers retire ID\` for each, and then repeat the command.`;
-  const how = policy
-    ? `for ${plural(policy.allowance.limit, 'router')} every ${formatDuration(policy.bakeMs)}`
-    : 'with `--stages none`';
+  const how =
+    policy && enforced(policy)
+      ? `for ${plural(policy.allowance.limit, 'router')} every ${formatDuration(policy.bakeMs)}`
+      : 'with `--stages none`';
   return `If that is intended, do it separately, ${how}.`;
 }
 
@@ -41,18 +61,43 @@ export function conflictError({ title, startedBy }: StagedRollout, step?: Step):
   });
 }
 
+/**
+ * A pause holds back the command that has begun the rollout too, because a pipeline runs it again and again.
+ * @param untilStage the stage after which this command would pause
+ */
+export function pausedRefusal(rollout: StagedRollout, untilStage = Infinity): QuorateError | null {
+  const { title, stage, stages } = rollout;
+  if (!isPaused(rollout) || stage >= untilStage) return null;
+  return new QuorateError(
+    'rollout-running',
+    `the rollout of ${title} is paused after stage ${stage} of ${stages.length}`,
+    {
+      remedy:
+        'Nothing was changed. Continue it with `quorate rollout resume`, or undo it with `quorate rollout abort`.',
+    },
+  );
+}
+
+/** Completes the remedy of a refusal that only the default stages cause. */
+export function namingNoStages(refusal: QuorateError): QuorateError {
+  const { remedy } = refusal;
+  const flag = withoutStagesUnder(null);
+  if (remedy.includes(flag)) return refusal;
+  return QuorateError.fromWire({
+    ...refusal.toWire(),
+    remedy: `${remedy} To give the change to all routers at once, add ${flag}.`,
+  });
+}
+
 /** Ends the advice to repeat a change that has failed or was aborted. */
 export function withRetryFlag({ rolloutPolicy }: Pick<NodeStatus, 'rolloutPolicy'>): string {
   return rolloutPolicy?.retry === 'manual' ? ' with `--retry-failed`' : '';
 }
 
 /** The ways to make a change that no online router can try, the safest first. */
-export function noCanaryRemedy(
-  offline: readonly string[],
-  policy: FleetChange['policy'],
-  withoutStages: string,
-): string {
-  const atOnce = `To give the change to all routers at once, add ${withoutStages}${policy ? ', which needs admin access' : ''}.`;
+export function noCanaryRemedy(offline: readonly string[], planned: FleetChange['policy']): string {
+  const policy = enforced(planned);
+  const atOnce = `To give the change to all routers at once, add ${withoutStagesUnder(policy)}${policy ? ', which needs admin access' : ''}.`;
   if (offline.length === 0) return `See \`quorate routers\`. ${atOnce}`;
   const wait = `Repeat the command when ${offline.length > 1 ? 'one of ' : ''}${namesText(offline, offline.length)} is online: see \`quorate routers\`.`;
   const slowly = policy

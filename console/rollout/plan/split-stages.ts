@@ -18,6 +18,9 @@ import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-poli
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { stagesMax } from '../../../messaging/wire/schemas/stages.js';
 
+/** The cluster's policy, or the one that the default stages imply. */
+export type PlannedPolicy = CurrentPolicy & { readonly isImplied?: true };
+
 export interface FleetChange {
   /** The whole model before and after the change. */
   readonly before: readonly Entity[];
@@ -27,7 +30,7 @@ export interface FleetChange {
   /** A tag. Routers that share a value of it are never all in one stage. */
   readonly spread?: string | undefined;
   /** The policy that the rollout has to satisfy. */
-  readonly policy?: CurrentPolicy | null;
+  readonly policy?: PlannedPolicy | null;
 }
 
 export function fleetOf(routers: readonly RouterView[]): Required<Omit<Fleet, 'model'>> {
@@ -70,7 +73,7 @@ export function splitStages(given: string[][], candidates: readonly string[], in
   while (stages.length <= stagesMax) {
     const untried = untriedIn(reachedIn(stages), size).filter(({ isSite }) => policy || isSite);
     const unreachable = untried.find((each) => !each.routers.some(({ isOnline }) => isOnline));
-    if (policy && unreachable !== undefined) throw unreachableError(unreachable);
+    if (policy && unreachable !== undefined) throw unreachableError(unreachable, policy);
     const finer = split(
       stages,
       stages.map((stage, at) => {
@@ -103,10 +106,11 @@ function testersOf({ routers }: Untried): readonly string[] {
   return idsOf(handlers.length > 0 ? handlers : routers);
 }
 
-function unreachableError({ subject, routers }: Untried): QuorateError {
+function unreachableError({ subject, routers }: Untried, { isImplied }: PlannedPolicy): QuorateError {
+  const flags = isImplied ? '--stages none' : '--stages LIST --i-understand CLUSTER';
   return refusal(
     `no router can try ${subject}: ${namesText(idsOf(routers), routers.length)} are offline, and would get it together when they return`,
-    'Wait until one of them is online, or leave that part out. To write it untried, add `--stages LIST --i-understand CLUSTER`.',
+    `Wait until one of them is online, or leave that part out. To write it untried, add \`${flags}\`.`,
   );
 }
 

@@ -1,6 +1,6 @@
-/** Chooses the stages of a command from its flags, the policy and the config file. Pure. */
+/** Chooses the stages of a command from its flags, the policy and the defaults. Pure. */
 
-import { defaultBakeMs, parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { builtInStages, defaultBakeMs, parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
 import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
 import { usageError } from '../../terminal/context.js';
 import type { Staging } from './plan-delivery.js';
@@ -8,6 +8,7 @@ import type { Staging } from './plan-delivery.js';
 export interface StageFlags extends Partial<Pick<Staging, 'bakeMs' | 'tolerate' | 'spread' | 'untilStage' | 'detach'>> {
   /** Null turns the default stages off. */
   readonly stages?: Staging['sizes'] | null;
+  /** From the environment or the config file. They replace the built-in stages. */
   readonly defaultStages?: Staging['sizes'] | null;
   readonly defaultBakeMs?: number;
   readonly retry: boolean;
@@ -16,39 +17,37 @@ export interface StageFlags extends Partial<Pick<Staging, 'bakeMs' | 'tolerate' 
 }
 
 export interface GivenStaging extends Staging {
-  /** True if the stages come from the policy or the config file, not from `--stages`. */
+  /** True if the stages do not come from `--stages`. */
   readonly isDefault: boolean;
-  /** True if only the config file asks for stages. */
-  readonly isPreference: boolean;
 }
 
 /**
- * Returns the stages that the flags, the policy or the config file ask for, or null.
+ * Returns the stages of `--stages`, else those of the policy, else the default ones. An override turns both off.
  * @throws QuorateError `usage`
  */
 export function stagingOf(given: StageFlags, policy: CurrentPolicy | null = null): GivenStaging | null {
-  const configured = given.overridePolicy === undefined ? given.defaultStages : undefined;
-  const defaults = policy === null ? configured : parseStages(policy.stages);
-  const sizes = given.stages === undefined ? defaults : given.stages;
-  if (sizes === undefined && given.bakeMs !== undefined)
-    throw usageError('--bake needs --stages', 'Add stages, such as --stages 1,25%,100%.');
-  const { tolerate, spread, untilStage, detach } = given;
-  const hasOptions = (tolerate ?? spread ?? untilStage) !== undefined || detach;
-  if (sizes == null && hasOptions)
+  const { stages, defaultStages = builtInStages, bakeMs, tolerate, spread, untilStage, detach } = given;
+  const isDefault = stages === undefined;
+  const implied = given.overridePolicy === undefined ? defaultStages : null;
+  const sizes = isDefault ? (policy === null ? implied : parseStages(policy.stages)) : stages;
+  if (sizes === null) {
+    if ((spread ?? untilStage ?? (isDefault ? bakeMs : undefined)) === undefined && !detach) return null;
     throw usageError(
-      '--tolerate, --spread, --until-stage and --detach need stages',
+      '--bake, --spread, --until-stage and --detach need stages',
       'Add stages, such as --stages 1,25%,100%.',
     );
-  if (sizes == null) return null;
+  }
+  const hasOptions = (bakeMs ?? tolerate ?? spread) !== undefined || detach === true;
   return {
-    isDefault: given.stages === undefined,
+    isDefault,
     sizes,
-    bakeMs: given.bakeMs ?? policy?.bakeMs ?? given.defaultBakeMs ?? defaultBakeMs,
+    bakeMs: bakeMs ?? policy?.bakeMs ?? given.defaultBakeMs ?? defaultBakeMs,
     timeoutMs: given.waitTimeoutMs,
     tolerate: tolerate ?? policy?.tolerate,
     spread: spread ?? policy?.spread,
-    isOptional: policy !== null && !hasOptions && (given.stages ?? given.bakeMs) === undefined,
-    isPreference: policy === null && !hasOptions && given.stages === undefined,
+    // A pause needs a rollout. Under a policy, every other option asks for one too.
+    isOptional: isDefault && untilStage === undefined && (policy === null || !hasOptions),
+    isImplied: isDefault && policy === null,
     untilStage,
     detach,
   };

@@ -17,7 +17,6 @@ import {
   ignoresType,
   isTroubled,
   isTroubledIn,
-  namesText,
 } from '../../../messaging/rules/rollout/reports.js';
 import { type RouterEffect, routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
 import { inChange } from '../../../messaging/rules/rollout/rule-health.js';
@@ -37,7 +36,7 @@ import {
   refuseLargePlan,
 } from '../../../messaging/wire/schemas/stages.js';
 import type { Step } from '../../model-access/step.js';
-import { noCanaryRemedy, nounOf, stopRemedy } from './refusal-text.js';
+import { noCanaryRemedy, tooManyStoppedError, withoutStagesUnder } from './refusal-text.js';
 import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
 
 /** The stalled rollout whose place a change takes. */
@@ -57,8 +56,6 @@ export interface Replacement {
 
 export interface StageInput extends FleetChange {
   readonly steps: readonly Step[];
-  /** Whether the steps may stop more routers than the first stage has. */
-  readonly mayStop?: boolean;
   /** The routers that their own step leaves without any service. */
   readonly cutOff?: readonly string[];
   readonly replacement?: Replacement;
@@ -101,7 +98,7 @@ export interface Placed {
 export function planStages(given: StageInput): StagePlan | null {
   const input = { ...given, sizes: withoutFinalAll(given.sizes, given.after) };
   const placed = placeSteps(input);
-  const withoutStages = input.policy ? '`--stages none --i-understand CLUSTER`' : '`--stages none`';
+  const withoutStages = withoutStagesUnder(input.policy);
   const views = new Map(input.routers.map((view) => [view.id, view]));
   const all = [...new Set(placed.flatMap(({ concerned }) => [...concerned]))].sort(byText);
   const staged = Map.groupBy(
@@ -129,7 +126,7 @@ export function planStages(given: StageInput): StagePlan | null {
   const witnesses = affected.length > 0 ? affected.filter((id) => canaries.has(id)) : online;
   const offline = all.filter((id) => views.has(id) && !isOnline(id));
   if (!witnesses.some(canTakePart))
-    throw noCanaryError(witnesses.length, affected.length, noCanaryRemedy(offline, input.policy, withoutStages));
+    throw noCanaryError(witnesses.length, affected.length, noCanaryRemedy(offline, input.policy));
   const unhealthy = online.filter((id) => isTroubled(appliedOf(id)));
   const sharedOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
@@ -142,7 +139,7 @@ export function planStages(given: StageInput): StagePlan | null {
   const bystanders = new Set(known.filter((id) => !canaries.has(id)));
   const chosen = withExposedFirst(chooseStages(input, { all, candidates, away, bystanders }), candidates, input);
   const stopped = all.filter((id) => isInService(id) && effects.get(id)?.stops);
-  if (!input.mayStop && stopped.filter(counts).length > firstStageSize(input, all.filter(counts)))
+  if (stopped.filter(counts).length > firstStageSize(input, all.filter(counts)))
     throw tooManyStoppedError(stopped.filter(counts), input);
   const ordered = withLoserFirst(
     splitStages(chosen, candidates, input),
@@ -395,15 +392,6 @@ function noCanaryError(online: number, affected: number, remedy: string): Quorat
   return new QuorateError('check-failed', `no router can confirm the first stage of this change: ${cause}`, {
     remedy: `Nothing was changed. ${remedy}`,
   });
-}
-
-function tooManyStoppedError(routers: readonly string[], input: StageInput): QuorateError {
-  const names = namesText(routers, routers.length);
-  return new QuorateError(
-    'check-failed',
-    `the change disables or deletes ${routers.length} ${nounOf(routers, input.routers)}s, or takes a config from them (${names}); no stage could notice if that does harm`,
-    `Nothing was changed. ${stopRemedy(routers, input)}`,
-  );
 }
 
 function emptySelectorError(selector: string, isFirst: boolean): QuorateError {

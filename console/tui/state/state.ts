@@ -61,7 +61,7 @@ export interface RolloutData extends Poll {
   readonly staged?: RolloutView | undefined;
 }
 
-/** The stages and the bake time from the config file. */
+/** The stages and the bake time from the environment or the config file. */
 export interface StageDefaults {
   readonly sizes?: readonly StageSize[] | null | undefined;
   readonly bakeMs?: number | undefined;

@@ -11,8 +11,8 @@ export type StageSize = { readonly text: string } & (
 );
 
 export const defaultBakeMs = 30_000;
-/** The stages that the console offers if the config file names none: `1,25%,100%`. */
-export const offeredStages: readonly StageSize[] = [
+/** The stages of a cluster without a policy: `1,25%,100%`. */
+export const builtInStages: readonly StageSize[] = [
   { type: 'count', text: '1', amount: 1 },
   { type: 'percent', text: '25%', amount: 25 },
 ];

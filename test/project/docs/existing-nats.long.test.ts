@@ -4,6 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import { checkoutRoot, findTool } from '../../support/checkout.js';
+import { productDefaults } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
 import { quorateMain } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -36,7 +37,7 @@ inTerminal('the guide starts three controllers, a router and the console on a se
     columns: 120,
     rows: 100,
     cwd,
-    env: { HOME: home, QUORATE_CONFIG: '' },
+    env: { ...productDefaults, HOME: home, QUORATE_CONFIG: '' },
   });
   t.teardown(() => terminal.kill());
 

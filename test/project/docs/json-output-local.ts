@@ -87,7 +87,7 @@ export const importSchema = z.object({
   position: positionSchema.optional(),
   /** Duration of the requests, in milliseconds. */
   tookMs: z.int().optional(),
-  /** With `--wait`, the outcome of the import on the routers. */
+  /** After a wait, the outcome of the import on the routers. */
   routers: rolloutSchema.optional(),
 });
 

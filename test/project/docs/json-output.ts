@@ -214,7 +214,7 @@ const undoneSchema = z.object({
   failedBefore: undoPlanSchema.shape.failedBefore,
   /** Present if the change takes services from routers. */
   lostServices: lostServicesSchema.optional(),
-  /** With `--wait`, the outcome of the change on the routers. */
+  /** After a wait, the outcome of the change on the routers. */
   routers: rolloutSchema.optional(),
   /** With stages, the last rollout. */
   rollout: stagedRolloutSchema.optional(),
@@ -224,9 +224,9 @@ const undoneSchema = z.object({
 const changedSchema = z.object({
   entity: entitySchema,
   position: positionSchema,
-  /** With `--wait`, the outcome of the changes on the routers. Without stages, only the last object has it. */
+  /** After a wait, the outcome of the changes on the routers. Without stages, only the last object has it. */
   routers: rolloutSchema.optional(),
-  /** The rollout, if there were stages. With `--stages` or new config data, there is then only one object. */
+  /** The rollout, if there were stages. With `--stages`, or with new config data under a policy, there is then only one object. */
   rollout: stagedRolloutSchema.optional(),
   /** All entities, if that one object stands for several. `entity` is the first of them. */
   entities: z.array(entitySchema).optional(),
@@ -274,15 +274,15 @@ const appliedFilesSchema = z.object({
   notes: z.array(z.string()),
   /** Position of the last write, or null if nothing had to be written. Absent from `diff`, and with `--dry-run`. */
   position: positionSchema.nullable().optional(),
-  /** With `--wait`, the outcome of the changes on the routers. */
+  /** After a wait, the outcome of the changes on the routers. */
   routers: rolloutSchema.optional(),
-  /** With `--stages`, the completed rollout. */
+  /** With stages, the completed rollout. */
   rollout: stagedRolloutSchema.optional(),
   /** For a change in parts, the rollouts of this run. */
   parts: partsSchema.optional(),
-  /** With `--stages` and `--dry-run`, the routers that each stage adds, and its part if there are several. */
+  /** With stages and `--dry-run`, the routers that each stage adds, and its part if there are several. */
   stages: z.array(z.object({ routers: z.array(z.string()), part: z.int().optional() })).optional(),
-  /** With `--stages` and `--dry-run`, the changes that reach all their routers with the last stage. */
+  /** With stages and `--dry-run`, the changes that reach all their routers with the last stage. */
   unstaged: z.array(z.object({ kind: z.string(), id: z.string(), name: z.string() })).optional(),
 });
 const endedRolloutSchema = z.object({

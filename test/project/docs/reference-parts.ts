@@ -173,7 +173,7 @@ function workflowSection({ name, summary, checks, steps, verifications, controll
 const describedElsewhere: Readonly<Record<string, string>> = {
   'context mark': 'The fields are those of [`context add`](#quorate-context-add).',
   'model undo':
-    'The fields are those of the result of [`model.undo`](protocol.md#modelundo). With `--wait`, `routers` is added, as in [`model create`](#quorate-model-create).',
+    'The fields are those of the result of [`model.undo`](protocol.md#modelundo). After a wait, `routers` is added, as in [`model create`](#quorate-model-create).',
 };
 
 /** Each command with a table has a section, because test/project/released/surface.mjs looks for the promised fields there. */

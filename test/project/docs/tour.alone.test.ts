@@ -7,6 +7,7 @@ import { commandLineOf } from '../../../console/local/command-line.js';
 import { isAlive } from '../../../messaging/testing/children.js';
 import { checkoutRoot, findTool } from '../../support/checkout.js';
 import { endWithUs, hasEnded } from '../../support/children.js';
+import { productDefaults } from '../../support/cli.js';
 import { isRefusedByCheck, runQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { startTerminal, type Terminal } from '../../support/tmux.js';
@@ -85,13 +86,14 @@ runTour("the README's example gives the output that it shows", async (t) => {
     .map((line) => (line.startsWith('quorate apply') ? command.replace('web-proxy.yaml', file) : line));
   t.true(readme.includes(lines.slice(0, 3).join('\n')), 'the README has the commands that prepare it');
   const see = new RegExp(output.replaceAll(/[().+]/g, '\\$&').replaceAll(/…|\n */g, '[^]*'));
-  await typeTour(t, lines, [{ line: /^quorate apply.*100%/, see, status: 1 }]);
+  await typeTour(t, lines, [{ line: /^quorate apply.*web-proxy/, see, status: 1 }]);
 });
 
 async function typeTour(t: ExecutionContext, lines: readonly string[], known = expectations): Promise<void> {
   t.timeout(400_000);
   const home = temporaryDirectory('home');
   const env = {
+    ...productDefaults,
     HOME: home,
     XDG_STATE_HOME: '',
     QUORATE_CONFIG: '',

@@ -27,14 +27,14 @@ test('twelve new sites and a live one go out in parts, and have one undo', async
   t.deepEqual(await stored(), before);
 });
 
-test('a dry run shows its plan while a rollout is paused, and says that the same files continue it', async (t) => {
+test('a dry run shows its plan while a rollout is paused, and the same files leave it paused', async (t) => {
   const line = applyLine({ ...(await stored()), s0: 2, s1: 2 });
   await succeed(`${line} --until-stage 1`);
   const { code, output } = await run(`${all(3)} --dry-run`);
   t.is(code, 1);
   t.regex(output, /data\.version 0 -> 3.*rollout-running/s);
-  t.regex(await succeed(`${line} --dry-run`), /A pause does not hold back/);
-  await succeed(line);
+  t.regex((await run(`${line} --dry-run`)).output, /is paused.*rollout resume/s);
+  await succeed('rollout resume');
 });
 
 test('whatever reports a part says which it is, what stays and what is left', async (t) => {

@@ -1,10 +1,10 @@
 import test from 'ava';
 import { checkWrite } from '../../../console/write/dialogs.js';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, productDefaults, quorateOn } from '../../support/cli.js';
 import { eventually } from '../../support/wait.js';
 import { fileOf, fleet, ids, routersWith, startPolicyFleet } from './policy-fleet.js';
 
-const { api, quorate, override, ports, leader, lastChange, end } = await startPolicyFleet(2);
+const { cluster, api, quorate, override, ports, leader, lastChange, end } = await startPolicyFleet(2);
 test.after.always(end);
 const refused = { code: 'policy-violation' };
 
@@ -97,12 +97,12 @@ test.serial('a restore keeps the policy, and a new leader knows which routers co
   await t.notThrowsAsync(strip('edge-2'));
 });
 
-test.serial('default stages print each updated router, and do not refuse an update that stops them', async (t) => {
+test.serial('default stages print each updated router, and refuse an update that takes their configs', async (t) => {
   await quorate(`apply -f ${fleet(84)} --wait`);
   await quorate('model create config --name other --set type=web.v1 --set data.port=85');
   const defaults = fileOf('rollout: {stages: 1, bake: 0s}');
   const update = (configs: string, flags = '', ...more: string[]) =>
-    quorate(
+    quorateOn(cluster, { env: productDefaults })(
       `model update -f ${fileOf(...routersWith(`configs: [${configs}]`), ...more)} --config ${defaults} --wait --json${flags}`,
     );
   const linesOf = ({ stdout }: { stdout: string }) =>
@@ -121,13 +121,12 @@ test.serial('default stages print each updated router, and do not refuse an upda
     ids.map((id) => ({ id })),
   );
   t.is((await update('', ' --stages 1')).code, 1);
+  t.regex((await update('')).stderr, /--stages none/);
+  t.regex((await update('', '', '{kind: config, name: other, spec: {data: {port: 86}}}')).stderr, /--stages none/);
   t.like(
-    linesOf(await update('')),
+    linesOf(await update('', ' --stages none')),
     ids.map((id) => ({ entity: { id } })),
   );
-  await update('web');
-  const withData = await update('', '', '{kind: config, name: other, spec: {data: {port: 86}}}');
-  t.is(withData.code, 0, withData.stdout + withData.stderr);
 });
 
 test.serial('a policy reads `all` as 100%', async (t) => {

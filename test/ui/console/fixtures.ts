@@ -618,8 +618,8 @@ export const undoPlanThatFails: UndoPlan = {
 };
 
 /** The answer that the change in the open dialog is valid. */
-export function validAnswer(state: State): Message {
-  const value = { concerned: ['edge-fra-1', 'edge-fra-2'], routers: 5 };
+export function validAnswer(state: State, more: { readonly needsStages?: true } = {}): Message {
+  const value = { concerned: ['edge-fra-1', 'edge-fra-2'], routers: 5, ...more };
   return { type: 'write-checked', number: changeOf(state)?.number ?? 0, outcome: { ok: true, value } };
 }
 

@@ -16,7 +16,7 @@ import {
 } from '../../config/common.js';
 import { repeated, type SettingTable } from '../../config/setting.js';
 import { kindSetting } from '../../flags/model.js';
-import { messageSetting, stageSettings, waitSettings } from '../../flags/rollout.js';
+import { messageSetting, noStagesSettings, stageSettings, waitSettings } from '../../flags/rollout.js';
 import { always, argument, defineCommand } from '../../framework/command.js';
 
 const inputSettings = {
@@ -50,7 +50,7 @@ export const applyCommand = defineCommand({
   path: ['apply'],
   summary: 'Make the model match files: create, update and prune entities',
   description:
-    'Checks all files, shows the plan field by field, and writes referenced entities first. A file describes the whole entity: a field that it lacks gets its default, and a tag that it lacks is removed. A second run changes nothing. The writes are not atomic: if they are interrupted, run the command again. One `quorate model undo` reverts the whole apply. It asks for confirmation only before it deletes.',
+    'Checks all files, shows the plan field by field, and writes referenced entities first. A file describes the whole entity: a field that it lacks gets its default, and a tag that it lacks is removed. New data goes to the routers in stages, and the exit code is 0 only if the online routers run it. A second run changes nothing. The writes are not atomic: if they are interrupted, run the command again. One `quorate model undo` reverts the whole apply. It asks for confirmation only before it deletes.',
   changes: always,
   settings: {
     ...inputSettings,
@@ -65,11 +65,11 @@ export const applyCommand = defineCommand({
     ...clientSettings,
   },
   examples: {
-    'Apply a folder, and wait until every router has applied it': 'quorate apply -f fleet/ --wait',
+    'One router first, then a quarter, then all; undo the change if a stage fails': 'quorate apply -f fleet/',
     'Also delete what was removed from the folder': 'quorate apply -f fleet/ --applyset fleet --prune',
-    'One router first, then a quarter, then all; undo the change if a stage fails':
-      'quorate apply -f fleet/ --stages 1,25%,100% --bake 1m',
-    'Undo the change if a router rejects it': 'quorate apply -f web-proxy.yaml --undo-on-reject',
+    'Begin with the lab, and watch each stage for longer': 'quorate apply -f fleet/ --stages site=lab,50% --bake 5m',
+    'To all routers at once; undo the change if one rejects it':
+      'quorate apply -f web-proxy.yaml --stages none --undo-on-reject',
   },
   run: applyFiles,
 });
@@ -123,6 +123,7 @@ export const importCommand = defineCommand({
       'NAME',
       'Give without-posture-checks to accept that policies from OpenZiti lose their posture checks; needed with --yes. Or give the name of the cluster to override its rollout policy',
     ),
+    ...noStagesSettings,
     ...waitSettings,
     ...clientSettings,
   },

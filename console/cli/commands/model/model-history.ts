@@ -215,7 +215,7 @@ export const modelUndoCommand = defineCommand({
     yes: yesSetting,
     requestId: requestIdSetting,
     ...stageSettings,
-    stages: { ...stageSettings.stages, defaultText: 'none' },
+    stages: { ...stageSettings.stages, defaultText: 'those of the rollout policy, else none' },
     ...waitSettings,
     ...clientSettings,
   },

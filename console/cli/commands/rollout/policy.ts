@@ -124,7 +124,7 @@ async function policyForFleet(
 function stateLines(context: CommandContext, current: PolicyView['current']): readonly string[] {
   if (current === null)
     return [
-      'No rollout policy is set, so one change can reach all routers at once.',
+      'No rollout policy is set. Commands use their default stages, but any client can change all routers at once.',
       `  Set one: ${followUp(context, 'rollout policy set --stages 1,25%,100% --bake 1m')}`,
     ];
   const { limit, used } = current.allowance;

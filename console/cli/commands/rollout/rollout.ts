@@ -17,8 +17,8 @@ import { always, defineGroup, defineSessionCommand } from '../../framework/comma
 const group = defineGroup({
   path: ['rollout'],
   summary: 'Show, continue, complete or undo a staged rollout',
-  description: 'A rollout is started with --stages, by `quorate apply` or by an edit of a config.',
-  examples: { 'Start a rollout': 'quorate apply -f fleet/ --stages 1,25%,100% --bake 1m' },
+  description: 'A rollout is started by `quorate apply`, or by an edit of a config.',
+  examples: { 'Start a rollout': 'quorate apply -f fleet/' },
 });
 
 const statusCommand = defineSessionCommand({
@@ -59,7 +59,7 @@ const resumeCommand = defineSessionCommand({
 const promoteCommand = defineSessionCommand({
   path: ['rollout', 'promote'],
   summary: 'Complete a rollout at once, without its remaining stages and bake times',
-  description: 'It then waits for the routers, as --wait does.',
+  description: 'It then waits for the routers.',
   changes: always,
   settings: {
     waitTimeoutMs: waitSettings.waitTimeoutMs,

@@ -347,7 +347,8 @@ async function performStaged(
 }
 
 function planningOf({ client, connection, initial }: ShellOptions, { signal }: Stepper): Planning {
-  return { client, signal, author: authorOf(connection, { cluster: initial.cluster, as: initial.operator }) };
+  const author = authorOf(connection, { cluster: initial.cluster, as: initial.operator });
+  return { client, signal, author, defaultStages: initial.stageDefaults?.sizes };
 }
 
 /** Reports each cluster as soon as it answers, so that an unreachable one does not delay the others. */

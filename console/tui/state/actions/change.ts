@@ -149,7 +149,8 @@ export function takeChecked(state: State, { number, outcome }: MessageOf<'write-
   }
   const exceedsPolicy = outcome.value.forbidden !== undefined;
   const shown = { ...dialog, exceedsPolicy, phase: { step: 'shown', reach: outcome.value } } as const;
-  if (hasDefaultStages(state) && offersStages(shown) && shown.entityKind === 'config') return beginStages(state, shown);
+  if (hasDefaultStages(state, outcome.value) && offersStages(shown) && shown.entityKind === 'config')
+    return beginStages(state, shown);
   if (exceedsPolicy && state.access === 'deploy') {
     const phase = { step: 'refused', error: overrideRefusal(outcome.value.forbidden), requestId: null } as const;
     return [withDialog(state, dialog, { phase }), []];

@@ -2,7 +2,7 @@
 
 import { partSentences } from '../../../../messaging/rules/rollout/parts.js';
 import { promotionRefusal } from '../../../../messaging/rules/rollout/report-verdict.js';
-import { defaultBakeMs, offeredStages, parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import { builtInStages, defaultBakeMs, parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import type { QuorateError } from '../../../../messaging/wire/errors.js';
 import { isUnfinished, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import { patchOf } from '../../../model-files/formats/entity-document.js';
@@ -10,6 +10,7 @@ import { type Confirmation, confirmationFor } from '../../../presentation/confir
 import { fieldChanges } from '../../../presentation/field-changes.js';
 import { servingStatus } from '../../../presentation/rejections.js';
 import { causeText, indirectHarmWarnings, sparedText, undoneText } from '../../../presentation/stages.js';
+import type { Reach } from '../../../write/dialogs.js';
 import type { Action } from '../../key-bindings.js';
 import { edited } from '../input/moves.js';
 import { flash, flashed, goTo, unconfirmed } from '../input/navigation.js';
@@ -31,14 +32,14 @@ export function offersStages({ entityKind, base, document }: ChangeOverlay): boo
 }
 
 /** Whether an edit of a config leads to its stages without a key. */
-export function hasDefaultStages(state: State): boolean {
-  return (servingStatus(state)?.rolloutPolicy ?? state.stageDefaults?.sizes) != null;
+export function hasDefaultStages(state: State, { needsStages }: Reach): boolean {
+  return servingStatus(state)?.rolloutPolicy != null || needsStages === true;
 }
 
 function defaultsOf(state: State): StageSettings {
   const policy = servingStatus(state)?.rolloutPolicy;
   const given = policy ? { sizes: parseStages(policy.stages), bakeMs: policy.bakeMs } : state.stageDefaults;
-  return { sizes: given?.sizes ?? offeredStages, bakeMs: given?.bakeMs ?? defaultBakeMs };
+  return { sizes: given?.sizes ?? builtInStages, bakeMs: given?.bakeMs ?? defaultBakeMs };
 }
 
 function writesOf(dialog: ChangeOverlay | UndoOverlay): Extract<Effect, { type: 'plan-stages' }>['edit'] | null {

@@ -72,9 +72,10 @@ test('an edit of a config offers stages, which start only after the name is type
   t.deepEqual(more.at(-1), { type: 'drive-rollout', rollout: stagedRollout });
 });
 
-test('with stages in the config file, an edit of a config leads to them without a key', (t) => {
+test('an edit that needs the default stages leads to them without a key, and any other does not', (t) => {
   const [state, message] = editing({ ...healthyState(), stageDefaults: { sizes: parseStages('2'), bakeMs: 5 } });
-  t.like(reduceAll(state, [message, validAnswer(state)])[1][1], {
+  t.is(reduceAll(state, [message, validAnswer(state)])[1][1], undefined);
+  t.like(reduceAll(state, [message, validAnswer(state, { needsStages: true })])[1][1], {
     type: 'plan-stages',
     sizes: [{ amount: 2 }],
     bakeMs: 5,
