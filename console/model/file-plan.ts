@@ -23,7 +23,7 @@ export interface Input extends ClientSettings {
   readonly prune: boolean;
   readonly allowEmpty: boolean;
 }
-export type Manifests = Pick<GivenFiles, 'notes' | 'empty' | 'brokenLinks' | 'wholeModel'> & {
+export type Manifests = Pick<GivenFiles, 'notes' | 'gaps' | 'wholeModel'> & {
   readonly entities: readonly Manifest[];
 };
 
@@ -57,20 +57,16 @@ const emptyRemedy =
 export async function planFiles(
   { out }: CommandContext,
   held: WholeModel,
-  { entities, notes, empty, brokenLinks }: Manifests,
+  { entities, notes, gaps }: Manifests,
   options: Input & Pick<PlanOptions, 'overwrite' | 'enrolled'>,
 ): Promise<PlanView> {
   const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
   const made = planApply(entities, held.entities, rules, options);
   const deletions = made.steps.filter(({ type }) => type === 'deleted').length;
-  const [gap] = [...brokenLinks, ...empty];
+  const [gap] = gaps;
   if (deletions > 0 && gap !== undefined) {
-    const remedy =
-      brokenLinks.length > 0
-        ? 'Correct the link, or remove it.'
-        : 'If you removed these entities on purpose, delete that file, or give --allow-empty.';
-    const message = `${gap}, and --prune would delete ${plural(deletions, 'entity')}; nothing was changed`;
-    throw new QuorateError('invalid-config', message, { remedy });
+    const message = `${gap.sentence}, and --prune would delete ${plural(deletions, 'entity')}; nothing was changed`;
+    throw new QuorateError('invalid-config', message, gap.remedy);
   }
   const allNotes = [...notes, ...made.notes];
   for (const note of allNotes) out.warn(clean(note));

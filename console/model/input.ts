@@ -6,6 +6,7 @@ import { nameOfGiven } from '../../messaging/files/given-file.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { documentFields } from '../../messaging/wire/schemas/model.js';
+import { emptyFolderRemedy } from '../model-files/apply/broken-checkout.js';
 import { type EntityFile, filesAt, fromSnapshot, readEntityFile } from '../model-files/apply/entity-files.js';
 import { ValueFiles, withoutValueFiles } from '../model-files/apply/value-files.js';
 import { readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
@@ -17,10 +18,13 @@ import { usageError } from '../terminal/context.js';
 import { clearsAt, type DataShape } from './empty-document.js';
 
 export interface GivenFiles extends EntityFile {
-  /** A sentence for each file that has only comments or an empty list, unless that was allowed. */
-  readonly empty: readonly string[];
-  /** A sentence for each broken link, which may have led to a folder with entities. */
-  readonly brokenLinks: readonly string[];
+  /** The places where entities may be missing by accident, so that nothing may be deleted for its absence. */
+  readonly gaps: readonly Gap[];
+}
+
+interface Gap {
+  readonly sentence: string;
+  readonly remedy: string;
 }
 
 export interface FileOptions {
@@ -44,7 +48,17 @@ export async function readFiles(
     if (!allowEmpty) throw new QuorateError('invalid-config', message, { remedy: emptyRemedy });
   };
   const brokenLinks: string[] = [];
-  const found = new Map(paths.map((path) => [path, filesAt(path, (sentence) => brokenLinks.push(sentence))]));
+  const bare: string[] = [];
+  const found = new Map(
+    paths.map((path) => [
+      path,
+      filesAt(
+        path,
+        (sentence) => brokenLinks.push(sentence),
+        (folder) => bare.push(folder),
+      ),
+    ]),
+  );
   const files = [...found.values()].flat();
   const [read, empty]: [EntityFile[], string[]] = [[], []];
   const values = new ValueFiles(paths);
@@ -72,12 +86,21 @@ export async function readFiles(
   );
   if (documents.length === 0) refuseEmpty(empty.join('; '));
   const wholeModel = read.find((each) => each.wholeModel !== undefined)?.wholeModel;
+  const gaps = [
+    ...brokenLinks.map((sentence) => ({ sentence, remedy: 'Correct the link, or remove it.' })),
+    ...empty.map((sentence) => ({
+      sentence,
+      remedy: 'If you removed these entities on purpose, delete that file, or give --allow-empty.',
+    })),
+    ...bare
+      .filter((folder) => !allowEmpty && !values.delivers(folder))
+      .map((folder) => ({ sentence: `${folder} is an empty folder`, remedy: emptyFolderRemedy })),
+  ];
   return {
     documents,
     wholeModel,
-    notes: [...read.flatMap(({ notes }) => notes), ...values.warnings, ...empty, ...brokenLinks],
-    empty,
-    brokenLinks,
+    notes: [...read.flatMap(({ notes }) => notes), ...values.warnings, ...gaps.map(({ sentence }) => sentence)],
+    gaps,
   };
 }
 

@@ -5,8 +5,9 @@ import { merge } from '../../messaging/rules/model/patch.js';
 import { referencesOf } from '../../messaging/rules/model/rules.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { nthRequestId } from '../../messaging/wire/identifiers.js';
-import { entityKey } from '../../messaging/wire/model/entity-key.js';
+import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
+import type { Draft } from '../entity-rules.js';
 import { EditFile } from '../local/editor.js';
 import { readModel } from '../model-access/read-model.js';
 import type { PlacedDocument } from '../model-files/apply/entity-files.js';
@@ -30,6 +31,7 @@ import { type ClientSettings, type Session, withSession } from '../session/sessi
 import { type CommandContext, inTarget, usageError } from '../terminal/context.js';
 import { abortNotice } from '../write/override.js';
 import { intentToCreate, runWrite } from '../write/run.js';
+import { Settler } from '../write/settler.js';
 import { runUpdates, stagingOfEdits } from './edits.js';
 import { mergedData, parseSets, parseTags, readFiles, setsWithinData, unquotedInSets } from './input.js';
 import { oneByOne } from './one-by-one.js';
@@ -58,7 +60,7 @@ type Named = WriteSettings & { readonly kind: string; readonly ref: string };
 
 export async function createEntities(context: CommandContext, given: Input): Promise<void> {
   const documents = await documentsOf(context, given);
-  const drafts = documents.map((each) => {
+  const read = documents.map((each) => {
     const kind = kindOf(each, given.kind);
     if (each.name === undefined)
       throw usageError(`a new ${kind} needs a name`, 'Give it with --name, or as `name:` in the file.');
@@ -69,6 +71,12 @@ export async function createEntities(context: CommandContext, given: Input): Pro
   });
   return withSession(context, given, async (session) => {
     const { client } = session;
+    const settler = new Settler(context.out, client, read);
+    const drafts: Draft[] = [];
+    for (const [at, draft] of read.entries()) {
+      const { spec } = await settler.settle(draft.kind, { ...documents[at], spec: draft.spec }, [draft.name]);
+      drafts.push({ ...draft, spec });
+    }
     if (drafts.length > 1) {
       const checking = precheckCreates(drafts, precheckOptions(context, client, given, documents));
       await context.out.during('Checking the file', checking);
@@ -85,7 +93,7 @@ export async function createEntities(context: CommandContext, given: Input): Pro
 
 export async function updateEntities(context: CommandContext, given: Input & StageFlags): Promise<void> {
   const documents = await documentsOf(context, given);
-  const updates = documents.map((each): Update => {
+  const read = documents.map((each): Update => {
     const kind = kindOf(each, given.kind);
     const ref = given.ref ?? each.id ?? each.name;
     if (ref === undefined)
@@ -99,13 +107,26 @@ export async function updateEntities(context: CommandContext, given: Input & Sta
   });
   return withSession(context, given, async (session) => {
     const { client } = session;
+    const settler = new Settler(context.out, client);
+    const firstRefs = new Map(
+      read.map(({ kind, ref, patch: { name = '' } }) => [nameKey({ kind, name }), ref] as const).reverse(),
+    );
+    const updates: Update[] = [];
+    for (const [at, update] of read.entries()) {
+      const { kind, ref, patch } = update;
+      // An earlier run, or an earlier document, may rename the entity.
+      const refs = [ref, patch.name, firstRefs.get(nameKey({ kind, name: ref }))];
+      // Values within the data can be judged only after they are merged.
+      const { spec } = setsWithinData(given.sets) ? patch : await settler.settle(kind, { ...documents[at] }, refs);
+      updates.push({ ...update, patch: { ...patch, spec } });
+    }
     const precheck = () =>
       context.out.during(
         'Checking the file',
         precheckUpdates(updates, precheckOptions(context, client, given, documents)),
       );
     const resolve = (update: Update, place: number) =>
-      editOf(client, update, given.requestId && nthRequestId(given.requestId, place + 1), given.sets);
+      editOf(client, update, given.requestId && nthRequestId(given.requestId, place + 1), given.sets, settler);
     await runUpdates(context, session, given, {
       updates,
       resolve,
@@ -160,9 +181,10 @@ async function storeEdit(
   given: Named & StageFlags,
   session: Session,
   entity: Entity,
-  document: EntityDocument,
+  edited: EntityDocument,
 ): Promise<void> {
   const { kind, id, name } = entity;
+  const document = await new Settler(context.out, session.client).settle(kind, edited, [name]);
   const updates = [
     { kind, ref: id, version: entity.version, patch: patchOf(entity, document), unquoted: document.unquoted },
   ];
@@ -213,9 +235,10 @@ export async function deleteEntity(context: CommandContext, given: Named, sessio
 /** Finds the entity of an update, and builds its patch. `name` is the entity's name before the update. */
 async function editOf(
   client: ApiClient,
-  { kind, ref, version: asked, patch: wanted }: Update,
+  { kind, ref, version: asked, patch: wanted, unquoted }: Update,
   requestId: string | undefined,
   sets: readonly string[],
+  settler: Settler,
 ): Promise<Edit & { readonly name: string }> {
   const { entity } = await entityToChange(client, kind, ref, { requestId, newName: wanted.name });
   const patch: EntityPatch = { ...wanted, name: wanted.name === entity.name ? undefined : wanted.name };
@@ -228,10 +251,11 @@ async function editOf(
     // Only the meaning of a value with several lines can depend on the schema.
     const needsSchema = sets.some((each) => each.includes('\n'));
     const type = needsSchema ? await configTypeOf(client, { ...entity.spec, ...patch.spec }) : undefined;
-    patch.spec = {
+    const spec = {
       ...patch.spec,
       data: mergedData(data, parseSets(sets, { data, schema: type?.spec['schema'] })['data']),
     };
+    patch.spec = (await settler.settle(kind, { spec, unquoted }, [entity.name])).spec;
   }
   return { kind, id: entity.id, name: entity.name, version, patch };
 }

@@ -15,6 +15,7 @@ import { atPlace, type EntityRules } from '../entity-rules.js';
 import type { Step } from '../model-access/step.js';
 import { byReferences, TrialModel } from '../model-access/trial-model.js';
 import type { Manifest } from '../model-files/apply/manifests.js';
+import { isUnsettled, settleData } from '../model-files/apply/settle-data.js';
 import {
   applySetTag,
   hasKeyTags,
@@ -105,7 +106,8 @@ class ApplyPlanning {
   }
 
   #write(matched: readonly Match[]): void {
-    for (const { manifest, held } of matched) {
+    for (const { manifest: given, held } of matched) {
+      const manifest = this.#settled(given, held);
       try {
         this.#freeName(manifest, held);
         const step = held === undefined ? this.#create(manifest) : this.#update(manifest, held);
@@ -206,6 +208,14 @@ class ApplyPlanning {
     this.#trial.put(entity);
     const fields = fieldChanges(holder, entity);
     this.#writes.push({ type: 'updated', kind, entity, before: holder, fields, version: holder.version });
+  }
+
+  #settled(manifest: Manifest, held: Entity | undefined): Manifest {
+    if (manifest.kind !== 'config' || !isUnsettled(manifest)) return manifest;
+    const type = this.#trial.get('configType', typeOfConfig(manifest));
+    const { document, warnings } = settleData(manifest, { held, type, rules: this.#rules });
+    this.#notes.push(...warnings);
+    return document;
   }
 
   #noteUnquoted({ unquoted, spec }: Manifest): void {

@@ -12,6 +12,7 @@ import { type Draft, type EntityRules, entityRules } from '../entity-rules.js';
 import { readModel } from '../model-access/read-model.js';
 import type { Step } from '../model-access/step.js';
 import { TrialModel } from '../model-access/trial-model.js';
+import type { EntityDocument } from '../model-files/formats/entity-document.js';
 import { fieldChanges } from '../presentation/field-changes.js';
 import { byText } from '../presentation/format.js';
 import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../rollout/drive/drive.js';
@@ -23,6 +24,7 @@ import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
 import { type Author, type IntendedWrite, type Intent, writeOfStep } from './intent.js';
 import { privateKeyWarnings } from './key-warnings.js';
 import { planWrite, type WritePlan } from './plan.js';
+import { Settler } from './settler.js';
 import { type UndoTarget, undoIntent } from './undo-intent.js';
 
 export interface Planning {
@@ -89,6 +91,30 @@ export async function checkWrite(
 
 const forbiddenBy = (refusal: QuorateError): string =>
   `${refusal.message}${refusal.details?.['allowedInMs'] === undefined ? '' : '. Try again after that time'}`;
+
+/** The edited document with its booleans, which the dialog must take before the write can be checked. */
+export interface SettledEdit {
+  readonly settled: EntityDocument;
+}
+
+/**
+ * Like `checkWrite`, for the text of an editor.
+ * @param name the entity's name before the edit
+ */
+export async function checkEdit(
+  planning: Planning,
+  {
+    write,
+    document,
+    name,
+  }: { readonly write: EntityWrite; readonly document: EntityDocument | null; readonly name?: string },
+): Promise<Reach | SettledEdit> {
+  if (document === null) return checkWrite(planning, write);
+  // The dialog shows each value that changes, so it needs no warning of a text that becomes a boolean.
+  const settler = new Settler({ warn: () => undefined }, planning.client);
+  const settled = await settler.settle(write.params.kind, document, [name]);
+  return settled === document ? checkWrite(planning, write, document.unquoted) : { settled };
+}
 
 function stepOf(trial: TrialModel, rules: EntityRules, write: EntityWrite): Step {
   const step = (type: Step['type'], before: Entity | null, entity: Entity): Step => ({

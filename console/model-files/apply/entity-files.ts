@@ -2,6 +2,7 @@
  * Reads the files of `quorate apply`, `diff`, `model create -f` and `model update -f`: YAML, JSON, tables, exports and
  * snapshots. The checksum of an export is not verified here.
  */
+
 import { lstatSync, readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { reasonOf } from '../../../messaging/files/text-file.js';
@@ -13,12 +14,16 @@ import { linesOfText, streamExport } from '../formats/export-stream.js';
 import { readTable } from '../formats/table.js';
 import { looksLikeTable } from '../import/read-source.js';
 import { type YamlDocument, type YamlOptions, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
+import { refusePointer, type SuspectValue } from './broken-checkout.js';
+import { isBare } from './value-folder.js';
 
 export type PlacedDocument = EntityDocument & {
   /** `FILE:LINE` of the entity, or of a field such as `data.listen`. */
   readonly placeOf: (field?: string) => string;
   /** Set in an export or a snapshot, where a router lists all its configs. */
   readonly isExported?: boolean | undefined;
+  /** The suspect files among those that the data takes with tags; absent if there are none. */
+  readonly suspects?: readonly SuspectValue[] | undefined;
 };
 
 export interface EntityFile {
@@ -36,16 +41,23 @@ const readEndings = /\.(?:ya?ml|json|[ct]sv)$/i;
  * Hidden files and folders are skipped.
  * @param onBrokenLink receives a sentence for each broken link that is not named like a file with entities. It may
  * still have led to a folder.
+ * @param onBare receives each subfolder without content, such as a submodule that was not fetched
  * @throws QuorateError `invalid-config` if any other entry cannot be examined, because it may hide entities
  */
-export function filesAt(path: string, onBrokenLink: (sentence: string) => void): readonly string[] {
+export function filesAt(
+  path: string,
+  onBrokenLink: (sentence: string) => void,
+  onBare: (folder: string) => void,
+): readonly string[] {
   const seen = new Set<string>();
   const within = (folder: string): readonly string[] => {
     const real = examined(folder, () => realpathSync(folder));
     // A symbolic link may lead back to a folder above.
     if (seen.has(real)) return [];
     seen.add(real);
-    const names = examined(folder, () => readdirSync(folder)).filter((name) => !name.startsWith('.'));
+    const entries = examined(folder, () => readdirSync(folder));
+    if (folder !== path && isBare(entries)) onBare(folder);
+    const names = entries.filter((name) => !name.startsWith('.'));
     return names.sort().flatMap((name) => {
       const inner = join(folder, name);
       const broken = readEndings.test(name) ? undefined : brokenLinkAt(inner);
@@ -94,6 +106,7 @@ export function readEntityFile(
   kind: string | undefined,
   tags: TagOptions = {},
 ): EntityFile {
+  refusePointer(text, where, 'invalid-config');
   const isYaml =
     /\.(?:ya?ml|json)$/i.test(where) || (!/\.[ct]sv$/i.test(where) && /^ *(?:- )?(?:kind|name):\s/m.test(text));
   const isOnlyComments = !/^[ \t]*[^#\s]/m.test(text);
@@ -197,7 +210,13 @@ function placed(document: YamlDocument, where: string): PlacedDocument {
     const path = /^tags\b/.test(field) ? ['tags', field.slice('tags.'.length)] : ['spec', ...field.split('.')];
     return `${where}:${lineOf(['', 'id', 'name', 'version'].includes(field) || (field === 'routers' && 'routers' in Object(document.value)) ? [field] : path)}`;
   };
-  return Object.assign(readDocument(document, where), { placeOf });
+  const read = readDocument(document, where);
+  const found = document.source?.within('spec').within('data').suspectsIn(read.spec?.['data']) ?? [];
+  const suspects = Array.from(found, (each) => ({
+    ...each,
+    place: `${where}:${lineOf(['spec', 'data', ...each.path])}`,
+  }));
+  return Object.assign(read, { placeOf }, suspects.length === 0 ? {} : { suspects });
 }
 
 function refusal(message: string, remedy: string): QuorateError {

@@ -7,7 +7,9 @@ import { tagsOfNew } from '../formats/entity-document.js';
 import { storedSelector, withSelector } from '../formats/key-tags.js';
 import type { PlacedDocument } from './entity-files.js';
 
-export interface Manifest extends Draft, Pick<PlacedDocument, 'placeOf' | 'unquoted' | 'routers' | 'isExported'> {
+export interface Manifest
+  extends Draft,
+    Pick<PlacedDocument, 'placeOf' | 'unquoted' | 'suspects' | 'routers' | 'isExported'> {
   /** The selector in the tags, as `model get` and `export` print it. The key `routers` wins over it. */
   readonly recordedRouters?: string | undefined;
   /** The version on which the file was based. */
@@ -24,7 +26,18 @@ export function manifestOf(
   document: PlacedDocument,
   given: { readonly kind?: string | undefined; readonly set?: string | undefined } = {},
 ): Manifest {
-  const { kind = given.kind, id, name = id, version, spec = {}, placeOf, unquoted, routers, isExported } = document;
+  const {
+    kind = given.kind,
+    id,
+    name = id,
+    version,
+    spec = {},
+    placeOf,
+    unquoted,
+    suspects,
+    routers,
+    isExported,
+  } = document;
   const refusal = (problem: string, remedy: string) =>
     new QuorateError('invalid-config', `${placeOf()}: ${problem}`, { remedy });
   if (kind === undefined) throw refusal('the entity has no kind', 'Write `kind:`, or give --kind.');
@@ -49,6 +62,7 @@ export function manifestOf(
     spec: merge({}, spec),
     placeOf,
     unquoted,
+    suspects,
     ...selection,
     droppedTags: warnings,
   };

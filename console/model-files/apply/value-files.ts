@@ -1,4 +1,5 @@
 /** The files that configs take as values with `!file` and `!folder`. No file outside the folders that `-f` has named is read. */
+
 import { isUtf8 } from 'node:buffer';
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve, sep } from 'node:path';
@@ -7,8 +8,16 @@ import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { dataBytesMax } from '../../../messaging/wire/kinds/document.js';
 import { namesProblem } from '../formats/file-names.js';
-import { type FileReader, mayHaveFileTags, type TaggedPath, taggedPaths } from '../yaml/file-tag.js';
+import {
+  type FileReader,
+  mayHaveFileTags,
+  type SuspectFile,
+  type TaggedPath,
+  type TaggedValue,
+  taggedPaths,
+} from '../yaml/file-tag.js';
 import { type YamlTree, yamlTree } from '../yaml/typed-yaml.js';
+import { suspicionOf } from './broken-checkout.js';
 import { namesIn } from './value-folder.js';
 
 const realPath = (path: string): string => tryOr(() => realpathSync.native(path), resolve(path));
@@ -84,30 +93,41 @@ export class ValueFiles {
     return ({ tag, path }) => (tag === '!file' ? this.#file(file, path) : this.#folder(file, path));
   }
 
-  #file(file: string, path: string): string {
+  #file(file: string, path: string, key?: string): TaggedValue & { readonly value: string } {
     const place = new Place(file, path, 'text file');
     const real = place.realWithin(this.#folders);
     const text = readText(place, real);
     this.#read.add(real);
-    if (lfsPointer.test(text))
-      this.#warnings.add(`${place.name} is a pointer of Git LFS, not the file itself; run \`git lfs pull\``);
-    return text;
+    const type = suspicionOf(text);
+    return { value: text, suspects: type === undefined ? [] : [{ type, name: place.name, key }] };
   }
 
-  #folder(file: string, path: string): Record<string, string> {
+  #folder(file: string, path: string): TaggedValue {
     const place = new Place(file, path, 'folder');
     const real = place.realWithin(this.#folders);
     if (!place.attempt(() => statSync(real)).isDirectory()) throw place.refusal('is not a folder');
     if (realPath(file).startsWith(join(real, sep)))
       throw place.refusal('contains the file that names it', 'Keep the delivered files in a subfolder of their own.');
     const enter = (name: string) => new Place(file, `${path}/${name}`, 'folder').realWithin(this.#folders);
-    const names = place.attempt(() => namesIn(real, enter));
+    const bare: SuspectFile[] = [];
+    const onBare = (key?: string) => bare.push({ type: 'folder', name: join(place.name, key ?? ''), key });
+    const names = place.attempt(() => namesIn(real, enter, onBare));
     const problem = namesProblem(names);
     if (problem !== undefined) throw place.refusal(`cannot be delivered: ${problem}`, 'Rename, move or remove files.');
-    if (names.length === 0)
+    if (names.length === 0 && bare.length === 0)
       this.#warnings.add(`${place.name} has no files, so agents remove all that they have written there`);
     this.#read.add(join(real, sep));
-    return Object.fromEntries(names.map((name) => [name, this.#file(file, `${path}/${name}`)]));
+    const files = names.map((name) => ({ name, ...this.#file(file, `${path}/${name}`, name) }));
+    return {
+      value: Object.fromEntries(files.map(({ name, value }) => [name, value])),
+      suspects: [...bare, ...files.flatMap(({ suspects }) => suspects)],
+    };
+  }
+
+  /** Whether `!folder` has taken this folder, or one above it. */
+  delivers(folder: string): boolean {
+    const inner = join(realPath(folder), sep);
+    return this.#read.values().some((real) => real.endsWith(sep) && inner.startsWith(real));
   }
 
   hasReadIn(folder: string): boolean {
@@ -119,8 +139,6 @@ export class ValueFiles {
     return [...this.#warnings];
   }
 }
-
-const lfsPointer = /^version https:\/\/\S+\/spec\/v1\r?\n(?:ext-.*\r?\n)*oid sha256:/;
 
 /** A path after a tag, with the refusals that name it. */
 class Place {

@@ -1,10 +1,11 @@
 /**
- * Warns about unquoted values in a config, such as `False`, `off` or `0x1F`. They are read as strings, although other
- * YAML parsers read them as booleans or numbers, and to a router's program the string "False" may well mean true.
+ * Finds unquoted values in a config, such as `False`, `off` or `0x1F`. The parser leaves them as strings, although other
+ * YAML parsers read them as booleans or numbers. `apply/booleans.ts` decides the words, and the rest gets a warning.
  */
-import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
+
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { EntityRules } from '../../entity-rules.js';
+import { valueAt, withValues } from './data-paths.js';
 import { asNumber, asTruth } from './spec-values.js';
 
 export interface UnquotedText {
@@ -14,6 +15,9 @@ export interface UnquotedText {
   /** `FILE:LINE`, or the flag. */
   readonly place: string;
 }
+
+/** The booleans of YAML 1.2, besides `true` and `false`. */
+export const isYamlBoolean = ({ text }: UnquotedText): boolean => /^(?:True|TRUE|False|FALSE)$/.test(text);
 
 /** The boolean or number that the text resembles, if any. */
 function resembled(text: string): boolean | number | undefined {
@@ -37,9 +41,10 @@ export function uncheckedTexts(
   rules: EntityRules,
 ): readonly string[] {
   return texts.flatMap(({ path, text, place }) => {
+    if (valueAt(data, path) !== text) return [];
     const value = resembled(text);
     try {
-      rules.checkData(type, replacedAt(data, path, value), data);
+      rules.checkData(type, withValues(data, [[path, value]]), data);
     } catch {
       return [];
     }
@@ -47,13 +52,4 @@ export function uncheckedTexts(
     const other = isLarge ? '' : `, or write ${typeof value === 'boolean' ? value : 'the number as in JSON'}`;
     return `${place}: ${['data', ...path].join('.')} is read as the text "${text}", which the schema does not ask for; quote it${other}`;
   });
-}
-
-function replacedAt(data: unknown, [key, ...rest]: readonly string[], value: unknown): unknown {
-  if (key === undefined) return value;
-  const replaced = (at: string, each: unknown): unknown => (at === key ? replacedAt(each, rest, value) : each);
-  if (Array.isArray(data)) return data.map((each, at) => replaced(String(at), each));
-  return isJsonMap(data)
-    ? Object.fromEntries(Object.entries(data).map(([at, each]) => [at, replaced(at, each)]))
-    : data;
 }

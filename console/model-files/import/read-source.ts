@@ -5,6 +5,7 @@ import { byKindAndId, EntityHash } from '../../../messaging/wire/model/entity-ha
 import { formatPosition } from '../../../messaging/wire/position.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { loadSchemaChecker } from '../../entity-rules.js';
+import { refusePointer } from '../apply/broken-checkout.js';
 import {
   type ExportFile,
   type ExportHead,
@@ -46,6 +47,7 @@ export function looksLikeTable(text: string, where: string): boolean {
  */
 export async function readSource(text: string, where: string, kind: string | undefined): Promise<AnySource> {
   if (text.trim() === '') throw invalidImport(`${where} is empty`, 'Export again: the export may have failed.');
+  refusePointer(text, where, 'import-invalid');
   if (looksLikeTable(text, where)) {
     const table = readTable(text, where, kind);
     if (isExportedTable(text)) for (const row of table.wanted) Object.assign(row, { wasStored: true });

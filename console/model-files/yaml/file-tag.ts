@@ -12,8 +12,23 @@ export interface TaggedPath {
   readonly path: string;
 }
 
-/** Returns the text of a file, or that of each file of a folder by its relative path. @throws QuorateError */
-export type FileReader = (tagged: TaggedPath) => string | Readonly<Record<string, string>>;
+/** A pointer of Git LFS, a blank file or an empty folder. Whether it is an accident depends on what the model holds. */
+export interface SuspectFile {
+  readonly type: 'pointer' | 'blank' | 'folder';
+  /** Its path, for messages. */
+  readonly name: string;
+  /** Its path within the folder of `!folder`; absent for what the tag itself names. */
+  readonly key?: string | undefined;
+}
+
+export interface TaggedValue {
+  /** The text of a file, or that of each file of a folder by its relative path. */
+  readonly value: string | Readonly<Record<string, string>>;
+  readonly suspects: readonly SuspectFile[];
+}
+
+/** @throws QuorateError */
+export type FileReader = (tagged: TaggedPath) => TaggedValue;
 
 export const mayHaveFileTags = (text: string): boolean => fileTags.some((tag) => text.includes(tag));
 
@@ -33,7 +48,7 @@ export function taggedPaths(documents: readonly Document.Parsed[]): readonly Tag
 }
 
 /**
- * Replaces each tagged path with the text of its files.
+ * Replaces each tagged path with the text of its files, and returns the suspect files of each node that has some.
  * @param readFile undefined if the document is in no folder
  * @throws YamlProblem
  */
@@ -41,7 +56,8 @@ export function resolveFileTags(
   document: Document.Parsed,
   readFile: FileReader | undefined,
   lineAt: (offset?: number) => number,
-): void {
+): ReadonlyMap<unknown, readonly SuspectFile[]> {
+  const found = new Map<unknown, readonly SuspectFile[]>();
   visit(document, {
     Node(key, node, ancestors) {
       const tag = fileTagOf(node);
@@ -60,7 +76,8 @@ export function resolveFileTags(
           `Write it below \`spec\` and \`data\`, as in \`${tag === '!file' ? 'conf: !file nginx.conf' : 'files: !folder conf.d'}\`.`,
         );
       try {
-        const value = readFile({ tag, path: String(node.value) });
+        const { value, suspects } = readFile({ tag, path: String(node.value) });
+        if (suspects.length > 0) found.set(node, suspects);
         const source = typeof value === 'string' ? value : JSON.stringify(value);
         // As a quoted scalar, the text is never read as a number.
         Object.assign(node, { value, source, tag: undefined, type: 'QUOTE_DOUBLE' });
@@ -70,4 +87,5 @@ export function resolveFileTags(
       }
     },
   });
+  return found;
 }

@@ -111,10 +111,10 @@ export function* yamlDocuments(
         const reason = error.code === 'RESOURCE_EXHAUSTION' ? nestedTooDeeply : error.message;
         throw new YamlProblem(lineAt(error.pos[0]), `not valid YAML: ${reason}`, remedyOfSyntax(text, hasRoles), true);
       }
-      if (mayHaveFiles) resolveFileTags(document, readFile, lineAt);
+      const suspects = mayHaveFiles ? resolveFileTags(document, readFile, lineAt) : undefined;
       const { aliased, warnings } = checkDocument(document, text, hasRoles, lineAt);
       if (within !== undefined || (hasRoles && mayHaveData)) readDataScalars(document, within, lineAt);
-      const source = new YamlSource(document.contents, aliased);
+      const source = new YamlSource(document.contents, aliased, suspects);
       // The library limits how often an anchor is used. `checkDocument` has limited the size of the result instead.
       const value: unknown = document.toJS({ reviver, maxAliasCount: -1 });
       yield { value, lineOf: (path = []) => lineAt(source.offsetOf(path)), source, warnings };

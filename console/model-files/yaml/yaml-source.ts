@@ -1,5 +1,6 @@
 /** Tells where and how the values of a YAML document were written. A value is addressed by its path of keys. */
 import { type Alias, isAlias, isCollection, isMap, isNode, isScalar, isSeq, type Node } from 'yaml';
+import type { SuspectFile } from './file-tag.js';
 
 interface Found {
   readonly node: unknown;
@@ -10,15 +11,21 @@ interface Found {
 export class YamlSource {
   readonly #root: unknown;
   readonly #aliased: ReadonlyMap<Alias, Node>;
+  readonly #suspects: ReadonlyMap<unknown, readonly SuspectFile[]> | undefined;
 
-  constructor(root: unknown, aliased: ReadonlyMap<Alias, Node>) {
+  constructor(
+    root: unknown,
+    aliased: ReadonlyMap<Alias, Node>,
+    suspects?: ReadonlyMap<unknown, readonly SuspectFile[]>,
+  ) {
+    this.#suspects = suspects;
     this.#root = root;
     this.#aliased = aliased;
   }
 
   /** The source of the value under this key. */
   within(key: string): YamlSource {
-    return new YamlSource(this.#child(this.#root, key)?.node, this.#aliased);
+    return new YamlSource(this.#child(this.#root, key)?.node, this.#aliased, this.#suspects);
   }
 
   /** Offset of the value at this path, or of the nearest value that contains it. */
@@ -37,6 +44,15 @@ export class YamlSource {
   isUnquoted(path: readonly string[]): boolean {
     const node = this.#resolved(path.reduce((parent, key) => this.#child(parent, key)?.node, this.#root));
     return isScalar(node) && node.type === 'PLAIN' && node.tag?.endsWith(':str') !== true;
+  }
+
+  /** The suspect files that `value`, which was read from this source, has taken with tags. */
+  *suspectsIn(value: unknown, path: readonly string[] = []): Generator<SuspectFile & { path: readonly string[] }> {
+    if (!this.#suspects?.size) return;
+    const node = this.#resolved(this.#root);
+    for (const suspect of this.#suspects.get(node) ?? []) yield { ...suspect, path };
+    for (const [key, inner] of isCollection(node) ? Object.entries(Object(value)) : [])
+      yield* this.within(key).suspectsIn(inner, [...path, key]);
   }
 
   /** Whether the value exists only to be shared: aliases refer to it, or to each of its parts. */

@@ -10,10 +10,10 @@ import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import type { Beginning, ConfirmedPlan, OperationView } from '../../../messaging/wire/schemas/operations.js';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import type { EntityDocument } from '../../model-files/formats/entity-document.js';
 import type { FoundAccess } from '../../presentation/access.js';
 import type { Series } from '../../rollout/plan/plan-parts.js';
-import type { EntityWrite, PreparedEdit, Reach, StagedEdit } from '../../write/dialogs.js';
-import type { IntendedWrite } from '../../write/intent.js';
+import type { EntityWrite, PreparedEdit, Reach, SettledEdit, StagedEdit } from '../../write/dialogs.js';
 import type { ClusterLook, ContextView } from './clusters.js';
 import type { ManagedProcess, ProcessRequest } from './processes.js';
 
@@ -119,7 +119,7 @@ export type Message =
     }
   /** The program that opened the console reports a problem of its own. */
   | { readonly type: 'problem'; readonly error: WireError }
-  | { readonly type: 'write-checked'; readonly number: number; readonly outcome: Outcome<Reach> }
+  | { readonly type: 'write-checked'; readonly number: number; readonly outcome: Outcome<Reach | SettledEdit> }
   | { readonly type: 'stages-planned'; readonly number: number; readonly outcome: Outcome<PreparedEdit> }
   | {
       readonly type: 'rollout-started';
@@ -168,7 +168,8 @@ export type Effect =
       readonly type: 'check-write';
       readonly number: number;
       readonly write: EntityWrite;
-      readonly unquoted?: IntendedWrite['unquoted'];
+      readonly document: EntityDocument | null;
+      readonly name?: string;
     }
   /** Reads the model and the routers, and plans the stages of an edit; answered by `stages-planned`. */
   | {

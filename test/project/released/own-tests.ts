@@ -32,4 +32,5 @@ export const excluded: Readonly<Record<string, string>> = {
   'on a terminal, recover asks for the id to be typed': nameAlone,
   '--restore-from refuses a missing, empty, unrelated': missingSnapshot,
   "quorate restore restores a local file or a controller's backup": missingSnapshot,
+  'unquoted texts that no schema asks for': 'It expects an unquoted False and off to be stored as texts.',
 };

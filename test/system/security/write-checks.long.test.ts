@@ -196,7 +196,7 @@ const table: Readonly<
   'unquoted-text': [null, config('1')].map((before) => ({
     kind: 'config',
     before,
-    after: config('no'),
+    after: config('0x1F'),
     at: /^(?!.*(undo|import))/,
     says: /quote/,
   })),

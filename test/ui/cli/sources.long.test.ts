@@ -152,11 +152,11 @@ withMounts('the remedy for a disk depends on whose file it is', (t) => {
   t.regex(on('size=64k', 'TMPDIR=folder q snapshot inspect - <backup'), /no room.*TMPDIR/s);
 });
 
-test('a folder without entities is accepted only if a value is read from it, and a pointer of Git LFS is named', (t) => {
+test('a folder without entities is accepted only if a value is read from it', (t) => {
   for (const name of ['live', 'common']) mkdirSync(join(cwd, name));
-  writeFileSync(join(cwd, 'common/site.conf'), 'version https://git-lfs.github.com/spec/v1\noid sha256:00\nsize 1\n');
+  writeFileSync(join(cwd, 'common/site.conf'), 'listen 80;\n');
   const config = '{kind: config, name: c, spec: {type: t.v1, data: {a: !file ../common/site.conf}}}';
   writeFileSync(join(cwd, 'live/a.yaml'), `- {kind: configType, name: t.v1, spec: {schema: {}}}\n- ${config}\n`);
-  t.regex(shell('admin apply -f live -f common').said, /2 created.*common\/site.conf is a pointer of Git LFS/s);
+  t.regex(shell('admin apply -f live -f common').said, /2 created/);
   t.regex(shell('admin apply -f fleet.yaml -f common').said, /the folder common has no file/);
 });

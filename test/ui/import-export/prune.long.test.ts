@@ -148,7 +148,7 @@ test.serial('a set is emptied only with --allow-empty', async (t) => {
 test.serial('unquoted texts that no schema asks for, and dropped tags, are named by each command', async (t) => {
   write('type.yaml', 'kind: configType\nname: t\nspec: { schema: { properties: { country: { type: string } } } }');
   await run('apply -f type.yaml');
-  const data = 'spec:\n  type: t\n  data:\n    country: NO\n    quoted: "off"\n    tls: False\n';
+  const data = 'spec:\n  type: t\n  data:\n    country: NO\n    quoted: "off"\n    mask: 0x1F\n';
   for (const [name, command] of [
     ['a', 'apply'],
     ['b', 'model create'],
@@ -157,10 +157,10 @@ test.serial('unquoted texts that no schema asks for, and dropped tags, are named
     write('c.yaml', `kind: config\nname: ${name}\ntags: { site: }\n${data}`);
     const { code, stderr } = await run(`${command} -f c.yaml`);
     t.is(code, 0, stderr);
-    t.deepEqual(stderr.match(/c\.yaml:\d+: data\S*/g), ['c.yaml:9: data.tls'], command);
+    t.deepEqual(stderr.match(/c\.yaml:\d+: data\S*/g), ['c.yaml:9: data.mask'], command);
     t.is(/c\.yaml:1: the tag site has no value/.test(stderr), command !== 'model update');
   }
-  t.regex((await run('model update config a --set data.log=off')).stderr, /data\.log is read as the text "off"/);
+  t.regex((await run('model update config a --set data.zip=0815')).stderr, /data\.zip is read as the text "0815"/);
 });
 
 test.serial('an import ignores a column `configs` only if it names no config', async (t) => {

@@ -14,7 +14,7 @@ import { homeFolder } from '../../../local/user-folders.js';
 import { readLocal, upload } from '../../../operations/snapshot-upload.js';
 import { accessOf } from '../../../session/access.js';
 import { loginRefusalOf } from '../../../session/cluster-view.js';
-import { checkWrite, driveAll, type Planning, prepareEdit, startPrepared } from '../../../write/dialogs.js';
+import { checkEdit, driveAll, type Planning, prepareEdit, startPrepared } from '../../../write/dialogs.js';
 import { authorOf } from '../../../write/intent.js';
 import type { Clusters, OwnCluster } from '../../state/clusters.js';
 import { preparingOf } from '../../state/data/snapshots.js';
@@ -245,7 +245,7 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
       void performStaged(effect, planningOf(options, stepper)).then((message) => stepper.hear(message));
       return;
     case 'check-write':
-      void outcomeOf(() => checkWrite(planningOf(options, stepper), effect.write, effect.unquoted)).then((outcome) =>
+      void outcomeOf(() => checkEdit(planningOf(options, stepper), effect)).then((outcome) =>
         stepper.act({ type: 'write-checked', number: effect.number, outcome }),
       );
       return;

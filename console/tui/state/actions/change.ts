@@ -9,7 +9,8 @@ import { patched } from '../../../../messaging/rules/model/patch.js';
 import { toQuorateError, type WireError } from '../../../../messaging/wire/errors.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { mergeEdit } from '../../../model-files/apply/merge-edit.js';
-import { entityYaml, parseEdited, patchOf } from '../../../model-files/formats/entity-document.js';
+import { type EntityDocument, entityYaml, parseEdited, patchOf } from '../../../model-files/formats/entity-document.js';
+import { isYamlBoolean } from '../../../model-files/formats/unquoted.js';
 import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
 import { editedTextName, editFileName, withErrorNote, withoutErrorNote } from '../../../presentation/kept-edit.js';
@@ -115,11 +116,13 @@ function invalid(state: State, dialog: ChangeOverlay, error: WireError): Step<St
 }
 
 /** Parses the edited text, and has it validated. */
-function judge(state: State, dialog: ChangeOverlay): Step<State> {
+function judge(state: State, dialog: ChangeOverlay, settled?: EntityDocument): Step<State> {
   try {
-    const document = parseEdited(dialog.text, editedTextName);
+    const document = settled ?? parseEdited(dialog.text, editedTextName);
     if (dialog.base !== null) patchOf(dialog.base, document);
-    if (dialog.base !== null && fieldChanges(dialog.base, document).length === 0)
+    // Taking the quotes from "False" is a change, which only the check finds.
+    const mayChange = settled === undefined && document.unquoted?.some(isYamlBoolean) === true;
+    if (dialog.base !== null && !mayChange && fieldChanges(dialog.base, document).length === 0)
       return flashed(withView(state, { overlay: null }), 'info', 'Nothing was changed.', discardEdit(dialog.keptIn));
     if ((document.name ?? dialog.base?.name) === undefined) return invalid(state, dialog, nameless(dialog.entityKind));
     return check(state, { ...dialog, document });
@@ -134,7 +137,7 @@ function check(state: State, dialog: ChangeOverlay): Step<State> {
   const checking = withDialog(state, dialog, { input: emptyInput, phase: { step: 'checking', since: state.now } });
   return [
     checking,
-    [{ type: 'check-write', number: dialog.number, write: wanted, unquoted: dialog.document?.unquoted }],
+    [{ type: 'check-write', number: dialog.number, write: wanted, document: dialog.document, name: dialog.base?.name }],
   ];
 }
 
@@ -147,6 +150,7 @@ export function takeChecked(state: State, { number, outcome }: MessageOf<'write-
     if (dialog.aim !== 'delete' && mistakeCodes.includes(error.code)) return invalid(state, dialog, error);
     return [withDialog(state, dialog, { phase: { step: 'refused', error, requestId: null } }), []];
   }
+  if ('settled' in outcome.value) return judge(state, dialog, outcome.value.settled);
   const exceedsPolicy = outcome.value.forbidden !== undefined;
   const shown = { ...dialog, exceedsPolicy, phase: { step: 'shown', reach: outcome.value } } as const;
   if (hasDefaultStages(state, outcome.value) && offersStages(shown) && shown.entityKind === 'config')

@@ -224,3 +224,15 @@ test('a deletion says that it leaves the marked rows alone', (t) => {
   const state = stateAfter(withModel(healthyState()), ...keys('space', ':'), ...typing('delete'), ...keys('enter'));
   t.regex(state.view.flash?.sentence ?? '', /^This deletes only service \S+, not the marked rows/);
 });
+
+test('a document whose booleans the check has settled is checked again, and written as settled', (t) => {
+  const editing = stateAfter(withModel(healthyState()), ...keys('e'));
+  const checking = stateAfter(editing, edited(editing, yaml('data: { tls: False }')));
+  const settled = { ...changeOf(checking)?.document, spec: { data: { tls: false } }, unquoted: [] };
+  const number = changeOf(checking)?.number ?? 0;
+  const [again, effects] = reduceAll(checking, [
+    { type: 'write-checked', number, outcome: { ok: true, value: { settled } } },
+  ]);
+  t.like(effects, [{ type: 'check-write', document: settled }]);
+  t.like(confirmed(validated(again))[1], [{ params: { patch: { spec: settled.spec } } }]);
+});
