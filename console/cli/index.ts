@@ -109,18 +109,16 @@ async function runCommand(line: ParsedLine<Entry>, out: Output, args: readonly s
   keptFiles.on('kept', warnOfKept);
   let sources: Sources | undefined;
   try {
+    const isChange = command.changes?.(words, flags) === true;
     sources = await sourcesOf(command, flags, env, {
       knownKeys,
-      choose: (rivals, name) =>
-        command.changes?.(words, flags) === true
-          ? chooseTarget(out, stop.signal, rivals, name)
-          : Promise.resolve('file'),
+      choose: (rivals, name) => (isChange ? chooseTarget(out, stop.signal, rivals, name) : Promise.resolve('file')),
     });
     for (const warning of sources.file?.warnings ?? []) out.warn(warning);
     const target = asksControllers(command) ? targetOf(sources) : null;
     // A controller prints only its log.
     if (command.path[0] !== 'node') {
-      const { warning, ...aim } = await aimOf(command, sources, commands);
+      const { warning, ...aim } = await aimOf(command, sources, commands, isChange);
       out.aim = aim;
       if (warning !== undefined) out.warn(warning);
     }

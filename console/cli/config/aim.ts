@@ -13,12 +13,14 @@ interface Doubt {
   readonly warning?: string;
 }
 
+/** @throws QuorateError `usage` if a change would go to the cluster of a key folder that the operator has not chosen */
 export async function aimOf(
   command: Command,
   sources: Sources,
   commands: readonly KnownCommand[],
+  isChange: boolean,
 ): Promise<Aim & Doubt> {
-  return { ...(await selectionOf(command, sources)), commands };
+  return { ...(await selectionOf(command, sources, isChange)), commands };
 }
 
 export function knownCommand(command: Command): KnownCommand {
@@ -29,9 +31,9 @@ export function knownCommand(command: Command): KnownCommand {
   return { path: command.path, connectionFlags, readsHostConfig: command.readsHostConfig === true };
 }
 
-async function selectionOf(command: Command, sources: Sources): Promise<Selection & Doubt> {
+async function selectionOf(command: Command, sources: Sources, isChange: boolean): Promise<Selection & Doubt> {
   if (Object.values(command.settings).includes(reachSetting))
-    return (await import('./folder-target.js')).folderTargetOf(sources);
+    return (await import('./folder-target.js')).folderTargetOf(sources, isChange);
   // A command that works on a directory has the settings of a controller, which an operator cannot use.
   if (!asksControllers(command) || 'data-dir' in sources.flags) return { options: [] };
   const { options, variable } = natsToolsSelection(sources);

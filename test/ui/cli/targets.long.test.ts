@@ -1,5 +1,5 @@
 /** With two clusters of one name, a command and its suggestions act on the chosen one, however it was chosen. */
-import fs, { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import test from 'ava';
@@ -161,6 +161,39 @@ test.serial('auth warns if its key folder is not that of the selected cluster', 
   t.notRegex((await run(`QUORATE_AUTH_DIR=${keys} QUORATE_CLUSTER=other quorate auth list`)).text, /acts on/);
   t.notRegex((await run(`quorate auth list --dir ${keys}`)).text, /acts on/);
 });
+
+test.serial(
+  'no key is issued or revoked in a folder that nobody has named, if another cluster is selected',
+  async (t) => {
+    const cwd = temporaryDirectory('elsewhere');
+    const inFolder = (line: string) => run(line, (args, options) => runQuorate(args, { ...options, cwd }));
+    const port = new URL(staging.natsUrl).port;
+    await inFolder(`quorate auth init --cluster other --nats-host 127.0.0.1 --nats-port ${port}`);
+    const recorded = () => readFileSync(join(cwd, 'quorate-auth/auth.json'), 'utf8');
+    const before = recorded();
+    for (const words of [
+      'add operator bob',
+      'enrol router r',
+      'rotate operator admin',
+      'revoke operator admin',
+      'leaf l',
+    ]) {
+      const { code, text } = await inFolder(`quorate auth ${words}`);
+      t.is(code, 2, text);
+      t.regex(text, /holds the keys of the cluster other, but edge is selected \(context old\).*--dir quorate-auth/s);
+    }
+    t.is(recorded(), before);
+    t.regex((await inFolder('quorate auth list')).text, /acts on cluster other/);
+    for (const [name, line] of Object.entries({
+      ann: 'quorate auth add operator ann --dir quorate-auth',
+      ben: 'QUORATE_AUTH_DIR=quorate-auth quorate auth add operator ben',
+      eve: 'QUORATE_CLUSTER=other quorate auth add operator eve',
+    })) {
+      const { text } = await inFolder(line);
+      t.true(recorded().includes(`"${name}"`), text);
+    }
+  },
+);
 
 test.serial('the instructions of a kept demo set aside a context that a variable selects', async (t) => {
   const directory = ['--data-dir', join(home, 'demo')];

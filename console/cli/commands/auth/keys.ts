@@ -28,7 +28,7 @@ import {
   reachSetting,
   roleArgument,
 } from '../../flags/deployment.js';
-import { argument, defineFolderCommand, requiredArgument } from '../../framework/command.js';
+import { always, argument, defineFolderCommand, requiredArgument } from '../../framework/command.js';
 import { stopSignal } from '../../framework/signals.js';
 
 export const authAddCommand = defineFolderCommand({
@@ -36,6 +36,7 @@ export const authAddCommand = defineFolderCommand({
   summary: 'Allow another controller, router or operator to connect',
   description:
     'Creates a key in the folder, and shows how to use it. Routers should create their own: `quorate auth enrol`. With --public-key, it adds a public key that was created elsewhere; in operator mode, its owner then needs the JWT that is written for it. In operator mode, no NATS server is changed. If the cluster cannot be reached, the next command delivers the record of the key to its register.',
+  changes: always,
   args: { role: roleArgument, name: nameArgument },
   settings: {
     ...folderSettings,
@@ -68,6 +69,7 @@ export const authEnrolCommand = defineFolderCommand({
   summary: 'Create a single-use token with which a router can enrol',
   description:
     'Prints the token on stdout, and stores it nowhere. On the router, `quorate router enrol --token TOKEN --data-dir DIR` creates a key and submits the public key. In operator mode the leader signs it; with static keys, `quorate auth serve` must be running on the machine that has this folder. A token stops working once it is used or has expired. A second token for the same router replaces the first.',
+  changes: always,
   args: {
     role: argument({
       placeholder: 'router',
@@ -138,6 +140,7 @@ export const authRotateCommand = defineFolderCommand({
   summary: 'Give a controller, router or operator a new key',
   description:
     'In operator mode, a controller creates and stores its new key itself, so nothing is copied. Otherwise the new key replaces the file in the folder, and a process that reads this file switches to the new key automatically. If you have to copy the file to another host first, --keep-old keeps the old key valid, and --drop-old revokes it afterwards. The old key of a controller is revoked by an operation with checks, as for `quorate auth revoke`. An enrolled router replaces its own key: `quorate router rotate`.',
+  changes: always,
   args: { role: roleArgument, name: nameArgument },
   settings: {
     ...folderSettings,
@@ -167,6 +170,7 @@ export const authRevokeCommand = defineFolderCommand({
   summary: 'Stop a controller, router, operator or leaf node from connecting',
   description:
     'The NATS servers close its connections at once, and each server is tested. Unreachable servers are listed; in operator mode the exit code is then 1, and the command can be repeated. It also fails if there are signs of a key that neither the folder nor the register knows. A router is also disabled in the model, so that all controllers refuse it, count the messages that it still sends, and report them. For a controller, this is an operation whose checks fail if the cluster would lose its quorum: first remove it with `quorate members remove ID`.',
+  changes: always,
   args: {
     role: argument({
       placeholder: 'ROLE',
@@ -210,6 +214,7 @@ export const authLeafCommand = defineFolderCommand({
   summary: 'Create the configuration of a NATS leaf node for some routers',
   description:
     "Writes the folder leaves/NAME, with everything that nats-server needs on that host. Its link carries only the subjects of the named routers, so clients behind it cannot use the API or act as a controller. The tokens of these routers then name the leaf node. To change the list, run the command again, copy the folder, restart the leaf's server, and revoke the earlier link with --drop-old. Needs operator mode.",
+  changes: always,
   args: {
     name: requiredArgument('NAME', 'Name of the leaf node', text(identifierSchema)),
   },
