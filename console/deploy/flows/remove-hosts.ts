@@ -1,14 +1,16 @@
 /** Removes hosts from a planned cluster, and revokes their keys. */
 
+import { heldBy } from '../../../messaging/rules/registers/key-register.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
 import { accessTo, flagsOf } from '../../auth/access.js';
-import { serversOf } from '../../auth/deployment.js';
+import { type Deployment, serversOf } from '../../auth/deployment.js';
 import { isConfirmed, testedSentence } from '../../auth/effect.js';
 import { planRevocation, takeKey } from '../../auth/flows/key-workflow.js';
 import { adviceLines, type FolderOptions, remainingAccess } from '../../auth/flows/outcome.js';
 import { folderFlags } from '../../auth/folder-flags.js';
+import { entriesOf, unexplainedKey } from '../../auth/key-entries.js';
 import { answeringServers, operatorMode, revokeKeys } from '../../auth/keys.js';
 import {
   type HostsPlan,
@@ -138,8 +140,11 @@ export async function retire(
   // The operator has already confirmed the removal, but that confirmation must not override a failed check of the
   // revocation.
   const confirmed = { ...given, yes: true, understood: undefined };
-  const revokeCommand = (options = ''): string =>
-    `quorate auth revoke controller ${shellOperands(id, `${flagsOf(access).dirAndNats}${options}`)}`;
+  const revocationOf =
+    (role: string, name: string) =>
+    (options = ''): string =>
+      `quorate auth revoke ${role} ${shellOperands(name, `${flagsOf(access).dirAndNats}${options}`)}`;
+  const revokeCommand = revocationOf('controller', id);
   const reaching = { ...access, servers: servers ?? access.servers };
   const staying = (): HostsPlan => leaving.reduce(withoutHost, readHostsPlan(store));
   const plan = { ...(await planRevocation(context, reaching, id)), overriddenBy: revokeCommand };
@@ -148,25 +153,41 @@ export async function retire(
     await adoptHosts(store, staying(), Date.now());
     return revokeKeys({ ...guarded, ...accessTo(store, detour) }, { role: 'controller', name: id }, Date.now());
   });
-  if (hasHostOperator(store.read(), id)) {
-    const who = hostOperatorOf(id);
-    const tested = await revokeKeys({ ...access, ...accessTo(store, detour) }, who, Date.now());
-    if (!isConfirmed(tested)) out.warn(`the read-only key ${who.name} may still work: ${testedSentence(tested)}`);
-  }
+  const reader = hostOperatorOf(id);
+  const ofReader = mayHaveHostOperator(store.read(), id)
+    ? await revokeKeys({ ...access, ...accessTo(store, detour) }, reader, Date.now())
+    : undefined;
   // The plan changes last, so that an interrupted command still finds the host when it is repeated.
   writePlan(store, withoutHost(readHostsPlan(store), id));
   await adoptHosts(store, staying(), Date.now());
   await (await operatorMode()).deliverHosts({ ...access, ...accessTo(store, detour) });
   if (detour === undefined) keepContext(context, store, serversOf(store.read()));
-  if (!isConfirmed(revoked))
-    throw new QuorateError(
-      'operation-failed',
-      `${id} is not a member, but its key may still work: ${testedSentence(revoked)}`,
-      { remedy: adviceLines(access, revoked, revokeCommand).join(' ') },
-    );
+  const unconfirmed = [
+    { key: 'its key', applied: revoked, command: revokeCommand },
+    { key: `its read-only key ${reader.name}`, applied: ofReader, command: revocationOf(reader.role, reader.name) },
+  ].flatMap(({ applied, ...rest }) => (applied === undefined || isConfirmed(applied) ? [] : { ...rest, applied }));
+  const [first, ...others] = unconfirmed;
+  if (first !== undefined) {
+    const tested = first.applied.doubt === undefined ? `: ${testedSentence(first.applied)}` : '';
+    const remedy = [
+      ...adviceLines(access, first.applied, first.command),
+      ...others.map(({ key, command }) => `The same holds for ${key}: \`${command()}\``),
+    ];
+    throw new QuorateError('operation-failed', `${id} is not a member, but ${first.key} may still work${tested}`, {
+      remedy: remedy.join('\n'),
+    });
+  }
   if (!out.json) out.print(done(out, `The key of ${id} is revoked (${testedSentence(revoked)})`));
   for (const line of retirementAdvice(before, id, folderFlags(store).dir)) out.note(line);
   return 0;
+}
+
+/** The folder counts a key that the servers refuse as revoked, although another copy of the folder may have replaced it. */
+function mayHaveHostOperator(deployment: Deployment, id: string): boolean {
+  const reader = hostOperatorOf(id);
+  return (
+    hasHostOperator(deployment, id) || unexplainedKey(heldBy(entriesOf(deployment), reader))?.access === reader.access
+  );
 }
 
 /** What is left to do on the host of a retired controller. A member may run at the same address, and must be kept. */

@@ -10,7 +10,7 @@ import { adoptPlan } from '../../../console/deploy/write-bundles.js';
 import { callQuorate } from '../../support/cli.js';
 import { hasLoopbackHosts } from '../../support/operator-mode.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { auth, copyFolder, startRegisterWorld } from './register-world.js';
+import { auth, copyFolder, credsIn, startRegisterWorld } from './register-world.js';
 
 const serial = hasLoopbackHosts ? test.serial : test.serial.skip;
 let started: ReturnType<typeof startRegisterWorld> | undefined;
@@ -61,4 +61,27 @@ serial('a push names the error of a server that cannot store it', async (t) => {
   t.regex(pushed.stdout, /127\.0\.0\.1 did not store the change: .*is a directory.*resolver folder/s);
   rmSync(file, { recursive: true });
   t.like(await auth(a, 'push'), { code: 0 });
+});
+
+serial("the removal of a host fails while the host's read-only key may still work", async (t) => {
+  t.timeout(240_000);
+  const { a, admin, urls, works, killController, startController } = await startRegisterWorld(1);
+  await adoptPlan(a, firstPlan(['127.0.0.1', '127.0.0.2']), Date.now());
+  await deploy(a, 'plan');
+  // Another copy of the folder replaces that key while the register is out of reach.
+  const b = copyFolder(a);
+  await killController();
+  await auth(b, `rotate operator root-ctrl2 --nats ${urls.join()}`);
+  await startController();
+  const key = credsIn(b, 'root-ctrl2');
+
+  const removed = await admin(`deploy remove ctrl2 --yes --i-understand ctrl2 --dir ${a.directory}`);
+  t.true(await works(key));
+  t.is(removed.code, 1, removed.stdout + removed.stderr);
+  t.regex(removed.stderr, /its read-only key root-ctrl2 may still work.*auth push.*auth revoke operator root-ctrl2/s);
+  t.notRegex(removed.stdout, /✔/);
+
+  await auth(b, `push --nats ${urls.join()}`);
+  t.like(await auth(a, 'revoke operator root-ctrl2'), { code: 0 });
+  t.false(await works(key));
 });
