@@ -44,12 +44,21 @@ export async function verifyModels(
   for (const { node, reason } of missing) out.warn(`${node} was not compared: ${reason}`);
   if (out.json) {
     out.printJson({ agree, position: compared.position, groups: compared.groups, agreeing, differing, missing });
-    return agree ? 0 : 1;
+    return agree && missing.length === 0 ? 0 : 1;
   }
   const at = formatPosition(compared.position);
   if (agree) {
     const [group] = compared.groups;
     const nodes = group?.nodes ?? [];
+    if (missing.length > 0)
+      throw new QuorateError(
+        'operation-failed',
+        `${listed(nodes)} hold the same model at ${at}, but that of ${listed(missing.map(({ node }) => node))} is unknown`,
+        {
+          remedy:
+            'See which members are unreachable or behind with `quorate members`. Start or remove them, then try again.',
+        },
+      );
     const said = nodes.length > 1 ? 'hold the same model' : 'is the only member: there is nothing to compare';
     out.print(`${out.style('good', '✔')} ${listed(nodes)} ${said} at ${at}`);
     out.print(`  ${out.style('dim', `sha256 ${group?.sha256}`)}`);

@@ -63,12 +63,15 @@ test.serial('verify reports one hash for all members when their models agree', a
 });
 
 test.serial(
-  'verify names a stopped member as missing, and raises and clears the model-differs alarm at once',
+  'verify fails while a member is stopped, and raises and clears the model-differs alarm at once',
   async (t) => {
     const [victim = ''] = await cluster.followers();
     const compare = () => callQuorate(['verify', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
     await cluster.stop(victim);
-    t.like(await verify(), { code: 0, groups: [{ nodes: { length: 2 } }], missing: [{ node: victim }] });
+    t.like(await verify(), { code: 1, agree: true, groups: [{ nodes: { length: 2 } }], missing: [{ node: victim }] });
+    const partial = await compare();
+    t.like(partial, { code: 1, stdout: '' });
+    t.regex(partial.stderr, new RegExp(`but that of ${victim} is unknown`));
     await change(victim, '"entity-7"', '"entity-x"');
     const { code, stdout, stderr } = await compare();
     t.is(code, 1);

@@ -53,7 +53,7 @@ export const verifyCommand = defineSessionCommand({
   path: ['verify'],
   summary: 'Compare the models of all members',
   description:
-    'Each member hashes its whole model at the same position, while writes continue. Members that do not reach that position in time are listed. The leader runs the same comparison on a schedule, and immediately if this command finds a difference, and then raises an alarm that names the minority. Exit code 1 if models differ, or if fewer than two of several members could be compared.',
+    'Each member hashes its whole model at the same position, while writes continue. Members that do not reach that position in time are listed. The leader runs the same comparison on a schedule, and immediately if this command finds a difference, and then raises an alarm that names the minority. Exit code 1 if models differ, or if a member could not be compared.',
   changes: (_words, flags) => flags['acknowledge'] !== undefined,
   settings: {
     acknowledge: switchSetting({
