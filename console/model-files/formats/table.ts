@@ -53,7 +53,7 @@ class Table {
   readonly #untitledRows: number[] = [];
   /** Rows with a line break in a cell that is not imported. */
   readonly #longRows: number[] = [];
-  /** Rows with a text such as `#N/A`. */
+  /** Rows of an export with a text such as `#N/A`. */
   readonly #formulaRows: number[] = [];
   /** Rows with a cell in the column `configs`, although their kind has no configs. */
   readonly #configlessRows: number[] = [];
@@ -118,8 +118,7 @@ class Table {
           `${JSON.stringify(text)} contains a line break or a control character`,
           'Write it in one line.',
         );
-      if (meaning.what !== 'field' || typeOfField(meaning.field) === 'text')
-        this.#checkSpoilt(cells[at] ?? '', meaning, line);
+      if (meaning.what !== 'field' || typeOfField(meaning.field) === 'text') this.#checkSpoilt(cells[at] ?? '', line);
       if (meaning.what === 'tag') tags.set(meaning.key, text);
       else if (meaning.what === 'field') spec[meaning.field] = this.#value(meaning.field, text, line);
       else given[meaning.what] = text;
@@ -153,7 +152,7 @@ class Table {
   }
 
   /** Finds a cell whose value a spreadsheet has replaced with a rounded number or a formula error. */
-  #checkSpoilt(cell: string, { what }: Meaning, line: number): void {
+  #checkSpoilt(cell: string, line: number): void {
     const keep = `If it is correct, write '${cell}.`;
     if (roundedNumber.test(cell))
       this.#refuse(
@@ -162,7 +161,7 @@ class Table {
         `Format the column as text, and enter the value again. ${keep}`,
       );
     if (!formulaError.test(cell)) return;
-    if (what !== 'tag' && what !== 'field' && !this.#isExport())
+    if (!this.#isExport())
       this.#refuse(line, `"${cell}" is the error of a formula in a spreadsheet`, `Correct the cell. ${keep}`);
     if (this.#formulaRows.at(-1) !== line) this.#formulaRows.push(line);
   }

@@ -76,7 +76,7 @@ test('files that version 0.2.0 read are read in the same way, with a warning', (
   for (const [text, where, expected, warning] of [
     ['tags:\n  motto: “Always on”', 'f.yaml', { tags: { motto: '“Always on”' } }, /:2: the typographic quotes/],
     ['tags:\n  site: &site berlin', 'f.yaml', { tags: { site: 'berlin' } }, /:2: YAML reads &site as an anchor/],
-    ['name,tags.rack\na,#N/A', 'f.csv', { tags: { rack: '#N/A' } }, /line 2: .*error of a formula/],
+    ['kind,id,name,tags.rack\nrouter,a,a,#N/A', 'f.csv', { tags: { rack: '#N/A' } }, /line 2: .*error of a formula/],
     ['kind,id,name,tags.a,tags.b\nrouter,a,#REF!,“x,y”', 'f.csv', { name: '#REF!', tags: { b: 'y”' } }, /line 2: /],
     ['name,cost\nShell,1\nAral,2\nTotal,7', 'f.csv', { name: 'Total', spec: { cost: 7 } }, /line 4: .*the total/],
   ] as const) {

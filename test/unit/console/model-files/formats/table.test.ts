@@ -110,6 +110,7 @@ test('shifted cells, failed formulas, ruled lines and remarks do not become enti
     ['name,roleAttributes,notes,more\na,x,y,,\nb,z,,', /line 2: the row has more cells/],
     ['name,tags.a,tags.b\na,“x, y”', /line 2: typographic quotes/],
     ['name;cost\n#BEZUG!;1', /line 2: "#BEZUG!" is the error of a formula/],
+    ['name,tags.region\na,south\nb,#N/A', /line 3: "#N\/A" is the error of a formula/],
     ['name,tags.site\n----,---------\na,x', /line 2: .* a ruled line/],
     ['name,cost\na,5\n(1 row)', /line 3: "\(1 row\)" looks like a total or a note/],
     ['name,cost\na,5\n,\nExported by Ann,\nPage 1,', /line 4: "Exported by Ann" looks like/],
