@@ -22,6 +22,7 @@ import { replacementWarnings } from '../rollout/plan/replace.js';
 import { baselineRefusal } from './baseline-refusal.js';
 import type { Author, IntendedWrite, Intent } from './intent.js';
 import { keysIn, privateKeyWarnings } from './key-warnings.js';
+import { formatRefusals, hasNewFormat } from './schema-formats.js';
 
 interface Facts {
   readonly state: RolloutState;
@@ -58,6 +59,10 @@ export const writeChecks = {
   'valid-keys': { concernsNew: never, run: validKeys },
   'unquoted-text': { concernsNew: hasUnquotedData, run: unquotedText },
   'private-key': { concernsNew: ({ patch }) => keysIn(patch).hasKey, run: privateKeys },
+  'schema-format': {
+    concernsNew: hasNewFormat,
+    run: ({ intent }) => (intent.isUndo ? [] : formatRefusals(intent.writes)),
+  },
   'first-stage': { concernsNew: isTaggedRouter, run: firstStage },
   'rejected-files': { concernsNew: never, run: rejectedFiles },
 } satisfies Readonly<Record<string, Check>>;

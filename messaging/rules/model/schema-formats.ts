@@ -21,6 +21,7 @@ const webFormats = {
   'date-time': z.iso.datetime({ offset: true }),
 };
 type FormatName = keyof typeof webFormats;
+export const checkedFormats: readonly string[] = Object.keys(webFormats);
 type Reading = (format: FormatName, text: string) => boolean;
 
 /** None of these formats has white space in its RFC, but the library allows any between a date and a time. */

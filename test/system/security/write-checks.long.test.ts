@@ -206,6 +206,15 @@ const table: Readonly<
     after: config(JSON.stringify(makeAuthority('test', 0).privateKey)),
     says: /no secret store/,
   })),
+  'schema-format': [
+    {
+      kind: 'configType',
+      before: null,
+      after: 'spec: {schema: {format: ip4}}',
+      at: /^(?!.*(undo|import))/,
+      says: /unknown format/,
+    },
+  ],
   'first-stage': [null, plain].map((before) => ({ kind: 'router', before, after: lab, says: /holds 2 of 2 routers/ })),
 };
 
