@@ -31,8 +31,10 @@ interface Outcome {
   readonly pending: string[];
   /** The pending routers that still report drift. The reason names the files. */
   readonly drifted: { readonly router: string; readonly reason: string }[];
-  /** The agents that were asked only to reload. They reject nothing, so they do not fail the command. */
+  /** The agents that were asked only to reload, and have not reported that reload yet. */
   readonly reloading: string[];
+  /** The agents that were asked only to reload, and are still unhealthy. */
+  readonly unrepaired: { readonly router: string; readonly reason: string }[];
   readonly unhealthy: { readonly router: string; readonly reason: string }[];
 }
 
@@ -101,7 +103,15 @@ async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<v
 /** A router keeps a rejection in its report during the attempt, and then removes it or counts the attempt. */
 function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[]): Outcome {
   const reports = new Map(routers.filter(({ online }) => online).map((view) => [view.id, reportOf(view)]));
-  const outcome: Outcome = { applied: [], rejected: [], pending: [], drifted: [], reloading: [], unhealthy: [] };
+  const outcome: Outcome = {
+    applied: [],
+    rejected: [],
+    pending: [],
+    drifted: [],
+    reloading: [],
+    unrepaired: [],
+    unhealthy: [],
+  };
   for (const view of asked) {
     const { id: router } = view;
     const before = reportOf(view);
@@ -115,6 +125,7 @@ function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[])
     if (again !== undefined) outcome.rejected.push({ router, reason: again.reason, reverted: again.reverted });
     else if (!needsRetry(before) && report?.health?.healthy !== true) {
       if (report?.retries === before?.retries) outcome.reloading.push(router);
+      outcome.unrepaired.push({ router, reason: healthReasonOf(report ?? before) });
     }
     // A process that has just started reports no rejections until it has handled its model.
     else if (report?.position != null && !needsRetry(report)) outcome.applied.push(router);
@@ -127,7 +138,7 @@ function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[])
 }
 
 function refuseFailure(outcome: Outcome, timeoutMs: number): void {
-  const { applied, rejected, pending, drifted } = outcome;
+  const { applied, rejected, pending, drifted, reloading, unrepaired } = outcome;
   const { verdict } = judgeReports({
     counts: { applied: applied.length, rejected: rejected.length, pending: pending.length, received: 0, offline: 0 },
     // These routers have made the attempt that the command waits for.
@@ -159,4 +170,16 @@ function refuseFailure(outcome: Outcome, timeoutMs: number): void {
         details,
       },
     );
+  if (unrepaired.length === 0) return;
+  const isLate = reloading.length > 0;
+  const cause = isLate ? `no reload was reported within ${exactDuration(timeoutMs)}` : 'the reload has not helped';
+  throw new QuorateError(
+    isLate ? 'timeout' : 'operation-failed',
+    clean(`${cause}; still unhealthy: ${reasonsText(unrepaired, unrepaired.length)}`),
+    {
+      remedy:
+        "A program that starts slowly may still recover: see `quorate routers`. Otherwise, read the program's log on the router.",
+      details: { ...details, unhealthy: unrepaired },
+    },
+  );
 }

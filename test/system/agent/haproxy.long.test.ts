@@ -164,7 +164,7 @@ step('a dead HAProxy starts with the change that it could not reload', async (t)
   await paris.stopHaproxy();
   await reports(/"healthy": ?false/);
   const { code, said } = await quorate('routers', 'retry', 'paris', '--wait-timeout', '1h');
-  t.deepEqual([code, said.includes('paris is still unhealthy')], [0, true], said);
+  t.deepEqual([code, said.includes('still unhealthy: paris')], [1, true], said);
   t.regex((await update('paris', 'data.name=fixed', '--wait')).said, /the program is down/);
   // Without the agent, only the files on disk can bring the change.
   await paris.stopAgent();

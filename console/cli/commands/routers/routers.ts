@@ -235,7 +235,7 @@ const routersRetryCommand = defineSessionCommand({
   path: ['routers', 'retry'],
   summary: 'Ask routers to try a rejected change again, or to repair drift',
   description:
-    'A router does not keep retrying a config that has harmed it. Use this command after you have removed the cause. An agent also renders files again that were changed or deleted by hand, and keeps a copy of each edit. An unhealthy agent that you name reloads its program. The command waits for the outcome, and does not change the model.',
+    'A router does not keep retrying a config that has harmed it. Use this command after you have removed the cause. An agent also renders files again that were changed or deleted by hand, and keeps a copy of each edit. An unhealthy agent that you name reloads its program, and the command fails if it stays unhealthy. The command waits for the outcome, and does not change the model.',
   changes: always,
   args: {
     id: argument({
