@@ -154,6 +154,10 @@ step('a dead TLS listener is unhealthy, and a retry reloads the correct file', a
   await paris.answersUntil('first green orly');
 });
 
+step("site-config refuses HAProxy's usual file, which has the key below the certificate", (t) => {
+  t.throws(() => berlin.config('combined', 'first'), { message: /combined\.crt also holds a key/ });
+});
+
 step('an expired certificate is taken back', async (t) => {
   t.regex((await apply([berlin.config('expired', 'second')], '--wait')).said, /certificate has expired/);
   t.like(await apply([berlin.config('second')], '--wait'), { code: 0 });

@@ -54,6 +54,7 @@ export class Site {
       for name in first second; do
         openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=$name -out $name.crt -keyout $name.key
       done
+      cat first.crt first.key >combined.crt
       openssl x509 -in second.crt -signkey second.key -days -1 -out expired.crt`);
     const rules = exampleFile('agent.yaml', {
       8404: `${healthPort}`,
