@@ -53,6 +53,7 @@ function followingRemedies(world: PipelineWorld, line: string): Promise<string> 
     const { code, output } = await world.run(line);
     if (code === 0) return output;
     assert.ok(left > 0, output);
+    if (/is paused after.*rollout resume/s.test(output)) return world.succeed('rollout resume');
     if (/after an election, try again/.test(output))
       return eventually(() => world.succeed(line).catch(() => undefined), {
         what: 'a settled leader',
