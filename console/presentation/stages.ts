@@ -67,7 +67,7 @@ export function policyNote(leader: NodeStatus | undefined, aim?: Aim): string | 
   if (leader.rolloutPolicy !== null) return `Rollout policy: ${clean(policyText(leader.rolloutPolicy))}`;
   return leader.routers.online < 2
     ? null
-    : aimedText('No rollout policy limits a change: see `quorate rollout policy`.', aim);
+    : aimedText('No rollout policy enforces stages: see `quorate rollout policy`.', aim);
 }
 
 /** ` (5 min so far)`, to follow a statement that the rollout is paused. Empty if the leader did not record when the pause began. */
