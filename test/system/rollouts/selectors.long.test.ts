@@ -64,3 +64,31 @@ test.serial(
     t.deepEqual(await changesOf(fileOf(web(selector))), []);
   },
 );
+
+test.serial(
+  'a selector that changes in stages with its data is stored at the end, and not after an abort',
+  async (t) => {
+    const earlier = fileOf(web('region=north'), ...routers('south'));
+    t.is((await atOnce(`apply -f ${earlier}`)).code, 0);
+    const later = fileOf(web('all').replace('80', '81'), ...routers('south'));
+    const apply = `apply -f ${later} --stages 1,100% --bake 1ms`;
+    t.is((await quorate(`${apply} --until-stage 1`)).code, 0);
+    t.is((await quorate('rollout abort --yes')).code, 0);
+    t.deepEqual(await changesOf(earlier), []);
+    const { code, stderr } = await quorate(apply);
+    t.is(code, 0, stderr);
+    t.deepEqual([...ports.values()], [81, 81, 81]);
+    t.deepEqual(await changesOf(later), []);
+  },
+);
+
+test.serial('a router of an export has only the configs that it lists, unlike one of another file', async (t) => {
+  const file = `${fileOf()}.json`;
+  await atOnce('model update router edge-1 --set configs=[]');
+  await atOnce(`export --file ${file}`);
+  await atOnce('model update router edge-1 --set configs=[web]');
+  t.like(await changesOf(`${file} -f ${fileOf('{kind: router, name: edge-4}')}`), [
+    { name: 'edge-1', fields: [{ field: 'spec.configs', before: ['web'], after: undefined }] },
+    { name: 'edge-4', fields: [{ field: 'spec.configs', after: ['web'] }] },
+  ]);
+});
