@@ -1,6 +1,8 @@
 /** Reads all pages of the lists of routers and entities. */
+
 import type { ApiClient, RequestOptions } from '../../messaging/clients/api/client.js';
 import { grantsAccess, listKeys } from '../../messaging/rules/registers/key-register.js';
+import { reportOf } from '../../messaging/rules/rollout/programs.js';
 import { pollUntil } from '../../messaging/util/poll.js';
 import { ignoring, QuorateError } from '../../messaging/wire/errors.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
@@ -38,8 +40,13 @@ export async function allRouters(
 /** For decisions that must not take a router for offline which the leader has yet to find out about. */
 export async function settledRouters(client: ApiClient): Promise<readonly RouterView[]> {
   const isSettled = async () => !(await client.request('routers.list', { limit: 1 })).provisional || undefined;
-  if (await pollUntil(isSettled, { timeoutMs: 120_000, everyMs: 250 })) return allRouters(client);
-  throw new QuorateError('timeout', 'the leader is still finding out which routers are online; nothing was changed');
+  if (!(await pollUntil(isSettled, { timeoutMs: 120_000, everyMs: 250 })))
+    throw new QuorateError('timeout', 'the leader is still finding out which routers are online; nothing was changed');
+  const routers = await allRouters(client);
+  // Whether a rule of an older agent has a check shows only together with what it runs.
+  const isUndecided = (view: RouterView): boolean =>
+    view.online && reportOf(view)?.isAgent === true && reportOf(view)?.programs[0]?.check === 'unknown';
+  return routers.some(isUndecided) ? allRouters(client, { verdicts: true }) : routers;
 }
 
 /** The routers with a valid key or token. Without the permission to read the register, only their tags can tell. */

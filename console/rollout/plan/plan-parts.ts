@@ -2,6 +2,7 @@
 
 import { isTroubled } from '../../../messaging/rules/rollout/reports.js';
 import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { trialsIn, uncheckedRouters } from '../../../messaging/rules/rollout/unchecked.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { byText } from '../../../messaging/util/words.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -81,12 +82,15 @@ async function planSeries(
 ): Promise<SeriesPlan | null> {
   const { staging } = options;
   const { policy } = state;
-  const { isOnline, isInService, appliedOf } = fleetOf(await settledRouters(state.client));
+  const fleet = fleetOf(await settledRouters(state.client));
+  const { isOnline, isInService, appliedOf } = fleet;
+  const unchecked = uncheckedRouters(trialsIn(change, fleet));
   const counted = new Set(policy?.allowance.used.map(({ router }) => router));
   const changes = splitChange({
     change,
     sizes: staging.sizes,
-    mayBeCanary: (id) => isOnline(id) && appliedOf(id) !== undefined && !isTroubled(appliedOf(id)),
+    mayBeCanary: (id) =>
+      isOnline(id) && appliedOf(id) !== undefined && !isTroubled(appliedOf(id)) && !unchecked.has(id),
     needsCanary: policy ? isInService : isOnline,
     goesFirst: (id) => counted.has(id),
   });

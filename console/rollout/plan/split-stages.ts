@@ -1,8 +1,9 @@
 /** Splits the stages that lack a canary, or would break `--spread` or the policy: some of their routers go first. Pure. */
 
 import { reportOf } from '../../../messaging/rules/rollout/programs.js';
-import { namesText } from '../../../messaging/rules/rollout/reports.js';
+import { applyStateOf, namesText } from '../../../messaging/rules/rollout/reports.js';
 import { parseStages, type StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
+import type { ReportingFleet } from '../../../messaging/rules/rollout/unchecked.js';
 import {
   type Fleet,
   type Groups,
@@ -33,13 +34,19 @@ export interface FleetChange {
   readonly policy?: PlannedPolicy | null;
 }
 
-export function fleetOf(routers: readonly RouterView[]): Required<Omit<Fleet, 'model'>> {
+export function fleetOf(routers: readonly RouterView[]): Required<Omit<Fleet, 'model'>> & ReportingFleet {
   const views = new Map(routers.map((view) => [view.id, view]));
   const inService = new Set(idsOf(routers.filter(isInService)));
   return {
     isOnline: (id) => views.get(id)?.online === true,
     isInService: (id) => inService.has(id),
     appliedOf: (id) => reportOf(views.get(id)),
+    isCurrent(id, type) {
+      const view = views.get(id);
+      return (
+        view !== undefined && applyStateOf(view) === 'applied' && !view.notCurrent?.some((each) => each.type === type)
+      );
+    },
   };
 }
 

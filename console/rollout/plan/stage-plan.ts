@@ -21,6 +21,14 @@ import {
 import { type RouterEffect, routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
 import { inChange } from '../../../messaging/rules/rollout/rule-health.js';
 import { countOf, withoutFinalAll } from '../../../messaging/rules/rollout/stage-sizes.js';
+import {
+  hasOnlyUnchecked,
+  type Trial,
+  trialsIn,
+  uncheckedError,
+  uncheckedRefusal,
+  uncheckedRouters,
+} from '../../../messaging/rules/rollout/unchecked.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { exposedTo, type RepeatedChange } from '../../../messaging/rules/rollout-policy/failed-changes.js';
 import { byText } from '../../../messaging/util/words.js';
@@ -105,9 +113,10 @@ export function planStages(given: StageInput): StagePlan | null {
     placed.flatMap((each) => stagedRouters(each.placement).map((router) => ({ router, ...each }))),
     ({ router }) => router,
   );
-  const { appliedOf: wholeReportOf, isInService, isOnline } = fleetOf(input.routers);
+  const fleet = fleetOf(input.routers);
+  const { isInService, isOnline } = fleet;
   const reportIn = inChange(() => given);
-  const appliedOf = (id: string) => reportIn(id, wholeReportOf(id));
+  const appliedOf = (id: string) => reportIn(id, fleet.appliedOf(id));
   const ignores = (id: string, type: string): boolean => ignoresType(appliedOf(id), type);
   const effects = routerEffects(input.before, input.after, ignoresSuccessor(appliedOf, input.policy != null));
   // Only a policy protects an offline router from being stopped.
@@ -127,17 +136,25 @@ export function planStages(given: StageInput): StagePlan | null {
   const offline = all.filter((id) => views.has(id) && !isOnline(id));
   if (!witnesses.some(canTakePart))
     throw noCanaryError(witnesses.length, affected.length, noCanaryRemedy(offline, input.policy));
+  const trials = trialsIn(input, fleet).filter(
+    ({ router, evidence }) => evidence === 'unchecked' || canTakePart(router),
+  );
+  const atOnce = `To give the change to all routers at once, add ${withoutStages}.`;
+  const untestable = uncheckedRefusal(trials, atOnce);
+  if (untestable !== null) throw untestable;
   const unhealthy = online.filter((id) => isTroubled(appliedOf(id)));
   const sharedOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
-  const best = bestFirst(affected.filter(canTakePart), input, { effects, appliedOf, sharedOf });
+  const best = bestFirst(affected.filter(canTakePart), input, { effects, trials, appliedOf, sharedOf });
   const cutOff = new Set(input.cutOff?.filter((id) => !unhealthy.includes(id)));
   const losers = best.filter((id) => cutOff.has(id));
   const candidates = [...new Set([...losers, ...best])];
   // Under a policy, offline routers go last, when others have tried their data.
   const away = input.policy ? [] : all.filter((id) => staged.has(id) && !views.get(id)?.online && canTakePart(id));
   const bystanders = new Set(known.filter((id) => !canaries.has(id)));
-  const chosen = withExposedFirst(chooseStages(input, { all, candidates, away, bystanders }), candidates, input);
+  const sized = chooseStages(input, { all, candidates, away, bystanders });
+  if (input.sizes[0]?.type === 'selector') refuseUncheckedStage(input.sizes[0].text, new Set(sized[0]), trials, atOnce);
+  const chosen = withExposedFirst(sized, candidates, input);
   const stopped = all.filter((id) => isInService(id) && effects.get(id)?.stops);
   if (stopped.filter(counts).length > firstStageSize(input, all.filter(counts)))
     throw tooManyStoppedError(stopped.filter(counts), input);
@@ -166,6 +183,19 @@ export function planStages(given: StageInput): StagePlan | null {
   };
 }
 
+/** The leader would add a canary of its own choice, but the operator has said which routers go first. */
+function refuseUncheckedStage(
+  selector: string,
+  ids: ReadonlySet<string>,
+  trials: readonly Trial[],
+  atOnce: string,
+): void {
+  const own = trials.filter(({ router }) => ids.has(router));
+  if (!hasOnlyUnchecked(own)) return;
+  const otherWays = `Or let the first stage select a router with a check. ${atOnce}`;
+  throw uncheckedError(`no router of the stage ${selector} can confirm this change`, own, otherWays);
+}
+
 function holdersIn(stages: RolloutPlan['stages'], { holders, untried }: Replacement) {
   const first = new Set(stages[0]);
   const later = new Set(stages.slice(1).flat());
@@ -174,6 +204,7 @@ function holdersIn(stages: RolloutPlan['stages'], { holders, untried }: Replacem
 
 interface RouterFacts {
   readonly effects: ReadonlyMap<string, RouterEffect>;
+  readonly trials: readonly Trial[];
   readonly appliedOf: (id: string) => AppliedReport | undefined;
   /** Names the shared configs of which the router gets new data. */
   readonly sharedOf: (id: string) => string;
@@ -183,7 +214,7 @@ interface RouterFacts {
 function bestFirst(
   ids: readonly string[],
   { after, policy, spread = '', repeated, replacement }: StageInput,
-  { effects, appliedOf, sharedOf }: RouterFacts,
+  { effects, trials, appliedOf, sharedOf }: RouterFacts,
 ): readonly string[] {
   const entities = routersById(after);
   // A router that already counts against the policy can be the canary again without a wait.
@@ -193,11 +224,16 @@ function bestFirst(
     policy != null && !effects.get(id)?.changedTypes.every((type) => handlesType(appliedOf(id), type));
   const troubleOf = (id: string): number =>
     Number(isTroubled(appliedOf(id))) + Number(isTroubledIn(appliedOf(id), effects.get(id)?.changedTypes ?? []));
+  const testsNothing = uncheckedRouters(trials);
+  const testsPart = new Set(trials.flatMap(({ router, evidence }) => (evidence === 'counts' ? [] : router)));
+  // From the weightiest criterion to the least.
+  const rankOf = (id: string): number =>
+    12 * Number(testsNothing.has(id)) + 4 * troubleOf(id) + 2 * Number(testsPart.has(id)) + Number(lacksHandler(id));
   const ranked = Map.groupBy(
     interleaved(preferred, (id) => ownValue(entities.get(id)?.tags ?? {}, spread) ?? ''),
-    (id) => 2 * troubleOf(id) + Number(lacksHandler(id)),
+    rankOf,
   );
-  const best = [0, 1, 2, 3, 4, 5].flatMap((rank) => interleaved(ranked.get(rank) ?? [], sharedOf));
+  const best = [...ranked].sort(([one], [other]) => one - other).flatMap(([, same]) => interleaved(same, sharedOf));
   const exposed = exposedTo(repeated).filter((id) => ids.includes(id));
   const reached = new Set(replacement?.reached);
   return [...new Set([...exposed, ...best.filter((id) => reached.has(id)), ...best])];

@@ -3,6 +3,7 @@
  * fields, and which of them are present depends on the router's release and on its number of programs. Only this module
  * reads those fields. Pure.
  */
+import { memoized } from '../../util/memoize.js';
 import type { Applied, Program, Rejection, RouterHealth } from '../../wire/schemas/rollout.js';
 
 /** One rule of an agent, or one `onConfig` handler. */
@@ -63,14 +64,11 @@ export function readReport(applied: Applied): AppliedReport {
   };
 }
 
-const reportsOfViews = new WeakMap<Applied, AppliedReport>();
+const readOnce = memoized(readReport);
 
 /** The report in a view of a router. Each view is converted once. */
 export function reportOf(view: { readonly applied?: Applied | undefined } | undefined): AppliedReport | undefined {
-  const applied = view?.applied;
-  if (applied === undefined) return undefined;
-  if (!reportsOfViews.has(applied)) reportsOfViews.set(applied, readReport(applied));
-  return reportsOfViews.get(applied);
+  return view?.applied && readOnce(view.applied);
 }
 
 /** The report as the router has sent it, with the positions that the leader may have lifted since. */
@@ -120,13 +118,14 @@ function programsIn(applied: Applied): readonly ProgramReport[] {
 }
 
 function entryOf(
-  { heldUp, drift, driftTypes, notServing, unchanged, runs }: Applied,
+  { heldUp, drift, driftTypes, notServing, unchanged, runs, uncheckedTypes }: Applied,
   program: Pick<ProgramReport, 'types' | 'health' | 'isIdle' | 'check' | 'rejected'>,
 ): ProgramReport {
   const { types } = program;
   const own = (listed: readonly string[] = []) => listed.filter((type) => types.includes(type));
   return {
     ...program,
+    ...(uncheckedTypes && { check: own(uncheckedTypes).length > 0 ? 'absent' : 'present' }),
     isHeldUp: own(heldUp).length > 0,
     hasDrifted: Boolean(drift?.length) && own(driftTypes ?? types).length > 0,
     lostTypes: own(notServing),

@@ -106,6 +106,8 @@ export const appliedSchema = z.object({
   configTypes: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /** True if the program does nothing with configs of other types, so that those do not count as applied. */
   ignoresOtherTypes: z.boolean().optional(),
+  /** Only from an agent, also if it is empty: the types whose rule has no health check. */
+  uncheckedTypes: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /** The types of which the program has lost its config, so that it serves nothing for them. */
   notServing: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /** The types whose newest data an agent has rendered to the same files as the data before it. */

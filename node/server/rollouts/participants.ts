@@ -1,7 +1,10 @@
 /** Reads from the plan and the model which routers a rollout concerns at present, and what each of them gets. */
 
 import { retiredTag, revokedTag } from '../../../messaging/rules/registers/revocation.js';
+import { allowsUnchecked } from '../../../messaging/rules/rollout/unchecked.js';
+import { afterWrites } from '../../../messaging/rules/rollout-policy/pending-writes.js';
 import { subjectsAmong } from '../../../messaging/rules/rollout-policy/untried.js';
+import { cached } from '../../../messaging/util/memoize.js';
 import { nthRequestId } from '../../../messaging/wire/identifiers.js';
 import { configIdsOf, nextOfConfig, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
@@ -22,7 +25,12 @@ export interface Participant {
   /** True if the router is not in the plan, and has come to use a changed config since. */
   readonly isNew: boolean;
   /** The configs of which it gets new data. `isStaged`: through `spec.next`. */
-  readonly configs: readonly { readonly type: string; readonly isStaged: boolean; readonly subjects: string[] }[];
+  readonly configs: readonly {
+    readonly type: string;
+    readonly isStaged: boolean;
+    readonly allowsUnchecked?: boolean;
+    readonly subjects: string[];
+  }[];
   readonly subjects: readonly string[];
   /** The indexes of the planned writes that concern this router alone. */
   readonly writes: readonly number[];
@@ -120,6 +128,13 @@ function changesIn(stage: Stage) {
   const stagedFor = stagedRoutersIn(stage);
   const typesOf = (ids: readonly string[], read = model.get) =>
     ids.flatMap((id) => read('config', id) ?? []).map(typeOfConfig);
+  // The tags of a shared config are written with the last stage, but count from the first.
+  const unchecked = new Map<string, boolean>();
+  const isUncheckedAllowed = (id: string): boolean =>
+    cached(unchecked, id, () => {
+      const held = [model.get('config', id) ?? []].flat();
+      return afterWrites(held, writesOf('config', id)).some(({ tags }) => allowsUnchecked(tags));
+    });
   return (router: string) => {
     const own = writesOf('router', router).filter(({ type }) => type !== 'deleted');
     const assignment = own.findLast(({ patch }) => patch.spec?.['configs'] !== undefined);
@@ -137,7 +152,12 @@ function changesIn(stage: Stage) {
     return {
       isDisabled: own.some(({ patch }) => patch.spec?.['disabled'] === true),
       configs: changed.flatMap((id) =>
-        typesOf([id]).map((type) => ({ id, type, isStaged: stagedFor.get(id)?.has(router) === true })),
+        typesOf([id]).map((type) => ({
+          id,
+          type,
+          isStaged: stagedFor.get(id)?.has(router) === true,
+          allowsUnchecked: isUncheckedAllowed(id),
+        })),
       ),
       writes: [...own, ...edits.filter(({ shared }) => !shared)].map(({ at }) => at),
       types: () => ({

@@ -1,8 +1,15 @@
 /** The leader's part of the rollout policy: it supplies what the rules need to know about the routers. */
 
+import { hasReached } from '../../../messaging/rules/rollout/reports.js';
 import { inChange } from '../../../messaging/rules/rollout/rule-health.js';
 import { countOf, parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
-import { admitRollout, isWellIn, type ProposedRollout } from '../../../messaging/rules/rollout-policy/admission.js';
+import { type ReportingFleet, trialsIn, uncheckedRefusal } from '../../../messaging/rules/rollout/unchecked.js';
+import {
+  admitRollout,
+  type Fleet,
+  isWellIn,
+  type ProposedRollout,
+} from '../../../messaging/rules/rollout-policy/admission.js';
 import { allowanceRefusal, isInService } from '../../../messaging/rules/rollout-policy/allowance.js';
 import {
   type ModelChange,
@@ -18,7 +25,7 @@ import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { CurrentPolicy, PolicyView, RolloutPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
 import { failedChangeSchema, type RolloutPlan, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { unlessPaused } from '../../member/callers/pause.js';
-import { propose, type RequestContext, readBarrier } from '../../member/callers/requests.js';
+import { propose, type RequestContext, readBarrier, requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
 import {
@@ -34,6 +41,7 @@ import {
   routersOf,
   subjectOf,
 } from '../../model/index.js';
+import { lastChangeOf } from '../../model/transition.js';
 import type { EventPublisher } from '../publish/events.js';
 import type { RouterReports } from '../routers/index.js';
 
@@ -115,7 +123,7 @@ export class PolicyGuard {
 
   /**
    * Returns the fields that the record of a new rollout gets from the policy, and from earlier failures.
-   * @throws QuorateError `policy-violation`
+   * @throws QuorateError `policy-violation`; `check-failed` if no stage could pass, with or without a policy
    */
   admit(
     rollout: ApiParsedParams<'rollout.start'> & Pick<ProposedRollout, 'holders'>,
@@ -126,18 +134,12 @@ export class PolicyGuard {
     const change = this.changeOf(rollout.plan);
     const repeated = repeatedChange(failures ?? [], change, rollout.input);
     const remembered = { failures, repeats: repeated && failedChangeSchema.parse(repeated) };
+    const fleet = this.#fleetIn(change);
+    const withoutStages = `To give the change to all routers at once, write it without stages (\`--stages none${policy ? ' --i-understand CLUSTER' : ''}\`).`;
+    const unchecked = uncheckedRefusal(trialsIn(change, fleet), withoutStages);
+    if (unchecked !== null) throw unchecked;
     if (policy === null) return remembered;
     if (isOverridden) return { ...remembered, overridesPolicy: true };
-    const reportIn = inChange(() => change);
-    const reports = new Map(
-      Array.from(this.#deps.reports().progress(), ({ id, applied }) => [id, reportIn(id, applied)]),
-    );
-    const fleet = {
-      model: change.before,
-      isOnline: this.#isOnline,
-      isInService: this.#isInService,
-      appliedOf: (id: string) => reports.get(id),
-    };
     const refusal = repetitionRefusal(repeated, {
       policy,
       retry: rollout.retry,
@@ -147,6 +149,21 @@ export class PolicyGuard {
     });
     if (refusal !== null) throw refusal;
     return { ...remembered, reservation: admitRollout(policy, rollout, fleet) };
+  }
+
+  #fleetIn(change: ModelChange): Fleet & ReportingFleet {
+    const reportIn = inChange(() => change);
+    const reports = new Map(
+      Array.from(this.#deps.reports().progress(), ({ id, applied }) => [id, reportIn(id, applied)]),
+    );
+    const newest = lastChangeOf(requireMeta(this.#deps.model));
+    return {
+      model: change.before,
+      isOnline: this.#isOnline,
+      isInService: this.#isInService,
+      appliedOf: (id) => reports.get(id),
+      isCurrent: (id) => reports.get(id)?.rejectedCount === 0 && hasReached(reports.get(id)?.position ?? null, newest),
+    };
   }
 
   /**

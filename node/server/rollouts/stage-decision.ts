@@ -35,6 +35,8 @@ interface Evidence {
   /** The untested subjects for which the stage needs evidence, and the routers of later stages that will get them. */
   readonly open: readonly string[];
   readonly users: readonly LaterRouter[];
+  /** The open subjects that a rule without `health` has loaded, and that must not spread on its word. */
+  readonly unchecked: readonly string[];
 }
 
 /** The first rule that returns a decision ends the search. Each failure goes through rule 5, `undoOrHalt`. */
@@ -52,6 +54,7 @@ export function decideStage(all: StageFacts): StageDecision {
     // Rule 4: a stage passes on evidence.
     awaitPossibleCanaries(facts, evidence) ??
     chargeRefusalsOfUnseenData(facts, evidence) ??
+    requireHealthCheck(facts, evidence) ??
     requireGoodRouter(facts, evidence) ??
     limitUntriedRouters(facts, evidence) ??
     pass(evidence)
@@ -72,7 +75,15 @@ function evidenceIn(facts: StageFacts): Evidence {
   const rendered = new Set(good.flatMap(({ renders }) => renders));
   const untestedOf = ({ subjects }: Router) => subjects.filter((each) => !tested.has(each));
   const open = openSubjects(facts, untestedOf).filter((each) => !tested.has(each));
-  return { judged, good, untestedOf, rendered, open, users: usersOf(open, facts.later) };
+  const users = usersOf(open, facts.later);
+  const loaded = new Set(judged.flatMap(({ unchecked = [] }) => unchecked));
+  // Data that no further router gets needs no evidence of its own, but the change as a whole does.
+  const spreading = new Set([
+    ...(facts.stage === 1 ? [wholeChange] : []),
+    ...users.flatMap(({ subjects }) => subjects),
+  ]);
+  const unchecked = [...new Set(open)].filter((each) => loaded.has(each) && spreading.has(each));
+  return { judged, good, untestedOf, rendered, open, users, unchecked };
 }
 
 function chargeWorseRouters(facts: StageFacts, { judged }: Evidence): StageDecision | undefined {
@@ -100,8 +111,8 @@ function stopRefutedData(facts: StageFacts, { untestedOf }: Evidence): StageDeci
   return isRefuted ? undoOrHalt([], facts) : undefined;
 }
 
-function addCanaries(facts: StageFacts, { users, open }: Evidence): StageDecision | undefined {
-  const routers = nextCanaries(users, open, facts);
+function addCanaries(facts: StageFacts, evidence: Evidence): StageDecision | undefined {
+  const routers = nextCanaries(evidence, facts);
   return routers.length > 0 ? { type: 'add', routers, bakesFirst: facts.given.some(hasJustChanged(facts)) } : undefined;
 }
 
@@ -123,6 +134,16 @@ function chargeRefusalsOfUnseenData(facts: StageFacts, evidence: Evidence): Stag
   const rejecting = judged.filter((each) => isRefusing(each) && hasUnseenData(each));
   return rejecting.length > 0 ? excuseOrFail(rejecting, facts) : undefined;
 }
+
+/** Fails at once, unless a router with a check may still return or recover. */
+function requireHealthCheck(facts: StageFacts, { judged, users, unchecked }: Evidence): StageDecision | undefined {
+  if (unchecked.length === 0) return undefined;
+  const checkable = new Set([...judged, ...users].flatMap(checksOf));
+  const mayCome = !facts.isOverdue && unchecked.every((each) => checkable.has(each));
+  return mayCome ? { type: 'wait' } : { ...undoOrHalt([], facts), unchecked };
+}
+
+const checksOf = ({ subjects, checks = subjects }: Router): readonly string[] => checks;
 
 /** A good program does not vouch for the change of another program, which no router has shown to work. */
 function requireGoodRouter(
@@ -181,13 +202,18 @@ function openSubjects(facts: StageFacts, untestedOf: (router: Router) => readonl
   return [wholeChange, ...own, ...orphaned];
 }
 
-/** Ready routers go first, and then those whose troubles are in other programs. */
+/**
+ * Ready routers go first, and then those whose troubles are in other programs. Routers without a check go last, to show
+ * whether their files change, and only until one of them has loaded new files.
+ */
 function nextCanaries(
-  users: readonly LaterRouter[],
-  open: readonly string[],
+  { users, open, unchecked }: Evidence,
   { stage, given, roundSize }: StageFacts,
 ): readonly string[] {
-  const able = users.filter(({ presence }) => presence === 'able');
+  const present = users.filter(({ presence }) => presence === 'able');
+  const wanted = new Set(unchecked.length > 0 ? unchecked : open);
+  const checking = present.filter((router) => checksOf(router).some((each) => wanted.has(each)));
+  const able = checking.length > 0 || unchecked.length > 0 ? checking : present;
   const whole = able.filter(({ condition }) => isReady(condition));
   const ready = whole.length > 0 ? whole : able.filter(({ readyFor }) => readyFor?.some((each) => open.includes(each)));
   const tried = given.filter((each) => each.stage === stage && isAsBefore(each));
@@ -200,7 +226,9 @@ function hasJustChanged({ latest }: StageFacts): (router: GivenRouter) => boolea
   const ids = new Set(latest);
   return (router) =>
     ids.has(router.id) &&
-    (router.isExcused || isAsBefore(router) || (router.state.type === 'good' && router.tests.length > 0));
+    (router.isExcused ||
+      isAsBefore(router) ||
+      (router.state.type === 'good' && router.tests.length + (router.unchecked?.length ?? 0) > 0));
 }
 
 function usersOf(subjects: readonly string[], routers: readonly LaterRouter[]): readonly LaterRouter[] {

@@ -1,7 +1,9 @@
 /** Turns the participants of a rollout and their reports into the facts that decide its stage. Pure. */
+
 import { lostTypesOf, programOf } from '../../../messaging/rules/rollout/programs.js';
 import { handlesType } from '../../../messaging/rules/rollout/reports.js';
 import { unintendedStop } from '../../../messaging/rules/rollout/router-effects.js';
+import { evidenceOf } from '../../../messaging/rules/rollout/unchecked.js';
 import { exposedTo } from '../../../messaging/rules/rollout-policy/failed-changes.js';
 import { earlyRouters, hasStagePassed } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
@@ -22,7 +24,11 @@ export interface Observation {
   readonly nowMs: number;
 }
 
-export type ReportedRouter = GivenRouter & { readonly report: RouterReport; readonly isElsewhere?: boolean };
+export type ReportedRouter = GivenRouter & {
+  readonly report: RouterReport;
+  readonly isElsewhere?: boolean;
+  readonly uncheckedTypes?: readonly string[];
+};
 export type ReportedStage = Omit<StageFacts, 'given'> & { readonly given: readonly ReportedRouter[] };
 
 export function factsOf(
@@ -37,10 +43,13 @@ export function factsOf(
   // Half of the timeout, so that routers with a fault cannot make the stage overdue.
   const hasTime = nowMs - watch.startedAtMs < (timeoutMs ?? 0) / 2;
   const excused = new Set((watch.excused ?? rollout.excused)?.map(({ router }) => router));
-  const routerOf = ({ id, stage, subjects }: Participant) => ({
+  const routerOf = ({ id, stage, subjects, configs }: Participant) => ({
     id,
     stage,
     subjects,
+    ...(configs.length > 0 && {
+      checks: subjectsOf(configs.filter((each) => evidenceOf(reports.get(id)?.applied, each, false) === 'counts')),
+    }),
     condition: conditionOf(id),
     isHealthy: reports.get(id)?.applied?.health?.healthy,
   });
@@ -91,9 +100,12 @@ export function factsOf(
     const goodTypes = programs.flatMap((each) => (each.state.type === 'good' ? each.types : []));
     const isPartlyGood = state.type !== 'good' && goodTypes.length > 0;
     const shown = configs.filter(({ type }) => !isPartlyGood || goodTypes.includes(type));
-    const tested = shown.filter(
-      (each) => !isSame(each) && (handlesType(report.applied, each.type) || !handled.has(each.type)),
+    const { counts = [], unchecked = [] } = Object.groupBy(
+      shown.filter((each) => !isSame(each)),
+      (each) => evidenceOf(reports.get(id)?.applied, each, goodTypes.includes(each.type)),
     );
+    const tested = counts.filter(({ type }) => handlesType(report.applied, type) || !handled.has(type));
+    const loaded = unchecked.filter(({ type }) => goodTypes.includes(type));
     const hasConfirmedOwnStage =
       participant.stage <= (rollout.passed ?? 0) && !condition.offlineAtStage && !excused.has(id);
     const hasMissedIt = report.presence === 'offline' && verdict.state === 'pending';
@@ -110,8 +122,10 @@ export function factsOf(
       isCatchingUp: hasConfirmedOwnStage && verdict.state === 'pending',
       runsChange: !hasMissedIt && (configs.length === 0 ? subjects.length > 0 : !configs.every(isSame)),
       lacksChange: verdict.state === 'rejected' ? verdict.rejection.unverified !== true : verdict.state === 'pending',
-      tests: configs.length === 0 ? subjects : tested.flatMap((each) => each.subjects),
-      renders: shown.filter(isSame).flatMap((each) => each.subjects),
+      tests: configs.length === 0 ? subjects : subjectsOf(tested),
+      renders: subjectsOf(shown.filter(isSame)),
+      unchecked: subjectsOf(loaded),
+      uncheckedTypes: loaded.map(({ type }) => type),
     };
   };
   const illnessOf = (id: string) => {
@@ -180,6 +194,8 @@ export function factsOf(
     roundSize: Math.min(sizeOf(1), sizeOf(stage), untriedMax),
   };
 }
+
+const subjectsOf = (configs: Participant['configs']): readonly string[] => configs.flatMap(({ subjects }) => subjects);
 
 /** A program whose health nobody could check within the timeout counts as unhealthy. */
 function withOverdueChecks(router: Progress | undefined, overdue: readonly string[]): Progress | undefined {

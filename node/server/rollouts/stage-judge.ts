@@ -3,6 +3,7 @@
 import { cutOffText, failureText, timeoutText } from '../../../messaging/rules/rollout/report-verdict.js';
 import { healthReasonOf, lossOf } from '../../../messaging/rules/rollout/reports.js';
 import { type InChange, inChange } from '../../../messaging/rules/rollout/rule-health.js';
+import { uncheckedText } from '../../../messaging/rules/rollout/unchecked.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
 import { cached } from '../../../messaging/util/memoize.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/wire/position.js';
@@ -193,15 +194,25 @@ export function judgeStage(
       state.type === 'unknown' ||
       (state.type === 'pending' && report.verdict.state === 'rejected'),
   );
-  const late = overdueText(facts, progress.routers, timeoutMs);
+  const cause =
+    decision.type === 'fail' && decision.unchecked
+      ? uncheckedCause(decision.unchecked, counted)
+      : overdueText(facts, progress.routers, timeoutMs);
   const current = {
     progress,
     failedOn: [...suspects.map(({ id }) => id), ...excused.map(({ router }) => router)].slice(0, rolloutListedMax),
-    failure: decision.type === 'fail' ? { reason: failureText(progress, late), spared: decision.spared } : undefined,
+    failure: decision.type === 'fail' ? { reason: failureText(progress, cause), spared: decision.spared } : undefined,
     canaries: added.size > 0 ? participants.routers.filter(({ id }) => added.has(id)) : undefined,
   };
   const judged = watch.settle(current, decision, Math.min(rollout.bakeMs, timeoutMs / 2), nowMs);
   return { judged, unheard, awaited: counted.flatMap(({ id, state }) => (state.type === 'pending' ? id : [])) };
+}
+
+function uncheckedCause(subjects: readonly string[], given: readonly ReportedRouter[]): string {
+  const rules = given
+    .filter(({ unchecked }) => unchecked?.some((each) => subjects.includes(each)))
+    .flatMap(({ id, uncheckedTypes = [] }) => uncheckedTypes.map((type) => ({ router: id, type })));
+  return `no router has confirmed the change: ${uncheckedText(rules)}`;
 }
 
 function overdueText(facts: ReportedStage, routers: ReportSummary, timeoutMs: number): string | undefined {

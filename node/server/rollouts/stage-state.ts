@@ -2,7 +2,8 @@
  * The facts from which a stage is decided, and the possible decisions.
  *
  * A *subject* is something that needs a canary of its own: a shared config, the configs of one sort, or the change as a
- * whole. It is *tested* once a router is good with it, and the router's files have changed.
+ * whole. It is *tested* once a router is good with it, and the router's files have changed. An agent's rule without `health`
+ * tests nothing.
  */
 import type { Condition, RouterState } from './router-state.js';
 
@@ -16,6 +17,8 @@ export interface Router {
   readonly subjects: readonly string[];
   /** By its last report. Undefined without a health check. */
   readonly isHealthy: boolean | undefined;
+  /** The subjects for which it is known to be evidence, unlike an agent's rule without `health`. Default: all. */
+  readonly checks?: readonly string[];
 }
 
 /** A router of the stages so far. */
@@ -35,6 +38,8 @@ export interface GivenRouter extends Router {
   /** Those of its subjects that it tests if it is good, and those that it has rendered to the same files as before. */
   readonly tests: readonly string[];
   readonly renders: readonly string[];
+  /** The subjects whose new files it has loaded through a rule without `health`. */
+  readonly unchecked?: readonly string[];
   /** Set if the router is not good, but some of its programs are. `tests` and `renders` then have only their subjects. */
   readonly isPartlyGood?: boolean;
 }
@@ -81,6 +86,8 @@ export interface StageFailure {
   readonly spared: readonly string[];
   /** Whether further reports of the same harm would turn the halt into an undo. */
   readonly isProvisional: boolean;
+  /** The subjects that only rules without `health` have tried, if that is the cause. */
+  readonly unchecked?: readonly string[];
 }
 
 export type StageDecision =

@@ -22,7 +22,7 @@ withAge(
     t.teardown(() => cluster.end());
     const cwd = temporaryDirectory('age');
     const at = (name: string): string => path.join(cwd, name);
-    const local = (text: string): string => text.replaceAll('/etc/', at('etc/')).replace('systemctl', 'echo');
+    const local = (text: string): string => text.replaceAll('/etc/', at('etc/')).replaceAll(/systemctl|curl/g, 'echo');
     const PATH = `${path.join(checkoutRoot, '.tools', 'bin')}:${process.env['PATH']}`;
     const env = { PATH, HOME: cwd, QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name };
     const quorate = `quorate() { '${process.execPath}' '${checkoutRoot}/dist/packed/quorate.js' "$@"; }`;

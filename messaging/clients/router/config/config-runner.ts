@@ -122,6 +122,7 @@ export class ConfigRunner {
     );
     const heldUp = all.flatMap(([types, { guard }]) => (guard?.reportsHeldUpCheck() === true ? types : []));
     const isAgent = all.some(([, { calls }]) => calls.rendering);
+    const uncheckedTypes = all.flatMap(([types, { calls }]) => (calls.hasHealthCheck ? [] : types));
     const checked = healthOfRules(
       all.map(([types, { guard, calls, versions }]) => ({
         types: [types].flat(),
@@ -136,7 +137,7 @@ export class ConfigRunner {
       ...checked,
       configTypes: [...this.#handled.keys()].flat(),
       // Any other program may read further configs with `config()`.
-      ...(isAgent && { ignoresOtherTypes: true }),
+      ...(isAgent && { ignoresOtherTypes: true, uncheckedTypes }),
       ...(isAgent && checked.health?.healthy === false && { retries: this.#retries.done }),
       ...(unchanged.length > 0 && { unchanged }),
       ...(runs.length > 0 && { runs: Object.fromEntries(runs) }),

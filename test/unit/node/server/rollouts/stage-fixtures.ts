@@ -15,7 +15,8 @@ export const timeoutMs = 10_000;
 
 /**
  * The routers that are in each state. `same`: its files stay the same. `retrying`: it does not say if it gives up.
- * `silent`: it is offline without a goodbye.
+ * `silent`: it is offline without a goodbye. `unchecked`: an agent whose rules have no `health`. `older`: an agent of 0.12.0
+ * that reports no health.
  */
 export type Fleet = Partial<
   Record<
@@ -31,13 +32,16 @@ export type Fleet = Partial<
     | 'retrying'
     | 'same'
     | 'unhandled'
+    | 'unchecked'
+    | 'uncheckedSite'
+    | 'older'
     | 'mute',
     string
   >
 >;
 
 export interface Given
-  extends Partial<Record<'stages' | 'staged' | 'sites' | 'retired' | 'disables' | 'failedOn', string>> {
+  extends Partial<Record<'stages' | 'staged' | 'sites' | 'retired' | 'disables' | 'failedOn' | 'allowed', string>> {
   /** The fleet when the rollout starts, and when its current stage begins. */
   readonly start?: Fleet;
   readonly atStage?: Fleet;
@@ -62,7 +66,15 @@ function reportsOf(ids: readonly string[], fleet: Fleet, sites: string, nowMs = 
       ...{ position: is('pending') ? null : written, rejected, rejectedCount: rejected.length },
       configTypes: is('unhandled') ? [] : ['web', 'site'],
       unchanged: is('same') ? [sites === '' ? 'web' : 'site'] : [],
-      health: { healthy: !is('sick'), reason: 'down' },
+      health: is('unchecked') || is('older') ? undefined : { healthy: !is('sick'), reason: 'down' },
+      ignoresOtherTypes: is('unchecked') || is('uncheckedSite') || is('older'),
+      uncheckedTypes: is('unchecked') ? ['web', 'site'] : undefined,
+      ...(is('uncheckedSite') && {
+        programs: [
+          { types: ['web'], health: { healthy: true } },
+          { types: ['site'], unchecked: true },
+        ],
+      }),
     };
     const [presence, ended] = [
       is('offline') || is('silent') ? 'offline' : 'online',
@@ -96,14 +108,21 @@ export function stageOf(given: Given = {}) {
   const planned = stages.flat();
   const [ids, current] = [[...planned, 'z'], given.rollout?.stage ?? 1];
   const write = (kind: string, id: string, spec: Record<string, unknown>): PlannedWrite =>
-    ({ stage: stages.length, type: 'updated', kind, id, patch: { spec }, shared: id === 'web' }) as PlannedWrite;
+    ({
+      stage: stages.length,
+      type: 'updated',
+      kind,
+      id,
+      patch: { spec, tags: id === given.allowed ? { 'allow-unchecked': 'true' } : {} },
+      shared: id === 'web',
+    }) as PlannedWrite;
   const writes = [
     ...['web', ...sites].map((id) => write('config', id, { data: {} })),
     ...[...disables].map((id) => write('router', id, { disabled: true })),
   ];
   const model = {
-    get: (_kind: string, id: string) => ({
-      ...{ id, name: id, tags: retired.includes(id) ? { 'quorate.retired': '' } : {} },
+    get: (kind: string, id: string) => ({
+      ...{ kind, id, name: id, tags: retired.includes(id) ? { 'quorate.retired': '' } : {} },
       spec: {
         type: id === 'web' ? 'web' : 'site',
         configs: ['web', id],

@@ -1,0 +1,145 @@
+/**
+ * An agent's rule without `health` is *unchecked*: its reload succeeds even if the program dies of the config, so it is no
+ * evidence for a stage. The planner and the leader both take that rule from here. Pure.
+ */
+import { someNames } from '../../util/words.js';
+import { QuorateError } from '../../wire/errors.js';
+import { configIdsOf, typeOfConfig } from '../../wire/kinds/config.js';
+import type { Entity } from '../../wire/schemas/model.js';
+import { subjectsAmong } from '../rollout-policy/untried.js';
+import { type AppliedReport, programOf } from './programs.js';
+import { namesText } from './reports.js';
+import { newDataByRouter } from './router-effects.js';
+
+const allowUncheckedTag = 'allow-unchecked';
+
+/** Whether the tags of a config state that a reload suffices for it. */
+export function allowsUnchecked(tags: Readonly<Record<string, string>>): boolean {
+  return !/^(false|no|off|0)$/i.test(tags[allowUncheckedTag] ?? 'false');
+}
+
+/** What it shows that a router has taken a config. `none` is for a router that cannot try it. */
+export type Evidence = 'counts' | 'unchecked' | 'unknown' | 'none';
+
+/**
+ * @param runsConfig whether the router is known to run a config of the type. An agent before 0.13.0 may not say whether a
+ * rule has a check, but a check would then have a result.
+ */
+export function evidenceOf(
+  report: AppliedReport | undefined,
+  { type, allowsUnchecked }: { readonly type: string; readonly allowsUnchecked?: boolean },
+  runsConfig: boolean,
+): Evidence {
+  if (!report?.isAgent) return 'counts';
+  const rule = programOf(report, type);
+  if (rule === undefined) return 'none';
+  if (rule.check === 'present' || allowsUnchecked) return 'counts';
+  return rule.check === 'absent' || (runsConfig && rule.health === undefined) ? 'unchecked' : 'unknown';
+}
+
+export interface ReportingFleet {
+  readonly isOnline: (router: string) => boolean;
+  readonly appliedOf: (router: string) => AppliedReport | undefined;
+  /** Whether the router is known to run what the model gives it of this type. */
+  readonly isCurrent: (router: string, type: string) => boolean;
+}
+
+/** A router that gets new data of a config. */
+export interface Trial {
+  readonly router: string;
+  readonly isOnline: boolean;
+  readonly type: string;
+  readonly config: string;
+  /** What needs a canary for this data: the config if it is shared, and otherwise the site configs of its type. */
+  readonly subject: string;
+  readonly evidence: Evidence;
+}
+
+/** The tags count as they are after the change, so the change itself can add `allow-unchecked`. */
+export function trialsIn(
+  { before, after }: Readonly<Record<'before' | 'after', readonly Entity[]>>,
+  { isOnline, appliedOf, isCurrent }: ReportingFleet,
+): readonly Trial[] {
+  const byId = (model: readonly Entity[], kind: string) =>
+    new Map(model.flatMap((each) => (each.kind === kind ? [[each.id, each] as const] : [])));
+  const [routers, oldConfigs, newConfigs] = [byId(before, 'router'), byId(before, 'config'), byId(after, 'config')];
+  const hadType = (id: string, type: string): boolean => {
+    const router = routers.get(id);
+    const held = router === undefined || router.spec['disabled'] === true ? [] : configIdsOf(router);
+    return held.flatMap((config) => oldConfigs.get(config) ?? []).some((config) => typeOfConfig(config) === type);
+  };
+  const recipients = Array.from(newDataByRouter(before, after), ([router, configs]) => ({ router, configs }));
+  const subjectsOf = subjectsAmong(recipients);
+  return recipients.flatMap(({ router, configs }) =>
+    configs.map(({ id, type }) => {
+      const { isSite, sort, config } = subjectsOf({ id, type });
+      const { name = id, tags = {} } = newConfigs.get(id) ?? {};
+      const report = appliedOf(router);
+      const takesPart = programOf(report, type) !== undefined || (isSite && report !== undefined);
+      const runsConfig = hadType(router, type) && isCurrent(router, type);
+      return {
+        router,
+        isOnline: isOnline(router),
+        type,
+        config: name,
+        subject: isSite ? sort : config,
+        evidence: takesPart ? evidenceOf(report, { type, allowsUnchecked: allowsUnchecked(tags) }, runsConfig) : 'none',
+      };
+    }),
+  );
+}
+
+const isUnchecked = ({ isOnline, evidence }: Trial): boolean => isOnline && evidence === 'unchecked';
+const mayCount = ({ evidence }: Trial): boolean => evidence === 'counts' || evidence === 'unknown';
+
+export function hasOnlyUnchecked(trials: readonly Trial[]): boolean {
+  return trials.some(isUnchecked) && !trials.some((each) => each.isOnline && mayCount(each));
+}
+
+/** The routers that would test nothing, because they take all their new data through unchecked rules. */
+export function uncheckedRouters(trials: readonly Trial[]): ReadonlySet<string> {
+  const byRouter = [...Map.groupBy(trials, ({ router }) => router)];
+  return new Set(byRouter.flatMap(([router, own]) => (hasOnlyUnchecked(own) ? router : [])));
+}
+
+/**
+ * Refuses a change if only unchecked rules could test it, or could test a part of it that reaches several routers. A part
+ * that reaches one router has no canary in any case.
+ * @param withoutStages the way to write the change at once
+ */
+export function uncheckedRefusal(trials: readonly Trial[], withoutStages: string): QuorateError | null {
+  const parts = [...Map.groupBy(trials, ({ subject }) => subject).values()].filter(({ length }) => length > 1);
+  const untestable = hasOnlyUnchecked(trials) ? trials : parts.filter(hasOnlyUnchecked).flat();
+  return untestable.length === 0
+    ? null
+    : uncheckedError('no router can confirm this change', untestable, withoutStages);
+}
+
+/** @param trials those that {@link hasOnlyUnchecked} */
+export function uncheckedError(what: string, trials: readonly Trial[], otherWay: string): QuorateError {
+  const unchecked = trials.filter(isUnchecked);
+  const configs = [...new Set(unchecked.map(({ config }) => config))];
+  const away = [...new Set(trials.flatMap((each) => (each.evidence === 'counts' ? each.router : [])))];
+  const remedies = [
+    'Nothing was changed.',
+    ...(away.length > 0 ? [`${away[0]} could confirm it, but is offline.`] : []),
+    'Add `health` to the rule, and restart the agent; `health: "true"` states that the reload suffices.',
+    `The tag \`${allowUncheckedTag}: "true"\` on ${configs.length > 1 ? 'the configs' : 'the config'} ${namesText(configs, configs.length)} states that without a login, and can be part of this change.`,
+    otherWay,
+  ];
+  return new QuorateError('check-failed', `${what}: ${uncheckedText(unchecked)}`, { remedy: remedies.join(' ') });
+}
+
+/** Names the rules, each with its routers. */
+export function uncheckedText(unchecked: readonly Pick<Trial, 'router' | 'type'>[]): string {
+  const rules = Array.from(
+    Map.groupBy(unchecked, ({ type }) => type),
+    ([type, all]) =>
+      `${type} (on ${namesText(
+        all.map(({ router }) => router),
+        all.length,
+      )})`,
+  );
+  const named = someNames(rules, 3);
+  return `${rules.length > 1 ? `the rules for ${named} have` : `the rule for ${named} has`} no \`health\`, so a dead program would go unnoticed`;
+}
