@@ -45,7 +45,9 @@ export function readBooleans(
     isYamlBoolean(word) ? 'booleans' : 'unclear',
   );
   const refused = unclear.find((word) => !isStored(word));
-  if (refused !== undefined) throw refusal(refused);
+  // Another fault of the data may have hidden that the schema asks for text. The validation of the write reports it.
+  if (refused !== undefined && [[...booleans, ...unclear], booleans].some((each) => problemOf(each) === undefined))
+    throw refusal(refused);
   return {
     data: withBooleans(booleans),
     warnings: booleans
@@ -73,7 +75,6 @@ function allowedAsBooleans(
     const { suspects = [], others = [] } = Object.groupBy(booleans, (word) =>
       isWithin(fieldOf(word)) ? 'suspects' : 'others',
     );
-    // The data has another fault, which the validation of the write reports.
     if (suspects.length === 0) break;
     booleans = [...others, ...largestFitting(suspects, (kept) => !isWithin(problemOf([...others, ...kept])))];
   }

@@ -59,3 +59,8 @@ test('many words below one alternative are still told apart', (t) => {
   const schema = { anyOf: [{ properties: { list: { items: { type: 'string' } } } }] };
   t.deepEqual(read(`{ list: [${countries}], tls: False }`, schema), { list: countries, tls: false });
 });
+
+test('a word is not blamed for another fault of the data', (t) => {
+  const schema = { required: ['port'], properties: { country: { type: 'string' } } };
+  t.deepEqual(read('{ country: NO }', schema), { country: 'NO' });
+});
