@@ -13,10 +13,18 @@ export const waitMs = 30_000;
 export const verified = /Done in cluster [^,]+, and verified by \d checks?/u;
 
 /** Starts the console on a cluster, as an operator would. */
-export async function consoleOn(cluster: TestCluster, ...further: readonly string[]): Promise<Terminal> {
+export function consoleOn(cluster: TestCluster, ...further: readonly string[]): Promise<Terminal> {
+  return consoleWithEditor(cluster, `sed -i 's/zone: old/zone: new/'`, ...further);
+}
+
+export function consoleWithEditor(
+  cluster: TestCluster,
+  editor: string,
+  ...further: readonly string[]
+): Promise<Terminal> {
   const where = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
   return startTerminal([process.execPath, quorateMain, 'console', ...where, ...further], {
-    env: { TZ: 'UTC', XDG_STATE_HOME: temporaryDirectory('state'), EDITOR: `sed -i 's/zone: old/zone: new/'` },
+    env: { TZ: 'UTC', XDG_STATE_HOME: temporaryDirectory('state'), EDITOR: editor },
   });
 }
 
