@@ -34,6 +34,7 @@ import { conflictError, nounOf } from './refusal-text.js';
 import { planWithReturn } from './replace.js';
 import { fleetOf } from './split-stages.js';
 import type { StagePlan } from './stage-plan.js';
+import { stageSlipRefusal } from './stage-selectors.js';
 
 /** What a write has to respect. */
 export interface RolloutState {
@@ -145,6 +146,8 @@ export async function planDelivery(
   const atOnce = isWanted ? undefined : await planAtOnce(state, change, options, routers);
   if (atOnce !== undefined && (atOnce.refusal || !options.guardsServices || cutOff.length === 0))
     return withLoss(atOnce);
+  const slip = stageSlipRefusal({ ...fleet, policy });
+  if (slip !== null) return refused(slip);
   const failures = replacement?.failures ?? (await readFailures(state));
   try {
     const attempt = { ...input, failures, holders: replacement?.holders };

@@ -2,12 +2,17 @@
 import { QuorateError } from '../../wire/errors.js';
 import type { Entity } from '../../wire/schemas/model.js';
 import { stagesMax } from '../../wire/schemas/stages.js';
-import { parseSelector } from '../model/selector.js';
+import { parseTerm, selectorOf, type Term, termsOf } from '../model/selector.js';
 
 /** Counts and percentages include the routers of earlier stages. A selector adds the routers that it matches. */
 export type StageSize = { readonly text: string } & (
   | { readonly type: 'count' | 'percent'; readonly amount: number }
-  | { readonly type: 'selector'; readonly selects: (router: Entity) => boolean; readonly names?: readonly string[] }
+  | {
+      readonly type: 'selector';
+      readonly selects: (router: Entity) => boolean;
+      readonly names?: readonly string[];
+      readonly terms?: readonly Term[];
+    }
 );
 
 export const defaultBakeMs = 30_000;
@@ -55,8 +60,10 @@ function parseSize(text: string): StageSize {
     const names = text.split(/[+&]/).map((name) => name.trim().replace(/^@/, ''));
     return { type: 'selector', text, names, selects: ({ id, name }) => names.includes(id) || names.includes(name) };
   }
-  if (!/^[-+\d.\s]+%?$/.test(text))
-    return { type: 'selector', text, selects: parseSelector(text.replaceAll('&', ',')) };
+  if (!/^[-+\d.\s]+%?$/.test(text)) {
+    const terms = termsOf(text.replaceAll('&', ',')).map(parseTerm);
+    return { type: 'selector', text, terms, selects: selectorOf(terms) };
+  }
   const [type, amount] = text.endsWith('%')
     ? (['percent', Number(text.slice(0, -1))] as const)
     : (['count', Number(text)] as const);

@@ -63,6 +63,17 @@ test.serial('the flag wins over the policy and the variable, and those over the 
   t.deepEqual(await first({ QUORATE_STAGES: 'none' }), ['edge-1']);
 });
 
+test.serial('a stage that excludes routers is refused if it misses them by a slip', async (t) => {
+  await world.quorate('model update router edge-2 --tag region=south');
+  await world.quorate('model update router edge-3 --tag region=south');
+  const web = fileOf('{kind: config, name: web, spec: {type: web.v1, data: {port: 85}}}');
+  const run = (stages: string) => plain(`apply -f ${web} --dry-run --json --stages ${stages}`);
+  for (const slip of ['regoin!=south', 'region!=South', 'region!="south"', '!Region'])
+    t.regex((await run(slip)).stderr, /check-failed.*but the router edge-2 has/, slip);
+  t.deepEqual(await stagesOf(run('region!=south')), [['edge-1'], ['edge-2', 'edge-3']]);
+  t.deepEqual(await stagesOf(run('region!=west')), [ids]);
+});
+
 test.serial('files can stop one router, but not several', async (t) => {
   const disabled = fileOf(...routersWith('configs: [web], disabled: true'));
   const stripped = fileOf(...routersWith('configs: []'));
