@@ -1,12 +1,11 @@
 /** Reads all pages of the list of the changes that routers run. */
 import assert from 'node:assert';
 import type { ApiClient, RequestOptions } from '../../messaging/clients/api/client.js';
-import type { ApiParams } from '../../messaging/wire/schemas/api.js';
-import { mergedRows, type RunningConfig } from '../../messaging/wire/schemas/running-configs.js';
+import { mergedRows, type RunningConfig, type RunningParams } from '../../messaging/wire/schemas/running-configs.js';
 
 export async function allRunningConfigs(
   client: ApiClient,
-  configs: NonNullable<ApiParams<'routers.list'>['configs']>,
+  configs: RunningParams,
   options?: RequestOptions,
 ): Promise<RunningConfig[]> {
   const rows: RunningConfig[] = [];

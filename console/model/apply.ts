@@ -1,16 +1,13 @@
 /** Makes the model match a set of files. */
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { withoutStagedData } from '../../messaging/wire/kinds/config.js';
-import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import { enrolledRouters } from '../model-access/read-routers.js';
 import { plural } from '../presentation/format.js';
 import { commandOfApply, prefixOf } from '../reconcile/apply-command.js';
 import type { PlanView } from '../rollout/flows/plan-view.js';
-import { isWaiting, undoAdvice, type WaitSettings } from '../rollout/flows/wait.js';
-import { withoutForeignRejections } from '../rollout/plan/own-routers.js';
+import { undoAdvice, type WaitSettings } from '../rollout/flows/wait.js';
 import { readRolloutState } from '../rollout/plan/plan-delivery.js';
 import { stageLines } from '../rollout/plan/plan-text.js';
 import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
@@ -90,13 +87,11 @@ async function prepareApply(
       return asks ? { action: 'apply', word: given.cluster, purpose } : undefined;
     },
     reportRollout: (print) => print(view.json()),
-    async writeAtOnce({ stopping = [], lostServices: lost }, awaitRouters) {
+    async writeAtOnce({ stopping = [], lostServices: lost }, awaitRouters, waits) {
       const command = await commandOfApply(client, { ...given, manifests: manifests.entities, writes });
       const position = await carryOut(context, client, writes, command);
-      const waits = isWaiting(given) || (staging !== null && position === null);
       if (!out.json) out.print(outcomeLine(context, view, position, waits));
-      const awaited = waits && position === null ? await routersOfFiles(context, client, view, manifests) : undefined;
-      const routers = await awaitRouters(position, awaited);
+      const routers = await awaitRouters(position);
       if (out.json)
         out.printJson({
           ...view.json(),
@@ -108,16 +103,6 @@ async function prepareApply(
       else if (position !== null) out.print(out.style('dim', `  ${undoAdvice(context, position)}`));
     },
   };
-}
-
-async function routersOfFiles({ out }: CommandContext, client: ApiClient, view: PlanView, manifests: Manifests) {
-  const described = new Set(unchangedOf(view, manifests).map(entityKey));
-  const { awaited, foreign } = await withoutForeignRejections(client, view.plan.after, described);
-  if (foreign.length > 0)
-    out.warn(
-      `not waiting for routers that reject what these files do not describe: ${namesText(foreign, foreign.length)}`,
-    );
-  return awaited;
 }
 
 /**

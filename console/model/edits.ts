@@ -6,7 +6,7 @@ import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { CurrentPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
 import { completedUnder } from '../rollout/drive/start.js';
-import { printCompleted } from '../rollout/flows/follow.js';
+import { judgeRollout, printCompleted } from '../rollout/flows/follow.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
 import { type Change, type Edit, inputOfEdits, stepsOfEdits } from '../rollout/plan/edit-plan.js';
 import { readRolloutState } from '../rollout/plan/plan-delivery.js';
@@ -75,7 +75,8 @@ export function runUpdates(
     const reportRollout = rolloutReport(context, client, edits, inLines);
     if (earlier && isRepeated) {
       const ended = { rollout: earlier, routers: undefined };
-      await reportRollout((json) => printCompleted(context, ended, json), { warnings: [] }, ended);
+      const judged = await judgeRollout(context, client, ended);
+      await reportRollout((json) => printCompleted(context, judged, json), { warnings: [] }, ended);
       return 0;
     }
     const isStaged = staging !== null && (change ? needsStages(change, staging) : isRepeated);

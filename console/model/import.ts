@@ -266,7 +266,12 @@ async function report(
     if (imported > 0) out.print(out.style('dim', `in ${formatDuration(tookMs)}, ${formatCount(perSecond)} a second`));
     for (const line of remarkLines(out, 'Refused', refused)) out.print(line);
   }
-  const routers = verified ? await awaitRouters(outcome.written) : undefined;
+  const routers = verified
+    ? await awaitRouters(
+        outcome.written,
+        [...entitiesByKind(source).values()].flatMap((all) => [...all]),
+      )
+    : undefined;
   const done = { imported, existed, refused, verified, position, tookMs, routers };
   if (out.json) out.printJson(Object.assign(planJson(source, plan), done));
   if (verified) return;

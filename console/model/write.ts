@@ -22,7 +22,7 @@ import {
 import { withoutApplyTags, withoutKeyTags } from '../model-files/formats/key-tags.js';
 import { editFileName, keptEditText, submitCommand } from '../presentation/kept-edit.js';
 import { clean } from '../presentation/text.js';
-import { prepareWait, type WaitSettings } from '../rollout/flows/wait.js';
+import { refuseUndoneRequest, type WaitSettings } from '../rollout/flows/wait.js';
 import type { Edit } from '../rollout/plan/edit-plan.js';
 import { creationOf } from '../rollout/plan/edit-plan.js';
 import { readRolloutState } from '../rollout/plan/plan-delivery.js';
@@ -143,7 +143,7 @@ export async function editEntity(context: CommandContext, given: Named & StageFl
   // Refuse wrong flags before the editor opens.
   stagingOfEdits(given, [given], (await readRolloutState(client, given)).policy);
   const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
-  await prepareWait(client, given);
+  await refuseUndoneRequest(client, given);
   const before = entityYaml(entity);
   const file = new EditFile(editFileName(given.kind, entity.id), before);
   const isGuarded = given.stages !== undefined || given.undoOnReject;

@@ -1,8 +1,8 @@
 /** Asks routers for another attempt at rejected changes and drifted files, and reports the outcome. */
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { judgeCommand } from '../../messaging/rules/rollout/command-verdict.js';
 import { reportOf } from '../../messaging/rules/rollout/programs.js';
-import { judgeReports } from '../../messaging/rules/rollout/report-verdict.js';
 import {
   healthReasonOf,
   isUnhealthyAgent,
@@ -139,13 +139,16 @@ function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[])
 
 function refuseFailure(outcome: Outcome, timeoutMs: number): void {
   const { applied, rejected, pending, drifted, reloading, unrepaired } = outcome;
-  const { verdict } = judgeReports({
-    counts: { applied: applied.length, rejected: rejected.length, pending: pending.length, received: 0, offline: 0 },
-    // These routers have made the attempt that the command waits for.
-    rejections: rejected.map((each) => ({ ...each, final: true })),
-  });
+  const counts = {
+    applied: applied.length,
+    rejected: rejected.length,
+    pending: pending.length,
+    received: 0,
+    offline: 0,
+  };
+  const hasFailed = judgeCommand({ summary: { counts, rejections: rejected, pending } }).outcome === 'failed';
   const details = { applied, rejected, pending, drifted };
-  if (verdict === 'rejected')
+  if (hasFailed && rejected.length > 0)
     throw new QuorateError(
       'change-rejected',
       clean(
@@ -153,7 +156,7 @@ function refuseFailure(outcome: Outcome, timeoutMs: number): void {
       ),
       { remedy: 'Remove the cause, or correct the change. See `quorate status`.', details },
     );
-  if (verdict === 'pending' && drifted.length > 0)
+  if (hasFailed && drifted.length > 0)
     throw new QuorateError(
       'timeout',
       clean(
@@ -161,7 +164,7 @@ function refuseFailure(outcome: Outcome, timeoutMs: number): void {
       ),
       { remedy: "Read the agent's log, and check that no other program writes these files.", details },
     );
-  if (verdict === 'pending')
+  if (hasFailed)
     throw new QuorateError(
       'timeout',
       `no new attempt was reported within ${exactDuration(timeoutMs)} by ${namesText(pending, pending.length)}`,

@@ -35,7 +35,7 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
   readonly claims?: readonly string[];
   /** For files that describe the wanted state: the model with its staged data, and the entities that already match. */
   readonly files?: { readonly held: readonly Entity[]; readonly unchanged: readonly Entity[] };
-  /** The configs that the files describe. After a wait, the command warns of routers that do not run them. */
+  /** The configs that the files describe. A run without changes judges them, and any other run names their faults. */
   readonly described?: DescribedConfigs;
 }
 

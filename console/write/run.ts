@@ -3,14 +3,27 @@
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { belongsToUnfinishedSeries } from '../../messaging/rules/rollout/parts.js';
 import type { Position } from '../../messaging/wire/position.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
 import { isPaused } from '../../messaging/wire/schemas/stages.js';
 import { clean } from '../presentation/text.js';
+import { type Described, describedIn } from '../rollout/drive/own-configs.js';
 import { startRollout } from '../rollout/drive/start.js';
-import { type CompletedRollout, followRollout, printCompleted, warnOfOtherParts } from '../rollout/flows/follow.js';
-import { afterRollout, warnIfNotCurrent } from '../rollout/flows/not-current.js';
+import {
+  type CompletedRollout,
+  followRollout,
+  judgeRollout,
+  printCompleted,
+  warnOfOtherParts,
+} from '../rollout/flows/follow.js';
 import { type CompletedSeries, continueRollout, runParts } from '../rollout/flows/parts.js';
-import { prepareWait, type WaitSettings, waitForRouters } from '../rollout/flows/wait.js';
+import {
+  isWaiting,
+  prepareWait,
+  refuseUndoneRequest,
+  type WaitSettings,
+  waitForRouters,
+} from '../rollout/flows/wait.js';
 import { type RolloutState, readRolloutState } from '../rollout/plan/plan-delivery.js';
 import { type Operator, requireAccess } from '../session/access.js';
 import type { Session } from '../session/session.js';
@@ -21,12 +34,19 @@ import { type Author, authorOf, type IntendedWrite, type Intent } from './intent
 import { abortForOverride, abortNotice } from './override.js';
 import { planWrite, type WritePlan } from './plan.js';
 
-export interface RunSettings extends Operator, WaitSettings, Partial<Pick<ConfirmFlags, 'dryRun' | 'yes'>> {}
+export interface RunSettings extends Operator, WaitSettings, Partial<Pick<ConfirmFlags, 'dryRun' | 'yes'>> {
+  /** The value of `--stages`. */
+  readonly stages?: unknown;
+}
 
-/** Waits for the routers if the flags ask for that. @param position of the last write; null if there was none */
+/**
+ * Waits for the routers, unless the flags turn that off.
+ * @param position of the last write; null if there was none
+ * @param entities those of the command's files, unless the intent describes them. They are judged if nothing was written.
+ */
 export type AwaitRouters = (
   position: Position | null,
-  awaited?: readonly string[],
+  entities?: readonly Pick<Entity, 'kind' | 'id'>[],
 ) => Promise<ReportSummary | undefined>;
 
 /** The command's own part of a write: the change, the output, and the requests. */
@@ -39,7 +59,7 @@ export interface Write {
   /** Prints the plan before anything is written. @returns the confirmation that the plan needs, if any */
   announce?(plan: WritePlan): Omit<Question, 'yes'> | undefined;
   /** Makes the change without stages, and prints its result. */
-  writeAtOnce(plan: WritePlan, awaitRouters: AwaitRouters): Promise<void>;
+  writeAtOnce(plan: WritePlan, awaitRouters: AwaitRouters, waits: boolean): Promise<void>;
   /** Prints the result of a rollout, usually by calling `print` with further keys for the JSON. */
   reportRollout?(print: (json: object) => void, plan: WritePlan, ended: CompletedRollout): void | Promise<void>;
 }
@@ -97,13 +117,8 @@ async function checkedPlan(run: Run, write: Write, hasAborted: boolean): Promise
     if (given.dryRun && !out.json) write.preview?.(plan);
     throw plan.refusal;
   }
-  if (!(plan.staged ?? plan.continues)) await prepareWait(session.client, waitSettingsOf(given, intent));
+  if (!(plan.staged ?? plan.continues)) await refuseUndoneRequest(session.client, given);
   return plan;
-}
-
-/** A repeated `apply` with stages has nothing to write. It still waits, so that it fails while routers reject the files. */
-function waitSettingsOf(given: RunSettings, { files, staging, writes }: Intent): RunSettings {
-  return files && staging && writes.length === 0 ? { ...given, wait: true } : given;
 }
 
 /** Tests the access first, so that the operator does not confirm a write that NATS would refuse. */
@@ -127,25 +142,34 @@ async function carryOut(
     return 'aborted-rollout';
   }
   const ended = state && (await rollOut(context, state, given, intent, plan));
-  if (ended === null) await write.writeAtOnce(plan, routerWait(run, intent, plan));
+  if (ended === null) await writeAtOnce(run, write, plan);
   else if (plan.continues && ended.rollout.state === 'completed' && belongsToUnfinishedSeries(ended.rollout))
     return 'finished-part';
   else await reportRollout(run, write, plan, ended);
   return 'done';
 }
 
-function routerWait(
-  { context, session: { client }, given }: Run,
-  intent: Intent,
-  { stopping }: WritePlan,
-): AwaitRouters {
-  return async (position, awaited) => {
-    const settings = { ...waitSettingsOf(given, intent), stopping, awaited };
-    const routers = await waitForRouters(context, client, settings, position);
-    if (routers !== undefined)
-      await warnIfNotCurrent(context, client, { position, routers, described: intent.described });
-    return routers;
+async function writeAtOnce({ context, session: { client }, given }: Run, write: Write, plan: WritePlan): Promise<void> {
+  const { state, intent } = write;
+  // Stages that a policy or a flag asks for always wait, so the repetition of such an `apply` must not succeed without it.
+  const isRepeated = intent.files && intent.writes.length === 0 && (state?.policy ?? given.stages) != null;
+  const flags = isRepeated && intent.staging ? { ...given, wait: true } : given;
+  const waits = isWaiting(flags);
+  // `--undo-on-reject` asks for an undo after the first rejection, so the policy must not weaken it.
+  const { policy } = waits && !given.undoOnReject ? (state ?? (await readRolloutState(client))) : { policy: null };
+  const settings = { ...flags, tolerate: given.tolerate ?? policy?.tolerate };
+  await prepareWait(client, settings);
+  const awaitRouters: AwaitRouters = async (position, entities) => {
+    const described =
+      waits && position === null && entities ? await describedIn(client, entities) : describedBy(intent);
+    if (position === null && described === undefined) return undefined;
+    return (await waitForRouters(context, client, settings, { position, described, stopping: plan.stopping }))?.routers;
   };
+  await write.writeAtOnce(plan, awaitRouters, waits);
+}
+
+function describedBy({ files, described }: Intent): Described | undefined {
+  return files && described && { entities: files.unchanged, configs: described };
 }
 
 async function reportRollout(
@@ -155,9 +179,10 @@ async function reportRollout(
   ended: CompletedSeries,
 ): Promise<void> {
   const { rollout, routers, series } = ended;
-  await warnIfNotCurrent(context, client, afterRollout(ended, write.intent.described));
+  const described = describedBy(write.intent);
+  const judged = await judgeRollout(context, client, ended, { described, parts: series?.parts });
   const print = (json: object): void =>
-    printCompleted(context, ended, { ...json, lostServices: plan.lostServices, parts: series?.parts }, series?.title);
+    printCompleted(context, judged, { ...json, lostServices: plan.lostServices, parts: series?.parts }, series?.title);
   await write.reportRollout?.(print, plan, { rollout, routers });
   await warnOfOtherParts(context, client, rollout);
 }

@@ -27,11 +27,23 @@ export class Baseline {
     return new Baseline(listed ?? (await allRouters(client)).flatMap(({ id, online }) => (online ? id : [])));
   }
 
-  /** Adds the lost routers that the leader does not know of. */
+  /**
+   * Adds the lost routers that the leader does not know of.
+   * @param only the routers that the summary is about, if it is not about all that the change concerns
+   */
   async addLostRouters(client: ApiClient, summary: ReportSummary, only?: readonly string[]): Promise<ReportSummary> {
-    const { counts } = summary;
+    const { counts, offline, position } = summary;
     const total = Object.values(counts).reduce<number>((sum, count) => sum + (count ?? 0), 0);
-    if (counts.offline === 0 && total >= (only?.length ?? this.#awaited.size)) return summary;
+    const wereOffline = counts.offline === offline.length && !offline.some((id) => this.#awaited.has(id));
+    if (wereOffline && total >= (only?.length ?? this.#awaited.size)) return summary;
+    if (counts.unconcerned !== undefined) {
+      const { listed = [] } = await client.request('routers.rollout', {
+        position,
+        concerned: true,
+        list: 'unconcerned',
+      });
+      for (const id of listed) this.#awaited.delete(id);
+    }
     const views = new Map((await allRouters(client)).map((view) => [view.id, view]));
     const wanted = only && new Set(only);
     const unheard: string[] = [];

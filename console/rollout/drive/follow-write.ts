@@ -1,33 +1,36 @@
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import {
-  hasFailed,
-  type Judgement,
-  judgeReports,
-  type Verdict,
-} from '../../../messaging/rules/rollout/report-verdict.js';
+  type CommandVerdict,
+  type Evidence,
+  judgeCommand,
+  type RouterConfig,
+} from '../../../messaging/rules/rollout/command-verdict.js';
+import { isSettled } from '../../../messaging/rules/rollout/report-verdict.js';
 import type { Position } from '../../../messaging/wire/position.js';
 import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
 import type { Baseline } from './baseline.js';
 import { pollReports, type ReportPolling } from './poll-reports.js';
 
-export interface FollowOptions extends ReportPolling {
+export interface FollowOptions extends ReportPolling, Pick<Evidence, 'tolerate' | 'excused'> {
   /** Position of the command's last write. If null, the whole model is awaited, and every rejection counts. */
   readonly position: Position | null;
   readonly timeoutMs: number;
-  /** Follows only these routers. */
-  readonly routers?: readonly string[] | undefined;
+  /** Selects the routers before each poll. Default: those that the change concerns. */
+  readonly routers?: () => Promise<readonly string[]>;
   /** Which routers count as lost; see `routers.rollout`. If absent, a router that restarts is awaited. */
   readonly lost?: 'unconfirmed' | 'any' | undefined;
   /** Ignores the routers that were lost up to this position. */
   readonly lostAfter?: Position | undefined;
   /** The routers that were online before the write. Without it, only the leader's knowledge is used. */
   readonly baseline?: Baseline | undefined;
+  /** Reads the verdicts on the configs of these routers. Without it, only the summary is judged. */
+  readonly readConfigs?: () => Promise<readonly RouterConfig[]>;
   readonly onProgress?: (summary: ReportSummary) => void;
 }
 
 export interface WriteOutcome {
-  /** `settled`: no router is pending, rejects or is lost. The counts show how many have applied the change, if any. */
-  readonly result: 'settled' | 'rejected' | 'lost' | 'timeout';
+  readonly verdict: CommandVerdict;
+  readonly configs: readonly RouterConfig[];
   readonly summary: ReportSummary;
 }
 
@@ -35,45 +38,44 @@ export interface WriteOutcome {
 const promptAfterMs = 400;
 /** How much longer to wait for the other routers once the change has certainly failed. */
 const afterFailureMs = 2_000;
+/** A leader that has just started asks for each router of the model. This is the time for those that it has no record of. */
+const unrecordedMaxMs = 2_000;
 
-/** The result for the last verdict. A rejection that stands at the timeout counts, even if the router would try again. */
-const results: Readonly<Record<Verdict, WriteOutcome['result']>> = {
-  rejected: 'rejected',
-  retrying: 'rejected',
-  lost: 'lost',
-  pending: 'timeout',
-  unhealthy: 'settled',
-  unconfirmed: 'settled',
-  confirmed: 'settled',
-};
-
+/** Polls until the verdict is certain, or the time is over. A rejection that stands at the timeout counts. */
 export function followWrite(client: ApiClient, options: FollowOptions): Promise<WriteOutcome> {
-  const { timeoutMs, signal, lost, lostAfter, baseline } = options;
+  const { timeoutMs, signal, lost, lostAfter, baseline, tolerate, excused } = options;
   const params = {
-    routers: options.routers && [...options.routers],
     allRejections: options.position === null,
+    concerned: true,
     lost,
     lostAfter,
   };
   let position = options.position ?? undefined;
-  let judgement: Judgement | undefined;
+  let rejectingSinceMs = new Map<string, number>();
   let failedAtMs: number | undefined;
+  const judge = (summary: ReportSummary, nowMs: number, configs?: readonly RouterConfig[]): CommandVerdict => {
+    const { rejections } = summary;
+    rejectingSinceMs = new Map(rejections.map(({ router }) => [router, rejectingSinceMs.get(router) ?? nowMs]));
+    const open = rejections.filter((each) => !isSettled(each, nowMs - (rejectingSinceMs.get(each.router) ?? nowMs)));
+    return judgeCommand({ summary, configs, tolerate, excused, retrying: new Set(open.map(({ router }) => router)) });
+  };
   return pollReports<WriteOutcome>(async (elapsed) => {
     const elapsedMs = elapsed();
-    const prompt = elapsedMs >= promptAfterMs;
-    let summary = await client.request('routers.rollout', { ...params, position, prompt }, { signal });
-    // The comparison is expensive, so it is made only for an answer that may be the last one.
-    const mayEnd = elapsedMs >= timeoutMs || failedAtMs !== undefined || summary.counts.pending === 0;
-    if (baseline !== undefined && mayEnd) summary = await baseline.addLostRouters(client, summary, params.routers);
+    const timed = { prompt: elapsedMs >= promptAfterMs, knownOnly: elapsedMs >= unrecordedMaxMs };
+    const routers = options.routers && [...(await options.routers())];
+    let summary = await client.request('routers.rollout', { ...params, ...timed, routers, position }, { signal });
     position = summary.position;
-    // The summary includes routers that were unhealthy before the write, so their health is only worth a warning.
-    judgement = judgeReports({ ...summary, unhealthy: undefined }, elapsed(), judgement);
-    const { verdict } = judgement;
-    failedAtMs = hasFailed(verdict) ? (failedAtMs ?? elapsed()) : undefined;
-    const dueInMs = Math.min(timeoutMs, (failedAtMs ?? Infinity) + afterFailureMs) - elapsedMs;
-    if (dueInMs <= 0 || (summary.counts.pending === 0 && verdict !== 'retrying'))
-      return { result: { result: results[verdict], summary } };
+    const dueInMs = (): number => Math.min(timeoutMs, (failedAtMs ?? Infinity) + afterFailureMs) - elapsedMs;
+    let verdict = judge(summary, elapsed());
+    // The rest of the evidence is expensive, so it is read only for an answer that may be the last one.
+    if (!verdict.isOpen || dueInMs() <= 0) {
+      summary = (await baseline?.addLostRouters(client, summary, routers)) ?? summary;
+      const configs = (await options.readConfigs?.()) ?? [];
+      verdict = judge(summary, elapsed(), configs);
+      if (!verdict.isOpen || dueInMs() <= 0) return { result: { verdict, summary, configs } };
+    }
+    failedAtMs = verdict.isDoomed ? (failedAtMs ?? elapsed()) : undefined;
     options.onProgress?.(summary);
-    return { dueInMs };
+    return { dueInMs: dueInMs() };
   }, options);
 }

@@ -38,8 +38,7 @@ import { type CommandContext, type ExitCode, inTarget } from '../../terminal/con
 import { watch } from '../../terminal/watch.js';
 import { endedElsewhereError, requestTimeoutMs } from '../drive/drive-options.js';
 import type { UnfinishedRollout } from '../drive/start.js';
-import { followUndo, partLines, printCompleted, rolloutCommand, warnOfOtherParts } from './follow.js';
-import { afterRollout, warnIfNotCurrent } from './not-current.js';
+import { followUndo, judgeRollout, partLines, printCompleted, rolloutCommand, warnOfOtherParts } from './follow.js';
 import { prepareWait, undoAdvice, waitForRouters } from './wait.js';
 
 export async function confirmAndPromote(
@@ -61,7 +60,7 @@ export async function confirmAndPromote(
   if (!given.yes) await requireAccess('deploy', connection, given);
   const purpose = `give ${clean(title)} to ${plural(rest, 'more router')} at once${inTarget(context)}`;
   await confirm(context, { action: 'promote', word: given.cluster, purpose, yes: given.yes });
-  const waiting = { wait: true, undoOnReject: false, waitTimeoutMs: given.waitTimeoutMs };
+  const waiting = { wait: true, undoOnReject: false, waitTimeoutMs: given.waitTimeoutMs, tolerate: found.tolerate };
   // A router that restarted while the rollout was paused does not count as lost because of the remaining changes.
   const lostAfter = await prepareWait(client, waiting);
   const rollout = await client
@@ -72,9 +71,9 @@ export async function confirmAndPromote(
       'rollout-failed',
       `the rollout had already been stopped by ${rollout.endedBy}, and is undone`,
     );
-  const routers = await waitForRouters(context, client, waiting, rollout.position, lostAfter);
-  await warnIfNotCurrent(context, client, afterRollout({ rollout, routers }));
-  printCompleted(context, { rollout, routers });
+  const excused = rollout.excused?.map(({ router }) => router);
+  const judged = await waitForRouters(context, client, waiting, { position: rollout.position, lostAfter, excused });
+  printCompleted(context, { rollout, routers: judged?.routers, isConfirmed: judged?.isConfirmed === true });
   await warnOfOtherParts(context, client, rollout);
 }
 
@@ -110,7 +109,7 @@ function withPromoteRemedy(context: CommandContext, cluster: string, error: unkn
   });
 }
 
-/** @throws QuorateError `rollout-failed` unless the rollout is completed or paused */
+/** @throws QuorateError `rollout-failed` unless the rollout is completed or paused; see also {@link judgeRollout} */
 export async function watchRollout(context: CommandContext, client: ApiClient): Promise<void> {
   const { out, signal } = context;
   let followed: StagedRollout | undefined;
@@ -129,6 +128,7 @@ export async function watchRollout(context: CommandContext, client: ApiClient): 
   refuseHalted(followed);
   if (followed?.state === 'undone')
     throw new QuorateError('rollout-failed', `the rollout was ${undoneText(followed)}: ${clean(causeText(followed))}`);
+  if (followed !== undefined) await judgeRollout(context, client, { rollout: followed, routers: undefined });
 }
 
 export async function unfinished(client: ApiClient): Promise<UnfinishedRollout> {

@@ -2,7 +2,7 @@
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { belongsToUnfinishedSeries, partSentences } from '../../../messaging/rules/rollout/parts.js';
-import { excusedText, judgeReports } from '../../../messaging/rules/rollout/report-verdict.js';
+import { excusedText } from '../../../messaging/rules/rollout/report-verdict.js';
 import { namesText, outcomeText } from '../../../messaging/rules/rollout/reports.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { parsePartId } from '../../../messaging/wire/identifiers.js';
@@ -32,7 +32,7 @@ import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultM
 import { followWrite } from '../drive/follow-write.js';
 import { withRetryFlag } from '../plan/refusal-text.js';
 import { completedPartsOf } from '../plan/series.js';
-import { reportOnInterrupt, undoAdvice, warnIfUnhandled } from './wait.js';
+import { type Awaited, reportOnInterrupt, undoAdvice, waitForRouters } from './wait.js';
 
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 
@@ -40,6 +40,11 @@ export interface CompletedRollout {
   readonly rollout: StagedRollout;
   /** The state of the routers when the last stage passed. Absent if another operator completed the rollout. */
   readonly routers: ReportSummary | undefined;
+}
+
+export interface JudgedRollout extends CompletedRollout {
+  /** Whether the rollout is complete, and a router has shown that it runs the change. */
+  readonly isConfirmed: boolean;
 }
 
 /** How long to wait for the routers to confirm the state after an undo. */
@@ -88,7 +93,8 @@ export async function followRollout(
       print(`  the change is not fully tested yet; adding ${namesText(event.routers, event.routers.length)}`);
     } else if (event.type === 'passed') {
       if (event.rollout.stage === stages.length || isPaused(event.rollout)) routers = event.progress.routers;
-      print(`  ${out.style('good', '✔')} ${clean(outcomeText(event.progress.routers))}`);
+      const mark = event.progress.routers.counts.applied > 0 ? out.style('good', '✔') : ' ';
+      print(`  ${mark} ${clean(outcomeText(event.progress.routers))}`);
     } else line.showText(progressText(event.progress));
   };
   const remedy = `Continue it with the same command or with \`${rolloutCommand(context, 'resume')}\`, or undo it with \`${rolloutCommand(context, 'abort')}\`.`;
@@ -157,13 +163,13 @@ export async function followUndo(
     position,
     timeoutMs: restoredMaxMs,
     signal,
-    routers: [...new Set([...stages.slice(0, stage).flat(), ...earlyRouters({ early })])],
+    routers: async () => [...new Set([...stages.slice(0, stage).flat(), ...earlyRouters({ early })])],
   });
   const outcome = await out.during('Waiting for the routers', following).catch(() => null);
   if (outcome === null)
     return { text: "The routers' reports cannot be read; see `quorate routers`.", routers: null, isConfirmed: false };
   const { counts, unhealthy } = outcome.summary;
-  const isConfirmed = judgeReports(outcome.summary).verdict === 'confirmed' && counts.offline === 0;
+  const isConfirmed = outcome.verdict.faulty === 0 && unhealthy === undefined && counts.offline === 0;
   const sick = unhealthy === undefined ? '' : `; ${plural(unhealthy.count, 'router')} still unhealthy`;
   const text = isConfirmed
     ? `The previous state is confirmed by ${plural(counts.applied + counts.received, 'router')}.`
@@ -171,17 +177,42 @@ export async function followUndo(
   return { text, routers: outcome.summary, isConfirmed };
 }
 
-/** Continues the rollout that an earlier run of the same command left unfinished. */
+/**
+ * The stages leave out some routers, and excuse faults that the change did not cause. A completed rollout therefore gets the
+ * same verdict as any other write.
+ * @param parts the rollouts of this run, if the change has several
+ * @throws QuorateError see {@link waitForRouters}
+ */
+export async function judgeRollout(
+  context: Context,
+  client: ApiClient,
+  ended: CompletedRollout,
+  { described, parts = [ended] }: Pick<Awaited, 'described'> & { readonly parts?: readonly CompletedRollout[] } = {},
+): Promise<JudgedRollout> {
+  const { rollout } = ended;
+  const { state, position, tolerate, drive } = rollout;
+  if (state !== 'completed' || position === null) return { ...ended, isConfirmed: false };
+  const excused = parts.flatMap((part) => part.rollout.excused?.map(({ router }) => router) ?? []);
+  const settings = { wait: true, undoOnReject: false, tolerate, ...(drive && { waitTimeoutMs: drive.timeoutMs }) };
+  const awaited = { position, described, excused, hasPassedStages: true };
+  const found = await waitForRouters(context, client, settings, awaited).catch((error: unknown) => {
+    if (context.signal.aborted) throw error;
+    const { message, details, ...rest } = toQuorateError(error).toWire();
+    const whole = `the rollout is complete, but ${message}`;
+    throw QuorateError.fromWire({ ...rest, message: whole, details: { ...details, rollout } });
+  });
+  return { ...ended, isConfirmed: found?.isConfirmed === true };
+}
+
 /** Prints the outcome of a rollout that is complete, paused or detached. `more` is added to the JSON. */
 export function printCompleted(
   context: CommandContext,
-  { rollout, routers }: CompletedRollout,
+  { rollout, routers, isConfirmed }: JudgedRollout,
   more: object = {},
   title = rollout.title,
 ): void {
   const { out } = context;
   const { position } = rollout;
-  warnIfUnhandled(context, routers);
   if (rollout.excused !== undefined) out.warnInJson(clean(excusedText(rollout.excused)));
   if (out.json) return out.printJson({ ...more, position, routers, rollout });
   if (rollout.excused !== undefined) out.print(`  ${out.style('warn', '!')} ${clean(excusedText(rollout.excused))}`);
@@ -194,7 +225,7 @@ export function printCompleted(
     );
   }
   out.print(
-    `${routers === undefined ? ' ' : out.style('good', '✔')} The rollout of ${clean(title)} is complete${inTarget(context)}`,
+    `${isConfirmed ? out.style('good', '✔') : ' '} The rollout of ${clean(title)} is complete${inTarget(context)}`,
   );
   if (position !== null) out.print(out.style('dim', `  ${undoAdvice(context, position)}`));
 }

@@ -1,24 +1,27 @@
-/** `--wait` and `--undo-on-reject`: after a write, follows the change through the routers. */
+/** After a write, follows the change through the routers, and fails the command unless they run it. */
 
-import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
-import { isMerelyUnverified, judgeReports } from '../../../messaging/rules/rollout/report-verdict.js';
-import { keepsChange, outcomeText, reasonsText } from '../../../messaging/rules/rollout/reports.js';
-import { exactDuration, plural } from '../../../messaging/util/words.js';
+import { outcomeText } from '../../../messaging/rules/rollout/reports.js';
+import { plural } from '../../../messaging/util/words.js';
 import { ignoring, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { newRequestId, rejectionRevertIdOf } from '../../../messaging/wire/identifiers.js';
+import { rejectionRevertIdOf } from '../../../messaging/wire/identifiers.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
-import type { UndoObstacle } from '../../../messaging/wire/schemas/changes.js';
 import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
 import { clean } from '../../presentation/text.js';
 import { type CommandContext, followUp } from '../../terminal/context.js';
 import { StatusLine } from '../../terminal/progress.js';
 import { Baseline } from '../drive/baseline.js';
 import { type FollowOptions, followWrite, type WriteOutcome } from '../drive/follow-write.js';
+import { type Described, readConfigs, routersOfFiles } from '../drive/own-configs.js';
+import { undoWrite } from '../drive/undo-write.js';
+import { failureOf, warningsOf } from './verdict-text.js';
 
 export const waitDefaultMs = 60_000;
 /** Outlasts the time that the controllers need to notice the loss of a router on a slow link. */
 const undoWaitDefaultMs = 120_000;
+const faultsListedMax = 100;
+/** Each selection of routers lists the whole fleet. */
+const selectingPauseMinMs = 250;
 
 export interface WaitSettings {
   readonly wait: boolean;
@@ -26,36 +29,55 @@ export interface WaitSettings {
   readonly waitTimeoutMs?: number;
   readonly undoOnReject: boolean;
   readonly requestId?: string;
+  readonly tolerate?: string | undefined;
+}
+
+/** What a command waits for. */
+export interface Awaited {
+  /** The command's last write. If it wrote nothing, the configs of its files are judged, or else the whole model. */
+  readonly position: Position | null;
+  readonly described?: Described | undefined;
   /** The online routers that the change stops. They are not counted as applied. */
-  readonly stopping?: readonly string[];
-  /** The only routers to wait for. Default: all. */
-  readonly awaited?: readonly string[] | undefined;
+  readonly stopping?: readonly string[] | undefined;
+  /** See `routers.rollout`. */
+  readonly lostAfter?: Position | undefined;
+  /** The routers that a rollout has found to be within the tolerance. */
+  readonly excused?: readonly string[] | undefined;
+  /** Set after the last stage of a rollout, which has judged the restarts, and printed its summary. */
+  readonly hasPassedStages?: boolean;
+}
+
+export interface Confirmation {
+  readonly routers: ReportSummary;
+  /** Whether a router has shown that it runs the change. */
+  readonly isConfirmed: boolean;
 }
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 
 /** The routers that were online when each client's command prepared to wait. */
 const baselines = new WeakMap<ApiClient, Baseline>();
-/** An undo is planned again this often if an entity changes between the plan and the undo. */
-const undoAttemptsMax = 3;
-/** A plan lists at most this many obstacles, so a full list may be incomplete. */
-const obstaclesListedMax = 20;
 
 export function isWaiting({ wait, noWait, waitTimeoutMs, undoOnReject }: WaitSettings): boolean {
   return undoOnReject || (noWait !== true && (wait || waitTimeoutMs !== undefined));
 }
 
 /**
- * Checks that the command will be able to wait for the routers. Must be called before the first write.
+ * Notes which routers are online. Call this just before the first write.
  * @returns the position of the model before that write, unless the command does not wait
- * @throws QuorateError `change-rejected` if this request was already rejected and undone
  */
 export async function prepareWait(client: ApiClient, given: WaitSettings): Promise<Position | undefined> {
   if (!isWaiting(given)) return undefined;
   const { listed, position } = await client.request('routers.rollout', { allRejections: true, list: 'online' });
   baselines.set(client, await Baseline.read(client, listed));
-  if (given.requestId === undefined) return position;
-  // Fail if an earlier run with this request id was undone. The retry would get the first run's answer and find no
-  // rejection, because the undo has cleared it.
+  return position;
+}
+
+/**
+ * A repeated request would get the first run's answer and find no rejection, because the undo has cleared it.
+ * @throws QuorateError `change-rejected` if this request was already rejected and undone
+ */
+export async function refuseUndoneRequest(client: ApiClient, given: WaitSettings): Promise<void> {
+  if (!isWaiting(given) || given.requestId === undefined) return;
   const change = rejectionRevertIdOf(given.requestId);
   const undo = await client.request('model.plan-undo', { change, only: true }).catch(ignoring('not-found'));
   if (undo !== undefined)
@@ -64,36 +86,41 @@ export async function prepareWait(client: ApiClient, given: WaitSettings): Promi
       `the request ${given.requestId} was rejected by a router or made it fail, and was undone at ${formatPosition(undo.change.position)}`,
       { remedy: 'To try the change again, give another --request-id.' },
     );
-  return position;
 }
 
 /**
- * Waits until the outcome of the change is certain, and prints it. Returns undefined at once unless a flag asks for the
- * wait.
- * @param position of the command's last write; null if it wrote nothing, in which case the whole model is awaited
- * @param lostAfter see `routers.rollout`
- * @throws QuorateError `change-rejected` or `timeout`, with `position`, `routers` and `undone` in its
- * details
+ * Waits until the verdict on the change is certain, and prints it. Returns undefined at once if the wait is turned off.
+ * @throws QuorateError `change-rejected`, `change-not-running` or `timeout`, with `position`, `routers`, `faults` and
+ * `undone` in its details
  */
 export async function waitForRouters(
   context: Context,
   client: ApiClient,
   given: WaitSettings,
-  position: Position | null,
-  lostAfter?: Position,
-): Promise<ReportSummary | undefined> {
+  awaited: Awaited,
+): Promise<Confirmation | undefined> {
   if (!isWaiting(given)) return undefined;
+  const { position, described, lostAfter, excused, hasPassedStages } = awaited;
   const timeoutMs = given.waitTimeoutMs ?? (given.undoOnReject ? undoWaitDefaultMs : waitDefaultMs);
   const baseline = baselines.get(client);
   baselines.delete(client);
-  const following = () =>
-    follow(
-      context,
-      client,
-      { position, timeoutMs, baseline, lost: 'unconfirmed', lostAfter, routers: given.awaited },
-      given.stopping,
-    );
-  const { result, summary: routers } = await (position === null
+  let foreign: readonly string[] = [];
+  const select = async (files: Described): Promise<readonly string[]> => {
+    const found = await routersOfFiles(client, files);
+    foreign = found.foreign;
+    return found.routers;
+  };
+  const options = {
+    position,
+    timeoutMs,
+    tolerate: given.tolerate,
+    excused,
+    readConfigs: () => readConfigs(client, position, described),
+    ...(position === null && described && { routers: () => select(described), pauseMinMs: selectingPauseMinMs }),
+    ...(!hasPassedStages && { baseline, lost: 'unconfirmed' as const, lostAfter }),
+  };
+  const following = () => follow(context, client, options, awaited);
+  const outcome = await (position === null
     ? following()
     : reportOnInterrupt(
         context,
@@ -101,36 +128,35 @@ export async function waitForRouters(
         undoAdvice(context, position),
         following,
       ));
-  if (result === 'settled') {
-    warnIfUnproven(context, routers);
-    warnIfUnhandled(context, routers);
-    return routers;
-  }
-  const details = { position, routers, undone: null };
-  if (result === 'timeout')
-    throw new QuorateError(
-      'timeout',
-      `${plural(routers.counts.pending, 'router')} did not confirm the change within ${exactDuration(timeoutMs)}`,
-      {
-        remedy: `The change stays in the model. See \`quorate routers\`.${position === null ? '' : `\n${undoAdvice(context, position)}`}`,
-        details,
-      },
-    );
+  const { verdict, summary: routers } = outcome;
+  for (const warning of warningsOf(outcome, { ...awaited, foreign })) context.out.warn(clean(warning));
+  if (verdict.outcome !== 'failed') return { routers, isConfirmed: verdict.outcome === 'confirmed' };
+  const { code, message, remedies } = failureOf(context, outcome, { timeoutMs, isEarlier: position === null });
+  const details = { position, routers, faults: verdict.faults.slice(0, faultsListedMax), undone: null };
+  const isHarmful = verdict.faults.some(({ cause }) => cause === 'rejected' || cause === 'lost');
+  if (position !== null && given.undoOnReject && isHarmful)
+    return undoAndFail(context, client, given, { message, details: { ...details, position }, timeoutMs });
+  const state =
+    position === null
+      ? 'Nothing was written, and the earlier change stays in the model.'
+      : `The change stays in the model. ${undoAdvice(context, position)}`;
+  throw new QuorateError(code, clean(message), { remedy: [...remedies, state].join('\n'), details });
+}
+
+interface Failure {
+  readonly message: string;
+  readonly details: { readonly position: Position; readonly routers: ReportSummary };
+  readonly timeoutMs: number;
+}
+
+async function undoAndFail(
+  context: Context,
+  client: ApiClient,
+  given: WaitSettings,
+  { message, details, timeoutMs }: Failure,
+): Promise<never> {
+  const { position, routers } = details;
   const code = 'change-rejected';
-  const message = failureText(routers, result, position === null);
-  if (position !== null && isMerelyUnverified(routers))
-    throw new QuorateError(
-      code,
-      `the change is in place, but health still fails on ${plural(routers.counts.rejected, 'router')}`,
-      {
-        remedy: `It counts as applied as soon as the health check passes. To load it again${routers.counts.rejected > 1 ? ', one router at a time' : ''}: ${followUp(context, 'routers retry', routers.rejections[0]?.router ?? 'ID')}\n${undoAdvice(context, position)}`,
-        details,
-      },
-    );
-  if (position === null || !given.undoOnReject) {
-    const first = position === null ? 'Nothing was written. See `quorate status`.' : undoAdvice(context, position);
-    throw new QuorateError(code, message, { remedy: `${first}${retryAdvice(context, routers)}`, details });
-  }
   const finishing = `Finish it with: ${followUp(context, 'model undo', formatPosition(position))}`;
   const undone = await reportOnInterrupt(context, 'the undo may be incomplete', finishing, () =>
     undoWrite(client, given, position),
@@ -157,23 +183,9 @@ export async function waitForRouters(
     `${message}, so it was undone${problem === null ? '' : `; ${problem} the restored state`}`,
     {
       remedy: `${problem === null ? 'The routers accepted the restored state.' : 'Check them with `quorate routers --offline`.'} Remove the cause, and make the change again.`,
-      details: { position, routers, undone, restored: restored.summary },
+      details: { ...details, undone, restored: restored.summary },
     },
   );
-}
-
-/** Suggests `routers retry` for a router that went back. A router that only refused the change retries by itself. */
-function retryAdvice(context: Context, { rejections }: ReportSummary): string {
-  const router = rejections.find(({ reverted }) => reverted === true)?.router;
-  if (router === undefined) return '';
-  return `\nOr remove the cause, and ask for another attempt: ${followUp(context, 'routers retry', router)}`;
-}
-
-function failureText({ counts, rejections }: ReportSummary, result: 'lost' | 'rejected', isEarlier: boolean): string {
-  if (result === 'lost')
-    return `${plural(counts.lost ?? 0, 'router')} went offline or restarted before confirming the change`;
-  const what = isEarlier ? `an earlier change of the ${rejections[0]?.kind} ${rejections[0]?.name}` : 'the change';
-  return `${plural(counts.rejected, 'router')} rejected ${what}`;
 }
 
 /** Says which routers have not accepted the state after an undo; null if all have. */
@@ -181,23 +193,6 @@ function undoProblemText({ counts }: ReportSummary, failed: ReportSummary): stri
   if (counts.rejected > 0) return `${plural(counts.rejected, 'router')} also rejected`;
   const silent = counts.pending + (counts.superseded ?? 0) + Math.max(0, counts.offline - failed.counts.offline);
   return silent === 0 ? null : `${plural(silent, 'router')} did not confirm`;
-}
-
-/** Warns about offline, superseded and unhealthy routers. They neither fail the command nor confirm the change. */
-function warnIfUnproven({ out }: Context, { counts, rejections, unconfirmed, unhealthy }: ReportSummary): void {
-  if (unconfirmed === true || judgeReports({ counts, rejections }).verdict === 'unconfirmed')
-    out.warn('nobody has confirmed the change: none of the routers that it concerns is online');
-  if (counts.superseded !== undefined)
-    out.warn(`a later change replaced this one before ${plural(counts.superseded, 'router')} had confirmed it`);
-  if (unhealthy !== undefined)
-    out.warn(clean(`the health check fails on ${reasonsText(unhealthy.routers, unhealthy.count)}`));
-}
-
-export function warnIfUnhandled({ out }: Pick<Context, 'out'>, routers: ReportSummary | undefined): void {
-  if (routers?.unhandled === undefined) return;
-  out.warn(
-    `no rule or handler reports on the configs of ${clean(routers.unhandled.join(', '))}, so no program may run them. To install a rule, run \`quorate deploy router --agent FILE\` on the router.`,
-  );
 }
 
 /**
@@ -224,50 +219,12 @@ export async function reportOnInterrupt<T>(
   }
 }
 
-/**
- * Undoes the command that wrote `position`, and keeps later changes of other fields of its entities. The undo has a
- * separate request id. If it were part of the original command, the two would cancel out in the history.
- * @throws QuorateError `version-mismatch` if a later change has modified the same fields
- */
-async function undoWrite(client: ApiClient, given: WaitSettings, position: Position): Promise<Position> {
-  const requestId = rejectionRevertIdOf(given.requestId ?? newRequestId());
-  const change = formatPosition(position);
-  for (let [attempt, overwrite] = [1, 0]; ; attempt += 1) {
-    try {
-      return (await client.request('model.undo', { change, overwrite }, { requestId })).position;
-    } catch (error) {
-      if (toQuorateError(error).code !== 'version-mismatch' || attempt > undoAttemptsMax) throw error;
-      const { obstacles, position: planned } = await client.request('model.plan-undo', { change });
-      if (obstacles.length >= obstaclesListedMax) throw error;
-      for (const obstacle of obstacles)
-        if (!(await keepsWrittenValues(client, position, obstacle))) throw QuorateError.fromWire(obstacle.error);
-      overwrite = planned.index;
-    }
-  }
-}
-
-/** Whether the later changes of an entity have left the values that the command at `position` gave it. */
-async function keepsWrittenValues(
-  client: ApiClient,
-  position: Position,
-  { kind, id, later }: UndoObstacle,
-): Promise<boolean> {
-  if (later === undefined || later.type === 'deleted') return false;
-  const through = formatPosition(position);
-  const [own] = (await client.request('model.history', { kind, ref: id, through, limit: 1 })).changes;
-  if (own?.before === undefined || own.type === 'deleted' || own.entity.id !== id) return false;
-  return (
-    keepsChange(own.before, own.entity, later.entity) &&
-    (own.before !== null || isDeepStrictEqual(own.entity.spec, later.entity.spec))
-  );
-}
-
 /** Follows a write with a progress line, and prints the last state. */
 async function follow(
   { out, signal }: Context,
   client: ApiClient,
   options: Omit<FollowOptions, 'signal' | 'onProgress'>,
-  stopping: readonly string[] = [],
+  { stopping = [], hasPassedStages }: Partial<Awaited> = {},
 ): Promise<WriteOutcome> {
   const line = new StatusLine(out);
   const onProgress = (summary: ReportSummary): void => line.showText(`Waiting for routers: ${outcomeText(summary)}`);
@@ -277,7 +234,8 @@ async function follow(
       throw signal.aborted || options.position === null ? error : reportsUnreadableError(error, options.position);
     })
     .finally(() => line.end());
-  if (!out.json) out.print(`  ${clean(outcomeText(outcome.summary))}`);
+  if (!out.json && (!hasPassedStages || outcome.verdict.outcome === 'failed'))
+    out.print(`  ${clean(outcomeText(outcome.summary))}`);
   return outcome;
 }
 

@@ -1,7 +1,4 @@
-/**
- * Decides whether the routers took a change. `--wait`, `routers retry`, the stages of a rollout and its promotion all
- * use this verdict, on the leader and in clients. Pure.
- */
+/** Says when a rejection is final, why a stage has failed, and when a rollout may not move on. Pure. */
 
 import { formatDuration } from '../../util/words.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../wire/errors.js';
@@ -10,60 +7,12 @@ import type { ExcusedRouter, RolloutView, StageProgress } from '../../wire/schem
 import { hasStagePassed, type StagedRollout } from '../../wire/schemas/stages.js';
 import { asBeforeText, lossOf, namesText, reasonsText } from './reports.js';
 
-/** The first of these that applies. */
-export type Verdict =
-  /** A router has rejected the change, and no further attempt is worth waiting for. */
-  | 'rejected'
-  /** A router went offline or restarted. */
-  | 'lost'
-  /** A router has rejected the change, but its next attempt may succeed. */
-  | 'retrying'
-  | 'unhealthy'
-  /** An online router has not reported yet. */
-  | 'pending'
-  /** All routers are offline. */
-  | 'unconfirmed'
-  | 'confirmed';
-
-export interface JudgedReports extends Pick<ReportSummary, 'counts' | 'unhealthy'> {
-  readonly rejections: readonly Pick<
-    ReportSummary['rejections'][number],
-    'router' | 'final' | 'reverted' | 'unverified'
-  >[];
-}
-
-export interface Judgement {
-  readonly verdict: Verdict;
-  /** When each router that rejects the change was first seen to do so. */
-  readonly rejectingSinceMs: ReadonlyMap<string, number>;
-}
-
 /** How long a rejection must last if the router does not report its retries. */
 const unreportedRetryMs = 3_000;
 
-/** A caller that polls passes the time, and its previous judgement of the same change. */
-export function judgeReports(reports: JudgedReports, nowMs = 0, previous?: Judgement): Judgement {
-  const { counts, rejections, unhealthy } = reports;
-  const sinceMs = (router: string): number => previous?.rejectingSinceMs.get(router) ?? nowMs;
-  const rejectingSinceMs = new Map(rejections.map(({ router }) => [router, sinceMs(router)]));
-  const judged = (verdict: Verdict): Judgement => ({ verdict, rejectingSinceMs });
-  if (rejections.some((each) => isSettled(each, nowMs - sinceMs(each.router)))) return judged('rejected');
-  if ((counts.lost ?? 0) > 0) return judged('lost');
-  if (counts.rejected > 0) return judged('retrying');
-  if (unhealthy !== undefined) return judged('unhealthy');
-  if (counts.pending > 0) return judged('pending');
-  const reached = counts.applied + counts.received + (counts.superseded ?? 0) + (counts.disabled ?? 0);
-  return judged(reached === 0 && counts.offline > 0 ? 'unconfirmed' : 'confirmed');
-}
-
-/** Whether the only objections come from routers that were unhealthy before the change, which may be their fix. */
-export function isMerelyUnverified({ counts, rejections }: JudgedReports): boolean {
-  return !counts.lost && rejections.length > 0 && rejections.every(({ unverified }) => unverified === true);
-}
-
 /** A router that went back has been harmed, and another attempt would harm it again. */
 export function isSettled(
-  { reverted, final }: Pick<JudgedReports['rejections'][number], 'reverted' | 'final'>,
+  { reverted, final }: Pick<ReportSummary['rejections'][number], 'reverted' | 'final'>,
   lastedMs: number,
 ): boolean {
   return reverted === true || (final ?? lastedMs >= unreportedRetryMs);
@@ -93,8 +42,8 @@ export function failureText({ routers, excused }: StageProgress, cause = stageFa
     : `${cause || 'no router has shown that the change works'}; ${excusedText(excused)}`;
 }
 
-export function hasFailed(verdict: Verdict): boolean {
-  return verdict === 'rejected' || verdict === 'lost' || verdict === 'unhealthy';
+function hasTrouble({ counts, unhealthy }: ReportSummary): boolean {
+  return counts.rejected > 0 || (counts.lost ?? 0) > 0 || unhealthy !== undefined;
 }
 
 /** Returns the error that refuses to complete a rollout at once, or null if no router so far has a problem. */
@@ -103,8 +52,7 @@ export function promotionRefusal({
   progress,
 }: Pick<RolloutView, 'rollout' | 'progress'>): QuorateError | null {
   if (rollout === null || progress === null) return null;
-  const { verdict } = judgeReports(progress.routers);
-  if (progress.state !== 'failed' && !hasFailed(verdict) && verdict !== 'retrying') return null;
+  if (progress.state !== 'failed' && !hasTrouble(progress.routers)) return null;
   // The last stage may have been written by an earlier attempt of the same request.
   const effect = rollout.stage < rollout.stages.length ? 'nothing was changed' : 'the rollout stays in its last stage';
   return new QuorateError('check-failed', `${failureText(progress)}; ${effect}`, {
@@ -132,10 +80,9 @@ export function cutOffText(silent: readonly string[], timeoutMs: number): string
 
 export function timeoutText(routers: ReportSummary, timeoutMs: number): string {
   const { counts, pending } = routers;
-  const { verdict } = judgeReports(routers);
   const within = `within ${formatDuration(timeoutMs)}`;
-  if (verdict === 'pending') return `${namesText(pending, counts.pending)} did not confirm the change ${within}`;
-  if (verdict !== 'confirmed' && verdict !== 'unconfirmed') return stageFailureText(routers);
+  if (hasTrouble(routers)) return stageFailureText(routers);
+  if (counts.pending > 0) return `${namesText(pending, counts.pending)} did not confirm the change ${within}`;
   if (routers.unrecovered !== undefined)
     return `no router has shown ${within} that the change works; ${asBeforeText(routers).join(', ')}`;
   return counts.applied + counts.received === 0

@@ -43,7 +43,7 @@ import {
 } from './rollout.js';
 import { policyViewSchema, rolloutPolicySchema } from './rollout-policy.js';
 import { routerViewSchema } from './router.js';
-import { runningConfigSchema } from './running-configs.js';
+import { runningConfigSchema, runningParamsSchema } from './running-configs.js';
 import {
   driveSchema,
   plannedWriteSchema,
@@ -168,7 +168,7 @@ export const apiVerbs = {
        * Asks for the changes that these routers run, in place of the routers. It can name the id of one router or of one
        * config.
        */
-      configs: z.object({ router: z.string().min(1).max(64).optional(), config: z.string().optional() }).optional(),
+      configs: runningParamsSchema.optional(),
     }),
     result: z.object({
       /** `last` is the `after` of the next page. Rows of several pages may differ only in their routers. */

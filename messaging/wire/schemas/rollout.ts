@@ -191,7 +191,7 @@ export const rolloutSchema = z.object({
     lost: z.int().optional(),
     /** Only in the output of a command that stops several routers: the number of those that have confirmed it. */
     stopped: z.int().optional(),
-    /** Number of routers with directed delivery whose parts the change does not touch. Absent if there are none. */
+    /** Number of routers with directed delivery whose parts the change does not touch; see also `concerned`. Absent if there are none. */
     unconcerned: z.int().optional(),
   }),
   /** Up to 20 of the routers that count as `received` although they refer to configs. Absent if none was found. */
@@ -243,6 +243,13 @@ export const rolloutParamsSchema = z.object({
   position: positionSchema.optional(),
   /** If true, also counts rejections that the command at `position` did not cause. */
   allRejections: z.boolean().default(false),
+  /**
+   * Counts a router as `unconcerned`, even if it receives the whole model, unless the command has written the router or
+   * one of its configs. Any other entity but a config type concerns every program that receives it, except agents.
+   */
+  concerned: z.boolean().optional(),
+  /** Counts a router of which the leader has no record as offline, even while the leader is still asking for it. */
+  knownOnly: z.boolean().optional(),
   /** Asks pending routers to report now, instead of with their next heartbeat. */
   prompt: z.boolean().default(false),
   /** Restricts the answer to these routers. */

@@ -19,6 +19,17 @@ export type ConfigChange = z.infer<typeof configChangeSchema>;
 
 export const runningStates = ['current', 'staged', 'not-received', 'gone-back', 'unknown'] as const;
 
+export const configCauses = [
+  'rejected',
+  'unverified',
+  'edited',
+  'no-rule',
+  'pending',
+  'no-handler',
+  'unproven',
+] as const;
+export type ConfigCause = (typeof configCauses)[number];
+
 export const runningConfigSchema = z.object({
   type: z.string(),
   /** The name of the config. Null for the site configs of this type, each of which has one router. */
@@ -32,6 +43,14 @@ export const runningConfigSchema = z.object({
   state: z.enum(runningStates),
   /** Why the state or the change is unknown, or why the routers have rejected the model's data. */
   reason: z.string().optional(),
+  /**
+   * Only with `causes`: why the routers are not known to run the model's data. `unverified`: it waits for a health check
+   * that failed before it too. `no-rule`: an agent has no rule for the type. `no-handler`: another program reports nothing
+   * about the type; its state may be `current`. `unproven`: the report allows no conclusion.
+   */
+  cause: z.enum(configCauses).optional(),
+  /** Only with `change`: whether that command has changed this config of these routers, and no later one has. */
+  changed: z.boolean().optional(),
   /** Unless the state is `current` or `staged`: the change that gave the routers the model's data. */
   lacks: z.union([configChangeSchema, z.literal('unknown')]).optional(),
   /** True if the health check of the program fails. */
@@ -46,6 +65,18 @@ export const runningConfigSchema = z.object({
 });
 export type RunningConfig = z.infer<typeof runningConfigSchema>;
 
+export const runningParamsSchema = z.object({
+  router: z.string().min(1).max(64).optional(),
+  config: z.string().optional(),
+  /** Also fills in `cause`. */
+  causes: z.boolean().optional(),
+  /** Also fills in `changed`, for the command that wrote this position. */
+  change: positionSchema.optional(),
+  /** With `change`: leaves out the routers that the command has neither written nor given a config. */
+  concerned: z.boolean().optional(),
+});
+export type RunningParams = z.infer<typeof runningParamsSchema>;
+
 /** The verdict on one config of a router, without the changes. */
 export const configVerdictSchema = runningConfigSchema.pick({ type: true, state: true, reason: true });
 export type ConfigVerdict = z.infer<typeof configVerdictSchema>;
@@ -58,7 +89,7 @@ const idOf = (change: RunningConfig['change'] | undefined) => (typeof change ===
 
 /** Rows with the same key differ only in their routers. */
 export function runningKeyOf(row: RunningConfig): string {
-  const { type, config, change, lacks, state, reason, unhealthy, unchanged, offline, reportedMsAgo } = row;
+  const { type, config, change, lacks, state, reason, cause, changed, unhealthy, unchanged, offline } = row;
   return JSON.stringify([
     type,
     config,
@@ -66,10 +97,12 @@ export function runningKeyOf(row: RunningConfig): string {
     idOf(lacks),
     state,
     reason,
+    cause,
+    changed,
     unhealthy,
     unchanged,
     offline,
-    !reportedMsAgo,
+    !row.reportedMsAgo,
   ]);
 }
 

@@ -13,7 +13,8 @@ import type { Rejection, ReplacedVersion } from '../../../messaging/wire/schemas
 import { requireMeta } from '../../member/callers/requests.js';
 import { type ChangeRow, commandIdOf, contentBefore, type ModelStore } from '../../model/index.js';
 import { changesBack } from '../changes/past-changes.js';
-import { type Progress, type Report, serviceLimits } from '../routers/index.js';
+import type { Progress, Report } from '../routers/index.js';
+import { CommandReach } from './command-reach.js';
 
 export type RouterVerdict =
   | { readonly state: 'applied' | 'received' | 'pending' | 'superseded' }
@@ -40,6 +41,7 @@ const selectingKinds: ReadonlySet<string> = new Set(['router', 'service', 'polic
 export class CommandChanges {
   /** The indexes of the command's changes. */
   readonly indexes = new Set<number>();
+  readonly reach: CommandReach;
   readonly #model: ModelStore;
   readonly #target: Position;
   readonly #written = new Map<string, Written>();
@@ -56,6 +58,7 @@ export class CommandChanges {
   #readThrough: number;
 
   private constructor(model: ModelStore, target: Position) {
+    this.reach = new CommandReach(model);
     this.#model = model;
     this.#target = target;
     this.#readThrough = target.index;
@@ -89,18 +92,6 @@ export class CommandChanges {
       if (!this.#isCarriedBy(written, row)) written.endedAt = Math.min(written.endedAt, row.index);
     }
     this.#readThrough = Math.max(this.#readThrough, index);
-  }
-
-  /** The routers that use what the command changed, or null if any router may use it. */
-  concerned(): ReadonlySet<string> | null {
-    const routers = new Set<string>();
-    for (const { kind, id, type } of this.#written.values()) {
-      if (kind === 'configType' || (kind === 'router' && type === 'deleted')) continue;
-      const users = kind === 'config' ? this.#model.referrers(kind, id, serviceLimits.routersMax) : [{ kind, id }];
-      if (users.some((user) => user.kind !== 'router')) return null;
-      for (const user of users) routers.add(user.id);
-    }
-    return routers;
   }
 
   /** Whether it was this command that disabled the router. */
@@ -168,6 +159,7 @@ export class CommandChanges {
     written.changesSpec ||= replaced === undefined || replaced.spec !== undefined;
     this.#written.set(entityKey(entity), written);
     this.indexes.add(index);
+    this.reach.add(row);
     this.#first = row;
     if (kind === 'config') this.#changedTypes.add(typeOfConfig(entity));
     if (kind !== 'router' || type === 'deleted') return;

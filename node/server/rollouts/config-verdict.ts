@@ -1,13 +1,13 @@
 /**
- * Says whether a router runs each of its configs. Every list, wait and comparison takes that from here; only the stages of a
- * rollout have their own rules. A router without a rejection runs the model at the position that it has applied. Any other
+ * Says whether a router runs each of its configs. Every list and comparison takes that from here, and so does the
+ * verdict on a command (`command-verdict.ts`). A router without a rejection runs the model at the position that it has applied. Any other
  * router reports the hash of what it runs. Pure.
  */
-import { reportOf } from '../../../messaging/rules/rollout/programs.js';
-import { handlesType, ignoresType } from '../../../messaging/rules/rollout/reports.js';
-import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
+import assert from 'node:assert';
+import { obstacleOf } from '../../../messaging/rules/rollout/config-obstacle.js';
+import { type AppliedReport, programOf, reportOf } from '../../../messaging/rules/rollout/programs.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
-import { isCurrent, type RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
+import { type ConfigCause, isCurrent, type RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
 import type { ConfigHistory, ConfigState, Data } from './config-history.js';
 
 export type History = Omit<ConfigHistory, 'visit'>;
@@ -29,7 +29,7 @@ const at = <Item extends { readonly row: number }>(items: readonly Item[], row: 
 
 /** One verdict for each type of which the router has, or should have, a config. */
 export function verdictsOf(history: History, router: Reporting): readonly Verdict[] {
-  const { applied } = router;
+  const applied = reportOf(router);
   const wanted = givenAt(history, router, Infinity) ?? new Map<string, Given>();
   const row = applied?.position == null ? undefined : history.rowOf(applied.position);
   const held = row === Infinity ? wanted : row === undefined ? undefined : givenAt(history, router, row);
@@ -39,7 +39,14 @@ export function verdictsOf(history: History, router: Reporting): readonly Verdic
     const isInBetween = isCurrent(reported) && mayRunOtherData(history, router, type, row, wanted.get(type));
     const finding = isInBetween ? inBetween : reported;
     const common = { type, given, ...finding, ...(isUnhealthy(applied, type) && { unhealthy: true }) };
-    if (isCurrent(finding)) return { ...common, ...(applied?.unchanged?.includes(type) && { unchanged: true }) };
+    const program = programOf(applied, type);
+    if (isCurrent(finding))
+      return {
+        ...common,
+        ...(program?.unchangedTypes.includes(type) && { unchanged: true }),
+        // Such a program is trusted to read the config with `config()`, but nothing shows that it does.
+        ...(program === undefined && applied?.programs.length && { cause: 'no-handler' as const }),
+      };
     const rejection = applied?.rejected.find(({ kind, id }) => kind === 'config' && id === given.id);
     const reason = finding.state === 'gone-back' ? rejection?.reason : undefined;
     return { ...common, lacks: lackedChange(history, router, given.id, wanted.get(type)), ...(reason && { reason }) };
@@ -48,8 +55,9 @@ export function verdictsOf(history: History, router: Reporting): readonly Verdic
 
 /** A router that rejects the removal of a config still runs it, although its model no longer has that type. */
 function keptAfterRemoval(history: History, router: Reporting): readonly (readonly [string, Given])[] {
-  const running = Object.entries(router.applied?.runs ?? {}).filter(([, hash]) => hash !== 'none');
-  return running.flatMap(([type]) => {
+  const running = (reportOf(router)?.programs ?? []).flatMap(({ runs = [] }) => [...runs]);
+  return running.flatMap(([type, hash]) => {
+    if (hash === 'none') return [];
     const ids = new Set(history.assignmentsOf(router.id).flatMap(({ configs = [] }) => configs));
     const config = [...ids].flatMap((id) => history.statesOf(id)).findLast((each) => each.type === type);
     return config === undefined ? [] : [[type, givenBy(config, router)] as const];
@@ -59,6 +67,7 @@ function keptAfterRemoval(history: History, router: Reporting): readonly (readon
 const inBetween: Finding = {
   change: 'unknown',
   state: 'not-received',
+  cause: 'pending',
   reason: 'may still run a change that was taken back',
 };
 
@@ -82,9 +91,9 @@ function mayRunOtherData(
 }
 
 /** A rule without a check has the health of its router. */
-function isUnhealthy(applied: Applied | undefined, type: string): boolean {
-  const own = [applied?.programs ?? [], applied?.idle ?? []].flat().find(({ types }) => types.includes(type));
-  return (own === undefined || own.unchecked ? applied?.health : own.health)?.healthy === false;
+function isUnhealthy(applied: AppliedReport | undefined, type: string): boolean {
+  const own = programOf(applied, type);
+  return (own === undefined || own.check === 'absent' ? applied?.health : own.health)?.healthy === false;
 }
 
 /** The later one of the change that wrote the data, and the one that gave the router this config or took it away. */
@@ -105,18 +114,24 @@ function givenAt(history: History, router: Reporting, row: number): Map<string, 
 }
 
 function givenBy(config: ConfigState, router: Reporting): Given {
-  const report = reportOf(router);
+  const applied = reportOf(router);
   const isEarly =
-    config.staged?.routers.has(router.id) === true && (report === undefined || handlesType(report, config.type));
+    config.staged?.routers.has(router.id) === true &&
+    (applied === undefined || programOf(applied, config.type) !== undefined);
   return { config, data: (isEarly && config.staged) || config.stable };
 }
 
-type Finding = Pick<RunningConfig, 'change' | 'state' | 'reason'> & {
+type Finding = Pick<RunningConfig, 'change' | 'state' | 'reason' | 'cause'> & {
   /** The config whose data the router runs, if that is not the model's choice. */
   readonly ran?: ConfigState | undefined;
 };
 
-const unknown = (reason: string): Finding => ({ change: 'unknown', state: 'unknown', reason });
+const unknown = (cause: ConfigCause, reason: string): Finding => ({
+  change: 'unknown',
+  state: 'unknown',
+  cause,
+  reason,
+});
 
 /** @param held what the model had at the router's position; null for no config, and undefined if that is unknown */
 function judge(
@@ -126,38 +141,33 @@ function judge(
   wanted: Given | undefined,
   held: Given | null | undefined,
 ): Finding {
-  const { applied } = router;
-  if (applied === undefined)
-    return unknown(router.online ? 'no rule or handler' : 'offline since before this leader started');
-  if (ignoresType(reportOf(router), type)) return unknown('no rule or handler');
-  if (applied.drift !== undefined && applied.driftTypes?.includes(type) !== false)
-    return unknown('a file was changed by hand');
-  const unproven = applied.rejected.find(
-    ({ kind, id, unverified }) => unverified && kind === 'config' && id === wanted?.config.id,
-  );
-  if (unproven !== undefined) return unknown(unproven.reason);
-  const hash = applied.runs?.[type];
-  if (hash === 'unknown') return unknown('no config could be loaded');
+  const applied = reportOf(router);
+  if (applied === undefined && !router.online) return unknown('unproven', 'offline since before this leader started');
+  const obstacle = obstacleOf(applied, type, wanted?.config.id ?? '');
+  if (obstacle !== undefined) return unknown(obstacle.cause, obstacle.reason);
+  assert(applied !== undefined, 'a missing report is an obstacle');
+  const runs = programOf(applied, type)?.runs;
+  const hash = runs?.get(type);
   if (hash === 'none') return verdictOn(history, wanted, null, 'gone-back');
   if (hash !== undefined) {
     const isHeld = held?.data.hash === hash;
-    const runs = isHeld ? held : newestWith(history, router, type, hash);
+    const source = isHeld ? held : newestWith(history, router, type, hash);
     return withSource(
-      runs,
-      verdictOn(history, wanted, runs?.data ?? { hash, command: undefined }, isHeld ? 'not-received' : 'gone-back'),
+      source,
+      verdictOn(history, wanted, source?.data ?? { hash, command: undefined }, isHeld ? 'not-received' : 'gone-back'),
     );
   }
-  if (applied.position === null) return unknown('still starting');
+  if (applied.position === null) return unknown('pending', 'still starting');
   // A router that names what one handler runs does so for every handler with a rejection.
-  const mayReject = applied.runs === undefined || !handlesType(reportOf(router), type);
+  const mayReject = runs === undefined;
   const rejects = applied.rejected.some(
     ({ kind, unverified }) => (kind === 'config' || kind === 'router') && !unverified,
   );
   if (mayReject && (rejects || applied.rejectedCount > applied.rejected.length))
-    return unknown('rejects a config, and does not say what it runs');
-  if (router.contents !== undefined) return unknown('its model is not verified');
+    return unknown('unproven', 'rejects a config, and does not say what it runs');
+  if (router.contents !== undefined) return unknown('pending', 'its model is not verified');
   return held === undefined
-    ? unknown('its position is not in the history')
+    ? unknown('pending', 'its position is not in the history')
     : withSource(held, verdictOn(history, wanted, held?.data ?? null, 'not-received'));
 }
 
@@ -169,18 +179,20 @@ function verdictOn(
   history: History,
   wanted: Given | undefined,
   runs: Data | null,
-  otherwise: Finding['state'],
+  otherwise: 'not-received' | 'gone-back',
 ): Finding {
-  if (runs === null) return { change: 'none', state: wanted === undefined ? 'current' : otherwise };
+  const lacking = { state: otherwise, cause: otherwise === 'gone-back' ? 'rejected' : 'pending' } as const;
+  if (runs === null)
+    return wanted === undefined ? { change: 'none', state: 'current' } : { change: 'none', ...lacking };
   const change = history.changeOf(runs.command);
   const proof =
     change === undefined
       ? ({ change: 'unknown', reason: 'the history no longer has the change' } as const)
       : { change };
-  if (wanted === undefined) return { ...proof, state: otherwise };
+  if (wanted === undefined) return { ...proof, ...lacking };
   if (runs !== wanted.data && runs.hash === undefined)
-    return { ...proof, state: 'unknown', reason: 'the history no longer has its data' };
-  if (runs.hash !== wanted.data.hash) return { ...proof, state: otherwise };
+    return { ...proof, ...lacking, state: 'unknown', reason: 'the history no longer has its data' };
+  if (runs.hash !== wanted.data.hash) return { ...proof, ...lacking };
   const isStaged =
     history.rollout !== undefined && (wanted.data === wanted.config.staged || wanted.data.command === history.rollout);
   return { ...proof, state: isStaged ? 'staged' : 'current' };

@@ -22,6 +22,7 @@ import { listRemedy } from '../changes/past-changes.js';
 import { described, type LastChange, lastChangeOf, listRejections } from '../changes/rejections.js';
 import { type Progress, type RouterReports, readerOf, serviceLimits } from '../routers/index.js';
 import { CommandChanges, type RouterVerdict, stateAt } from './command-changes.js';
+import type { CommandReach } from './command-reach.js';
 
 /** Each costs a read of the model, at every poll. */
 const receivedExaminedMax = 200;
@@ -54,13 +55,14 @@ export class ReportCounter {
     const wanted = params.routers && new Set(params.routers);
     const unconcerned = await this.#unconcerned(reports, position, params);
     const routers = [...reports.progress((id) => wanted?.has(id) ?? !unconcerned.has(id))];
+    const mayBeOnline = (id: string): boolean => !params.knownOnly && reports.presence.census.isUnknown(id);
     const known = new Set(routers.map(({ id }) => id));
     const absent = [...(wanted ?? this.#routersOfModel())].filter((id) => !unconcerned.has(id) && !known.has(id));
     const needsJournal = absent.length > 0 || routers.some((router) => !isDecidedByPosition(router, position));
     const command = needsJournal && !params.allRejections ? await this.#commandAt(position) : null;
     const outcomes = [
       ...routers.map((router) => ({ id: router.id, ...outcomeOf(router, position, command, params) })),
-      ...absent.map((id) => ({ id, state: reports.presence.census.isUnknown(id) ? 'pending' : 'offline' }) as const),
+      ...absent.map((id) => ({ id, state: mayBeOnline(id) ? 'pending' : 'offline' }) as const),
     ];
     const { counts, lost, ...summary } = summaryOf(this.#model, position, outcomes);
     const offline = outcomes.flatMap(({ id, state }) => (state === 'offline' ? id : []));
@@ -83,6 +85,12 @@ export class ReportCounter {
     const position = this.#target(given);
     const command = allRejections ? null : await this.#commandAt(position);
     return { position, verdictOf: (router: Progress) => verdictOf(router, position, command) };
+  }
+
+  /** The command that wrote `given`, with the position of that write. */
+  async reachOf(given: Position): Promise<{ readonly position: Position; readonly reach: CommandReach }> {
+    const position = this.#target(given);
+    return { position, reach: (await this.#commandAt(position)).reach };
   }
 
   rejections(reports: RouterReports): Promise<Rejections> {
@@ -111,13 +119,21 @@ export class ReportCounter {
     );
   }
 
-  /** The directed routers that the command does not concern. None if the request names routers, or no command. */
+  /** The routers that the command does not concern. None if the request names routers, or no command. */
   async #unconcerned(reports: RouterReports, last: Position, params: Params): Promise<ReadonlySet<string>> {
     if (params.routers !== undefined || params.position === undefined || params.allRejections) return new Set();
-    return reports.unconcerned(async () => {
-      const { first, indexes } = await this.#commandAt(last);
-      return { first, last, indexes };
-    });
+    const untouched = () =>
+      reports.unconcerned(async () => {
+        const { first, indexes } = await this.#commandAt(last);
+        return { first, last, indexes };
+      });
+    const reach = params.concerned ? (await this.#commandAt(last)).reach.now() : undefined;
+    if (reach === undefined) return untouched();
+    const others = [...reports.progress((id) => !reach.routers.has(id))];
+    const ids = reach.isOpen
+      ? others.flatMap((router) => (router.applied?.isAgent ? router.id : []))
+      : [...others.map(({ id }) => id), ...this.#routersOfModel().filter((id) => !reach.routers.has(id))];
+    return new Set([...ids, ...(await untouched())]);
   }
 
   async #commandAt(position: Position): Promise<CommandChanges> {
@@ -229,8 +245,9 @@ function verdictOnModel(router: Progress, target: Position): RouterVerdict {
 function areAllOffline(command: CommandChanges | null, offline: readonly string[], total: number): boolean {
   if (offline.length === 0) return false;
   if (offline.length === total) return true;
-  const concerned = command?.concerned();
-  return concerned != null && concerned.size > 0 && offline.filter((id) => concerned.has(id)).length === concerned.size;
+  const reach = command?.reach.now();
+  if (reach === undefined || reach.isOpen || reach.routers.size === 0) return false;
+  return offline.filter((id) => reach.routers.has(id)).length === reach.routers.size;
 }
 
 function listOf(listed: string[]): Pick<ReportSummary, 'listed'> {

@@ -1,11 +1,15 @@
 /** Answers the questions about what routers run, in pages. `config-verdict.ts` judges each router. */
+import { hasReached } from '../../../messaging/rules/rollout/reports.js';
+import type { Position } from '../../../messaging/wire/position.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import {
   isCurrent,
   mergedRows,
   type RunningConfig,
+  type RunningParams,
   runningKeyOf,
 } from '../../../messaging/wire/schemas/running-configs.js';
+import type { CommandReach } from './command-reach.js';
 import type { ConfigHistory } from './config-history.js';
 import { type Reporting, verdictsOf } from './config-verdict.js';
 
@@ -13,11 +17,18 @@ import { type Reporting, verdictsOf } from './config-verdict.js';
 const pageBytesMax = 256 * 1024;
 const rowBytesMax = 1_500;
 
+/** The command that a request names. */
+interface Command {
+  readonly position: Position;
+  readonly reach: Pick<CommandReach, 'hasChanged'>;
+}
+
 /** @returns the rows, and the last router that they cover */
 export async function runningConfigs(
   history: ConfigHistory,
   routers: readonly Reporting[],
-  only: { readonly router?: string | undefined; readonly config?: string | undefined },
+  only: RunningParams,
+  command?: Command,
 ): Promise<{ rows: RunningConfig[]; last: string | undefined }> {
   const rows: RunningConfig[] = [];
   const keys = new Set<string>();
@@ -25,7 +36,7 @@ export async function runningConfigs(
   let [bytes, last]: [number, string | undefined] = [0, undefined];
   await history.visit(routers, (router) => {
     last = router.id;
-    for (const { given, ran, ...verdict } of verdictsOf(history, router)) {
+    for (const { given, ran, cause, ...verdict } of verdictsOf(history, router)) {
       if (only.config !== undefined && only.config !== given.id && only.config !== ran?.id) continue;
       // A router that was moved to another config may still run the former one.
       const config = ran ?? given;
@@ -35,6 +46,8 @@ export async function runningConfigs(
         ...verdict,
         config: shared.get(config.id) ? config.name : null,
         routers: [router.id],
+        ...(only.causes && cause && { cause }),
+        ...(command && { changed: command.reach.hasChanged(router.id, given.id) && !isReplaced(verdict, command) }),
         ...(!router.online && { offline: true }),
         ...(!router.online && router.applied !== undefined && { reportedMsAgo: [router.lastContactMs] }),
       };
@@ -45,6 +58,11 @@ export async function runningConfigs(
     return bytes <= pageBytesMax;
   });
   return { rows: mergedRows(rows), last };
+}
+
+function isReplaced({ lacks, change }: Pick<RunningConfig, 'lacks' | 'change'>, { position }: Command): boolean {
+  const wanted = lacks ?? change;
+  return typeof wanted === 'object' && hasReached(wanted.position, { ...position, index: position.index + 1 });
 }
 
 /** The first of these routers, each with the configs that it is not known to run. */

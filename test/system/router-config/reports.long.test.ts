@@ -1,6 +1,11 @@
 /** Follows the reports of real router clients through real controllers to `--wait` on the command line. */
 import test, { type ExecutionContext } from 'ava';
-import { prepareWait, type WaitSettings, waitForRouters } from '../../../console/rollout/flows/wait.js';
+import {
+  prepareWait,
+  refuseUndoneRequest,
+  type WaitSettings,
+  waitForRouters,
+} from '../../../console/rollout/flows/wait.js';
 import { Output } from '../../../console/terminal/output.js';
 import {
   type ApplyHandler,
@@ -66,7 +71,7 @@ async function wait(
   };
   const out = new Output(io, { json: false, quiet: false, noColor: true });
   const context = { out, signal, target: null };
-  const outcome = await waitForRouters(context, client, flags(given), position).catch((error: unknown) => error);
+  const outcome = await waitForRouters(context, client, flags(given), { position }).catch((error: unknown) => error);
   return { printed, error: outcome instanceof QuorateError ? outcome : undefined };
 }
 
@@ -103,7 +108,9 @@ test.serial('routers are counted as applied, received, rejected or offline; an u
   t.regex(printed, /^ {2}1 applied, 1 received, 1 rejected \(b: port 8443.* is in use\), 2 offline/);
   t.false(printed.includes('\u001b'));
   t.is(error?.code, 'change-rejected');
-  t.is(error?.remedy, `Undo it with: quorate model undo ${formatPosition(bad)}`);
+  t.true(
+    error?.remedy.endsWith(`The change stays in the model. Undo it with: quorate model undo ${formatPosition(bad)}`),
+  );
   t.is((await wait(await create('other'), { undoOnReject: true })).error, undefined, 'not the fault of a later change');
   t.is((await wait(null)).error?.message, '1 router rejected an earlier change of the service web');
 
@@ -148,7 +155,9 @@ test.serial('--undo-on-reject undoes all writes of the command, and repeating it
     ['first', 'of-somebody-else', 'second'].filter((name) => entities.some(({ id }) => id === name)),
     ['of-somebody-else'],
   );
-  await t.throwsAsync(prepareWait(api, flags({ requestId })), { message: /deploy-0001 was rejected by a router/ });
+  await t.throwsAsync(refuseUndoneRequest(api, flags({ requestId })), {
+    message: /deploy-0001 was rejected by a router/,
+  });
   await eventually(() => events.includes('router a no longer rejects anything'), { what: 'the event of the end' });
 });
 
@@ -270,6 +279,7 @@ test.serial('a later change of another tag is kept, and does not prevent the und
 test.serial('a change of tags is not blamed for the rejected data of a config', async (t) => {
   await api.request('model.create', { kind: 'configType', name: 'app.v1', spec: { schema: { type: 'object' } } });
   await api.request('model.create', { kind: 'config', id: 'app', name: 'app', spec: { type: 'app.v1', data: {} } });
+  await update('router', 'a', { spec: { configs: ['app'] } });
   await startRouter(t, 'a', ({ entity }) => {
     if (entity.id === 'app' && JSON.stringify(entity.spec).includes('wrong')) throw new Error('wrong data');
   });

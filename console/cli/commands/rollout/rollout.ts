@@ -7,8 +7,7 @@ import {
   unfinished,
   watchRollout,
 } from '../../../rollout/flows/control.js';
-import { printCompleted, warnOfOtherParts } from '../../../rollout/flows/follow.js';
-import { afterRollout, warnIfNotCurrent } from '../../../rollout/flows/not-current.js';
+import { judgeRollout, printCompleted, warnOfOtherParts } from '../../../rollout/flows/follow.js';
 import { continueRollout } from '../../../rollout/flows/parts.js';
 import { clientSettings, understoodSetting, watchSetting, yesSetting } from '../../config/common.js';
 import { driveSettings, waitSettings } from '../../flags/rollout.js';
@@ -50,8 +49,7 @@ const resumeCommand = defineSessionCommand({
       ...given,
       timeoutMs: given.waitTimeoutMs,
     });
-    await warnIfNotCurrent(context, client, afterRollout(ended));
-    printCompleted(context, ended);
+    printCompleted(context, await judgeRollout(context, client, ended));
     await warnOfOtherParts(context, client, ended.rollout);
   },
 });

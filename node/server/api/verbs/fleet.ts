@@ -3,6 +3,7 @@
 import { stagedSizeRefusal } from '../../../../messaging/rules/model/large-data.js';
 import { parsePartId } from '../../../../messaging/wire/identifiers.js';
 import type { ApiParsedParams, ApiResult } from '../../../../messaging/wire/schemas/api.js';
+import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { RolloutPlan } from '../../../../messaging/wire/schemas/stages.js';
 import { type RequestContext, readBarrier } from '../../../member/callers/requests.js';
 import { changesBack, firstOf } from '../../changes/past-changes.js';
@@ -14,6 +15,7 @@ import type { ReportCounter } from '../../rollouts/report-counter.js';
 import { RolloutTimer } from '../../rollouts/rollout-timer.js';
 import { runningConfigs, withVerdicts } from '../../rollouts/running-configs.js';
 import type { LeaderContext, StagedRollouts } from '../../rollouts/staged-rollouts.js';
+import { missingView } from '../../routers/index.js';
 import type { ApiHandlers } from '../dispatch.js';
 import type { Serving } from './serving.js';
 import type { Writer } from './writer.js';
@@ -21,13 +23,24 @@ import type { Writer } from './writer.js';
 export function routerVerbs({ storage, clock }: Context, { replica, routerService }: Serving, counter: ReportCounter) {
   const history = new ConfigHistory(storage, () => clock.monotonicMs());
 
+  /** Leaves out the routers of which the leader has no record, and that are disabled or not in the model. */
+  function viewsOf(ids: readonly string[], after = '', limit = Infinity): readonly RouterView[] {
+    const service = routerService();
+    const missing = new Set(service.roster.missing());
+    const viewOf = (id: string) =>
+      missing.has(id) ? [missingView(id)] : service.routers(idBefore(id), 1).filter((view) => view.id === id);
+    const later = ids.filter((id) => id > after).sort();
+    return [...later.values().flatMap(viewOf).take(limit)];
+  }
+
   async function listConfigs({ after, limit, configs = {} }: ApiParsedParams<'routers.list'>) {
     await readBarrier(replica());
-    const { router } = configs;
-    const views = routerService().routers(router === undefined ? after : idBefore(router), limit + 1, true);
-    const page = router === undefined ? views.slice(0, limit) : views.slice(0, 1).filter(({ id }) => id === router);
-    const { rows, last } = await runningConfigs(history, page, configs);
-    const more = router === undefined && last !== views.at(-1)?.id;
+    const { router, change, concerned } = configs;
+    const command = change && (await counter.reachOf(change));
+    const named = router === undefined ? concerned && command?.reach.now()?.routers : [router];
+    const views = named ? viewsOf([...named], after, limit + 1) : routerService().routers(after, limit + 1, true);
+    const { rows, last } = await runningConfigs(history, views.slice(0, limit), configs, command);
+    const more = last !== views.at(-1)?.id;
     return { routers: [], more, configs: { rows, last } };
   }
 

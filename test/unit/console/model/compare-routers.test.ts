@@ -1,7 +1,6 @@
 import test from 'ava';
 import { areAllCurrent, compareRouters } from '../../../../console/model/compare-routers.js';
 import { describedConfigs } from '../../../../console/reconcile/described-configs.js';
-import { notCurrentWarnings } from '../../../../console/rollout/flows/not-current.js';
 import type { Position } from '../../../../messaging/wire/position.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import type { RunningConfig } from '../../../../messaging/wire/schemas/running-configs.js';
@@ -46,23 +45,6 @@ for (const [title, [rows, after, expected]] of Object.entries(comparisons))
       [found.differing.length, found.unknown.length],
       [Number(expected === 'differing'), Number(expected === 'unknown')],
     );
-  });
-
-const edited = { state: 'unknown', change: 'unknown', reason: 'a file was changed by hand' } as const;
-const waits: Record<string, [RunningConfig[], boolean, RegExp | undefined]> = {
-  'a current router': [[row()], true, undefined],
-  'a router that lacks the change': [[row({ ...edited, lacks: change(5) })], false, /not current on shop.*by hand/],
-  'a router of the files that lacks an older change': [[row({ ...edited, lacks: change(2) })], true, /on shop/],
-  'another router that lacks an older change': [[row({ ...edited, lacks: change(2) })], false, undefined],
-  'an offline router': [[row({ ...edited, lacks: change(5), offline: true })], true, undefined],
-  'data that changes no file': [[row({ unchanged: true })], true, /changed no file/],
-  'data that changes the file of one router': [[row({ unchanged: true }), row({ routers: ['b'] })], true, undefined],
-  'older data that changed no file': [[row({ unchanged: true, change: change(2) })], true, undefined],
-};
-for (const [title, [rows, isDescribed, expected]] of Object.entries(waits))
-  test(`a wait ${expected ? 'warns' : 'does not warn'} of ${title}`, (t) => {
-    const described = describedConfigs([web, shop], () => isDescribed);
-    t.regex(notCurrentWarnings(rows, { position: at(5), described }).join(), expected ?? /^$/);
   });
 
 test('a router without configs counts only while it runs one that was removed', (t) => {

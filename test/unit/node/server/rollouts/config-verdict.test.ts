@@ -27,19 +27,27 @@ const rejects = (more: object = {}) => ({ rejected: [{ ...rejection, ...more }],
 const ill = { healthy: false, reason: 'down' };
 const verdicts: Record<string, [object, object]> = {
   'has applied the model': [{}, { state: 'current', change: { id: 'new' }, lacks: undefined, unhealthy: undefined }],
-  'is behind': [{ position: at(2) }, { state: 'not-received', change: { id: 'old' }, lacks: { id: 'new' } }],
+  'is behind': [
+    { position: at(2) },
+    { state: 'not-received', cause: 'pending', change: { id: 'old' }, lacks: { id: 'new' } },
+  ],
   'has gone back': [
     { ...rejects(), runs: { 'web.v1': 'old' } },
-    { state: 'gone-back', change: { id: 'old' }, lacks: { id: 'new' }, reason: 'bad line' },
+    { state: 'gone-back', cause: 'rejected', change: { id: 'old' }, lacks: { id: 'new' }, reason: 'bad line' },
   ],
-  'has unverified data': [{ ...rejects({ unverified: true }), runs: { 'web.v1': 'new' } }, { state: 'unknown' }],
-  'rejects, and is too old to say what it runs': [rejects(), { state: 'unknown' }],
-  'has an edited file': [{ drift: { files: ['/a'] } }, { state: 'unknown', reason: 'a file was changed by hand' }],
-  'has an edited file of another type': [{ drift: { files: ['/a'] }, driftTypes: ['dns.v1'] }, { state: 'current' }],
+  'has unverified data': [
+    { ...rejects({ unverified: true }), runs: { 'web.v1': 'new' } },
+    { state: 'unknown', cause: 'unverified' },
+  ],
+  'rejects, and is too old to say what it runs': [rejects(), { state: 'unknown', cause: 'unproven' }],
+  'has an edited file': [{ drift: ['/a'] }, { state: 'unknown', cause: 'edited' }],
+  'has an edited file, and names no types': [{ drift: ['/a'], configTypes: undefined }, { cause: 'edited' }],
+  'has an edited file of another type': [{ drift: ['/a'], driftTypes: ['dns.v1'] }, { state: 'current' }],
   'lacks the rule': [
     { configTypes: ['dns.v1'], ignoresOtherTypes: true },
-    { state: 'unknown', reason: 'no rule or handler' },
+    { state: 'unknown', cause: 'no-rule' },
   ],
+  'lacks the handler': [{ configTypes: ['dns.v1'] }, { state: 'current', cause: 'no-handler' }],
   'is unhealthy': [{ health: ill }, { state: 'current', unhealthy: true }],
   'has another ill program': [
     { health: ill, programs: [{ types: ['web.v1'] }, { types: ['dns.v1'], health: ill }] },
@@ -49,7 +57,7 @@ const verdicts: Record<string, [object, object]> = {
 };
 for (const [title, [report, expected]] of Object.entries(verdicts))
   test(`the verdict on a router that ${title}`, (t) => {
-    const applied = { position: at(3), rejected: [], rejectedCount: 0, ...report } as Applied;
+    const applied = { position: at(3), rejected: [], rejectedCount: 0, configTypes: ['web.v1'], ...report } as Applied;
     const router = { id: 'shop', online: true, applied, position: at(3), lastContactMs: 0 };
     t.like(verdictsOf(history, router)[0], expected);
   });
@@ -57,7 +65,7 @@ for (const [title, [report, expected]] of Object.entries(verdicts))
 const reporting = (applied: object, more: object = {}) => ({
   id: 'shop',
   online: true,
-  applied: { rejected: [], rejectedCount: 0, position: at(3), ...applied } as Applied,
+  applied: { rejected: [], rejectedCount: 0, position: at(3), configTypes: ['web.v1'], ...applied } as Applied,
   position: at(3),
   lastContactMs: 0,
   ...more,

@@ -1,0 +1,98 @@
+/** Reads the evidence about the configs that a command has changed, or that its files describe. */
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import type { RouterConfig } from '../../../messaging/rules/rollout/command-verdict.js';
+import { obstacleOf } from '../../../messaging/rules/rollout/config-obstacle.js';
+import { reportOf } from '../../../messaging/rules/rollout/programs.js';
+import { applyStateOf } from '../../../messaging/rules/rollout/reports.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import { formatPosition, type Position } from '../../../messaging/wire/position.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import { type ConfigCause, isCurrent, type RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
+import { allOfKind, allRouters } from '../../model-access/read-routers.js';
+import { allRunningConfigs } from '../../model-access/read-running.js';
+import { type DescribedConfigs, describedConfigs } from '../../reconcile/described-configs.js';
+
+/** What the files of a command describe. */
+export interface Described {
+  /** Those that the command does not write. */
+  readonly entities: readonly Pick<Entity, 'kind' | 'id'>[];
+  readonly configs: DescribedConfigs;
+}
+
+/** For a command that has not read the model. */
+export async function describedIn(client: ApiClient, entities: Described['entities']): Promise<Described> {
+  const keys = new Set(entities.map(entityKey));
+  const model = [...(await allOfKind(client, 'router')), ...(await allOfKind(client, 'config'))];
+  return { entities, configs: describedConfigs(model, (entity) => keys.has(entityKey(entity))) };
+}
+
+/**
+ * The configs of the online routers that the command concerns, and those that its files describe.
+ * @param position the command's last write; null if there was none
+ */
+export async function readConfigs(
+  client: ApiClient,
+  position: Position | null,
+  described: Described | undefined,
+): Promise<readonly RouterConfig[]> {
+  const hasFiles = Boolean(described?.configs.size);
+  if (position === null && !hasFiles) return [];
+  const rows = await allRunningConfigs(client, { causes: true, change: position ?? undefined, concerned: !hasFiles });
+  const online = rows.filter(({ offline, reportedMsAgo }) => !(offline ?? reportedMsAgo));
+  const all = online.flatMap((row) =>
+    row.routers.map((router) => {
+      const files = described?.configs.get(router);
+      const isDescribed = files !== undefined && (files.isWhole || files.configs.has(row.type));
+      return { router, row, isDescribed, isOwn: position === null ? isDescribed : isChangedAt(position, row) };
+    }),
+  );
+  const concerned = new Set(all.flatMap(({ router, isOwn }) => (isOwn ? router : [])));
+  return withCauses(
+    client,
+    all.filter(({ router, isDescribed }) => isDescribed || concerned.has(router)),
+  );
+}
+
+/** A leader of 0.12.0 does not say, but it names the change that wrote the data or assigned the config. */
+function isChangedAt(position: Position, { changed, lacks, change }: RunningConfig): boolean {
+  const wanted = lacks ?? change;
+  return changed ?? (typeof wanted === 'object' && formatPosition(wanted.position) === formatPosition(position));
+}
+
+/** A leader of 0.12.0 gives no causes, so they are taken from the reports. */
+async function withCauses(client: ApiClient, configs: readonly RouterConfig[]): Promise<readonly RouterConfig[]> {
+  const lacksCause = ({ row }: RouterConfig): boolean => !isCurrent(row) && row.cause === undefined;
+  if (!configs.some(lacksCause)) return configs;
+  const views = new Map((await allRouters(client)).map((view) => [view.id, view]));
+  const causeOf = ({ router, row: { state, type } }: RouterConfig): ConfigCause => {
+    if (state !== 'unknown') return state === 'gone-back' ? 'rejected' : 'pending';
+    return obstacleOf(reportOf(views.get(router)), type)?.cause ?? 'unproven';
+  };
+  return configs.map((each) => (lacksCause(each) ? { ...each, row: { ...each.row, cause: causeOf(each) } } : each));
+}
+
+/**
+ * The routers whose progress on the whole model counts for a run without changes. A router that is busy with something
+ * else, or rejects something else, is judged only by its configs. `foreign` names the latter.
+ */
+export async function routersOfFiles(client: ApiClient, described: Described) {
+  const keys = new Set(described.entities.map(entityKey));
+  const isOpen = described.entities.some(({ kind }) => !['router', 'config', 'configType'].includes(kind));
+  const usesOthers = (view: RouterView): boolean => isOpen && reportOf(view)?.isAgent !== true;
+  const views = (await allRouters(client, { missing: true })).filter(
+    (view) => described.configs.has(view.id) || usesOthers(view),
+  );
+  const isForeign = (view: RouterView): boolean => {
+    const rejected = reportOf(view)?.rejected ?? [];
+    const isOwn = ({ kind, id }: (typeof rejected)[number]): boolean =>
+      keys.has(entityKey({ kind, id })) || (kind === 'config' && described.configs.get(view.id)?.isWhole === true);
+    return view.online && rejected.length > 0 && !rejected.some(isOwn);
+  };
+  const behind = views.filter((view) => view.online && !usesOthers(view) && applyStateOf(view) === 'pending');
+  const configs = behind.length === 0 ? [] : await readConfigs(client, null, described);
+  const lacking = new Set(configs.flatMap(({ router, row, isOwn }) => (isOwn && !isCurrent(row) ? router : [])));
+  const foreign = views.filter(isForeign).map(({ id }) => id);
+  const leftOut = new Set([...foreign, ...behind.flatMap(({ id }) => (lacking.has(id) ? [] : id))]);
+  return { routers: views.flatMap(({ id }) => (leftOut.has(id) ? [] : id)), foreign };
+}
