@@ -9,16 +9,9 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { ownValue, patchBetween } from '../../../messaging/rules/model/patch.js';
-import type { AppliedReport } from '../../../messaging/rules/rollout/programs.js';
-import {
-  handlesType,
-  ignoresSuccessor,
-  ignoresType,
-  isTroubled,
-  isTroubledIn,
-} from '../../../messaging/rules/rollout/reports.js';
-import { type RouterEffect, routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
+import { patchBetween } from '../../../messaging/rules/model/patch.js';
+import { handlesType, ignoresSuccessor, ignoresType, isTroubled } from '../../../messaging/rules/rollout/reports.js';
+import { routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
 import { inChange } from '../../../messaging/rules/rollout/rule-health.js';
 import { countOf, withoutFinalAll } from '../../../messaging/rules/rollout/stage-sizes.js';
 import {
@@ -27,7 +20,6 @@ import {
   trialsIn,
   uncheckedError,
   uncheckedRefusal,
-  uncheckedRouters,
 } from '../../../messaging/rules/rollout/unchecked.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { exposedTo, type RepeatedChange } from '../../../messaging/rules/rollout-policy/failed-changes.js';
@@ -44,6 +36,7 @@ import {
   refuseLargePlan,
 } from '../../../messaging/wire/schemas/stages.js';
 import type { Step } from '../../model-access/step.js';
+import { bestFirst, canariesAmong } from './canary-order.js';
 import { noCanaryRemedy, tooManyStoppedError, withoutStagesUnder } from './refusal-text.js';
 import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
 
@@ -202,63 +195,6 @@ function holdersIn(stages: RolloutPlan['stages'], { holders, untried }: Replacem
   return { returning: holders.filter((id) => later.has(id)), untried: untried.filter((id) => first.has(id)) };
 }
 
-interface RouterFacts {
-  readonly effects: ReadonlyMap<string, RouterEffect>;
-  readonly trials: readonly Trial[];
-  readonly appliedOf: (id: string) => AppliedReport | undefined;
-  /** Names the shared configs of which the router gets new data. */
-  readonly sharedOf: (id: string) => string;
-}
-
-/** Orders the routers as canaries: first those that test most of the change, then those whose failure costs least. */
-function bestFirst(
-  ids: readonly string[],
-  { after, policy, spread = '', repeated, replacement }: StageInput,
-  { effects, trials, appliedOf, sharedOf }: RouterFacts,
-): readonly string[] {
-  const entities = routersById(after);
-  // A router that already counts against the policy can be the canary again without a wait.
-  const counted = new Set(policy?.allowance.used.map(({ router }) => router));
-  const preferred = ids.toSorted((one, other) => Number(counted.has(other)) - Number(counted.has(one)));
-  const lacksHandler = (id: string): boolean =>
-    policy != null && !effects.get(id)?.changedTypes.every((type) => handlesType(appliedOf(id), type));
-  const troubleOf = (id: string): number =>
-    Number(isTroubled(appliedOf(id))) + Number(isTroubledIn(appliedOf(id), effects.get(id)?.changedTypes ?? []));
-  const testsNothing = uncheckedRouters(trials);
-  const testsPart = new Set(trials.flatMap(({ router, evidence }) => (evidence === 'counts' ? [] : router)));
-  // From the weightiest criterion to the least.
-  const rankOf = (id: string): number =>
-    12 * Number(testsNothing.has(id)) + 4 * troubleOf(id) + 2 * Number(testsPart.has(id)) + Number(lacksHandler(id));
-  const ranked = Map.groupBy(
-    interleaved(preferred, (id) => ownValue(entities.get(id)?.tags ?? {}, spread) ?? ''),
-    rankOf,
-  );
-  const best = [...ranked].sort(([one], [other]) => one - other).flatMap(([, same]) => interleaved(same, sharedOf));
-  const exposed = exposedTo(repeated).filter((id) => ids.includes(id));
-  const reached = new Set(replacement?.reached);
-  return [...new Set([...exposed, ...best.filter((id) => reached.has(id)), ...best])];
-}
-
-/**
- * Returns the routers whose reports say most about the change: those that get new config data, or else those that lose
- * all services, or else those that keep serving with another spec. Without any of these there is nothing to test.
- */
-function canariesAmong(
-  ids: readonly string[],
-  { steps, cutOff }: StageInput,
-  effects: ReadonlyMap<string, RouterEffect>,
-): ReadonlySet<string> {
-  const changesSpec = ({ kind, fields }: Step): boolean =>
-    kind === 'router' && fields.some(({ field }) => field.startsWith('spec.'));
-  const withNewSpec = new Set(steps.filter(changesSpec).map(({ entity }) => entity.id));
-  const choices = [
-    ids.filter((id) => effects.get(id)?.changedTypes.length),
-    ids.filter((id) => cutOff?.includes(id)),
-    ids.filter((id) => withNewSpec.has(id) && !effects.get(id)?.stops),
-  ];
-  return new Set(choices.find((choice) => choice.length > 0) ?? ids);
-}
-
 /**
  * The size that the operator gave the first stage. The planned first stage is no measure: it has all routers if none
  * can go early, as when they are all deleted.
@@ -310,14 +246,6 @@ export function placeSteps({
     const changesData = step.fields.some(({ field }) => field === 'spec.data');
     return place(router !== undefined && changesData ? { type: 'shared', routers } : { type: 'last' });
   });
-}
-
-/** Takes one router of each group in turn, so that even a small stage tries as many different changes as it can. */
-function interleaved(ids: readonly string[], groupOf: (id: string) => string): readonly string[] {
-  return [...Map.groupBy(ids, groupOf).values()]
-    .flatMap((group) => group.map((id, turn) => ({ id, turn })))
-    .sort((one, other) => one.turn - other.turn)
-    .map(({ id }) => id);
 }
 
 interface ConcernedRouters {
