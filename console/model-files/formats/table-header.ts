@@ -1,5 +1,6 @@
 /** Finds the header of a table, and the meaning of each column. The header need not be the first row. */
 import { documentFields, specFields } from '../../../messaging/wire/schemas/model.js';
+import { nearest } from '../../presentation/suggest.js';
 import { firstRow } from './csv.js';
 
 export const separators = { ',': 'commas', ';': 'semicolons', '\t': 'tabs' } as const;
@@ -48,6 +49,34 @@ export function titleOfField(field: string): string {
 function meaningOf(title: string): Meaning | null {
   const [, key] = /^tags?[.:\s]\s*([A-Za-z0-9_.:/-]{1,128})$/i.exec(title) ?? [];
   return key === undefined ? (words.get(simplified(title)) ?? null) : { what: 'tag', key };
+}
+
+/** An ignored column whose title is probably a misspelling of `meant`. */
+export interface MisspeltColumn {
+  readonly at: number;
+  readonly meant: string;
+}
+
+/** Finds the ignored columns that nearly name the name, a tag or a field of this kind, unless the table also has that. */
+export function misspeltColumns({ titles, meanings }: Header, kind: string): readonly MisspeltColumn[] {
+  const document = documentFields[kind];
+  const read = ['name', ...Object.keys(specFields[kind] ?? {}), ...(document ? [titleOfField(document)] : [])];
+  const present = new Set(meanings.map((meaning) => JSON.stringify(meaning)));
+  const meantBy = (title: string): string | undefined => {
+    if (simplified(title) === document) return titleOfField(document);
+    const [, prefix = '', key] = /^([a-z]+)[._:-]([\w.:/-]{1,128})$/i.exec(title) ?? [];
+    return isSlipOf(prefix, 'tags') ? `tags.${key}` : read.find((each) => isSlipOf(title, each));
+  };
+  return titles.flatMap((title, at) => {
+    const meant = meanings[at] === null ? meantBy(title) : undefined;
+    return meant === undefined || present.has(JSON.stringify(meaningOf(meant))) ? [] : { at, meant };
+  });
+}
+
+/** A different first letter usually makes another word, as with `host` and `cost`. */
+function isSlipOf(written: string, title: string): boolean {
+  const [given, word] = [simplified(written), simplified(title)];
+  return given[0] === word[0] && nearest(given, [word]) !== undefined;
 }
 
 /** Interprets these cells as a header. Returns null if there is neither a name column nor an id column. */

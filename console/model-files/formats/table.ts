@@ -3,6 +3,7 @@
  * `quorate export`. Columns are recognised by their titles in the header, which need not be the first row. The operator
  * is shown how each column was interpreted before anything is imported.
  */
+import { cached } from '../../../messaging/util/memoize.js';
 import { someNames } from '../../../messaging/util/words.js';
 import { documentFields, specFields } from '../../../messaging/wire/schemas/model.js';
 import { formulaError, type Row, readRows, textIn } from './csv.js';
@@ -12,7 +13,16 @@ import { idFromName, idLengthMax, isCutOff, isIdOf } from './made-id.js';
 import type { Remark, Source, Wanted } from './source.js';
 import { specValue, typeOfField } from './spec-values.js';
 import { isFooterName, isTotal } from './table-footer.js';
-import { columnsOf, findHeader, type Header, type Meaning, separators, tagKeyFor } from './table-header.js';
+import {
+  columnsOf,
+  findHeader,
+  type Header,
+  type Meaning,
+  type MisspeltColumn,
+  misspeltColumns,
+  separators,
+  tagKeyFor,
+} from './table-header.js';
 import { repeatedJsonKey } from './typed-json.js';
 
 export interface TableSource extends Source {
@@ -59,6 +69,7 @@ class Table {
   readonly #configlessRows: number[] = [];
   /** Rows with the tag of a set. */
   readonly #memberRows: number[] = [];
+  readonly #misspeltByKind = new Map<string, readonly MisspeltColumn[]>();
   /** The first row with the most cells, and the fewest cells of any row. */
   #widest: Row | null = null;
   #cellsMin = Number.POSITIVE_INFINITY;
@@ -128,8 +139,21 @@ class Table {
       delete spec['configs'];
       this.#configlessRows.push(line);
     }
+    this.#refuseMisspeltColumn(cells, kindCalled(given.kind) ?? '');
     this.#add(line, given, Object.fromEntries(tags), spec);
     this.#noteShape({ line, cells }, given.name ?? given.id ?? '');
+  }
+
+  /** Refuses a cell below a misspelt title, because `apply` would empty the field that the title was meant to name. */
+  #refuseMisspeltColumn(cells: readonly string[], kind: string): void {
+    const { line, titles } = this.#header;
+    for (const { at, meant } of cached(this.#misspeltByKind, kind, () => misspeltColumns(this.#header, kind)))
+      if (textIn(cells[at]) !== undefined)
+        this.#refuse(
+          line,
+          `the column "${titles[at]}" resembles "${meant}", but would be ignored`,
+          `Rename it to "${meant}". If it means something else, give it another title, such as "x-${titles[at]}".`,
+        );
   }
 
   /**

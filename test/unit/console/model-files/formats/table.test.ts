@@ -104,6 +104,46 @@ test('an invalid or ambiguous row is refused with its line', (t) => {
   t.regex(refused('name,note\na,"two\nlines"\n"b"c,', 'router'), /line 4: a quote is not closed, or text follows it/);
 });
 
+test('a column that nearly names a field, the name or a tag is refused, with the title that is read', (t) => {
+  for (const [kind, written, meant, cell] of [
+    ['router', 'config', 'configs', 'web'],
+    ['router', 'Role Attribute', 'roleAttributes', 'edge'],
+    ['router', 'disbaled', 'disabled', 'yes'],
+    ['router', 'cots', 'cost', '5'],
+    ['router', 'nmae', 'name', 'Berlin'],
+    ['router', 'tgas.site', 'tags.site', 'berlin'],
+    ['router', 'tag_site', 'tags.site', 'berlin'],
+    ['config', 'data', 'data (JSON)', '{}'],
+    ['config', 'data JSON', 'data (JSON)', '{}'],
+  ]) {
+    const error = t.throws(() => read(`id,${written}\na,\nb,${cell}`, kind), { instanceOf: QuorateError }, written);
+    t.true(error.message.includes(`line 1: the column "${written}" resembles "${meant}"`), error.message);
+    t.deepEqual(read(`id,${meant}\nb,${cell}`, kind).warnings, []);
+    t.is(read(`id,x-${written}\nb,${cell}`, kind).wanted.length, 1);
+  }
+});
+
+test('any one slip after the first letter of a field is refused', async (t) => {
+  const field = fc.constantFrom('roleAttributes', 'disabled', 'cost', 'noTraversal', 'configs');
+  await fc.assert(
+    fc.property(field, fc.nat(), fc.constantFrom('', 'x', 'xy'), (title, place, slip) => {
+      const at = 1 + (place % (title.length - 1));
+      const written = title.slice(0, at) + slip.replace('y', title.charAt(at)) + title.slice(at + 1);
+      t.throws(() => read(`name,${written}\na,1`, 'router'), { message: /resembles/ }, written);
+    }),
+    { seed: 1 },
+  );
+});
+
+test('further columns pass if they are unrelated, empty, beside the field, or near a field of another kind', (t) => {
+  const usual =
+    'Host,Post,IP,Date,Data,Typ,Types,Game,External IP,Contact,Country,Comment,Tags,Tax.rate,Tag der Abnahme';
+  for (const title of usual.split(',')) t.is(read(`id,${title}\na,1`, 'router').wanted.length, 1, title);
+  t.is(read('name,Date\na,2026-01-05', 'config').wanted.length, 1);
+  t.is(read('name,config\na,', 'router').wanted.length, 1);
+  t.is(read('name,configs,config,cost,Costs\na,web,old,5,90 EUR', 'router').wanted.length, 1);
+});
+
 test('shifted cells, failed formulas, ruled lines and remarks do not become entities', (t) => {
   for (const [text, message] of [
     ['name,cost,tags.site\na,5,x\nb,1,000,', /line 3: the row has more cells than the header and other rows/],
