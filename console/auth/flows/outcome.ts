@@ -46,7 +46,11 @@ export function appliedLines(out: Output, access: Access, applied: Applied, outc
   const tested = testedSentence(applied);
   const how = `  ${applied.reload.sentence}${tested === '' ? '' : `; ${tested}`}`;
   if (isConfirmed(applied)) return [done(out, outcome.done), how];
-  const advice = modeOf(access).reloadsServers ? [] : adviceLines(access, applied, outcome.again);
+  const advice = modeOf(access).reloadsServers
+    ? [
+        `When every server runs and has reloaded the accounts, test them: quorate auth push${flagsOf(access).dirAndNats}`,
+      ]
+    : adviceLines(access, applied, outcome.again);
   return [pending(out, outcome.pending), how, ...advice.map((line) => `  ${line}`)];
 }
 

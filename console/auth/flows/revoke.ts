@@ -8,7 +8,7 @@ import type { CommandContext, ExitCode } from '../../terminal/context.js';
 import { type Output, pending } from '../../terminal/output.js';
 import { type Access, flagsOf } from '../access.js';
 import { keysOf } from '../deployment.js';
-import { appliedJson } from '../effect.js';
+import { appliedJson, isConfirmed } from '../effect.js';
 import type { Revoked, Target } from '../key-manager.js';
 import { operatorMode } from '../keys.js';
 import { modeOf } from '../mode.js';
@@ -124,5 +124,5 @@ export async function pushKeys({ out }: CommandContext, given: FolderOptions): P
       ),
     ],
   );
-  return isUnread || cutOff.length > 0 ? 1 : exitCodeOf(access, applied);
+  return isConfirmed(applied) && !isUnread && cutOff.length === 0 ? 0 : 1;
 }

@@ -91,6 +91,39 @@ step('the checks of a revocation work although the NATS servers have the account
   t.regex((await auth('revoke', 'controller', 'ctrl1', '--yes')).stderr, /no quorum[\s\S]*check-failed/);
 });
 
+step('a push fails until every server is known to have the accounts', async (t) => {
+  t.timeout(120_000);
+  const { auth, reloadOf, store } = await world();
+  const fails = async (sign: RegExp, ...flags: readonly string[]): Promise<void> => {
+    const { code, stdout } = await auth('push', ...flags);
+    t.regex(stdout, sign);
+    t.is(code, 1, stdout);
+  };
+  await fails(/no nats-server runs from/);
+  await fails(/not yet on tls:.*\n.*test them: quorate auth push/);
+  await auth('set', '--reload-command', 'false');
+  await fails(/the reload command failed/);
+  await auth('set', '--reload-command', reloadOf(2));
+  const reachable = `tls://${hosts[0]}:${store.read().port}`;
+  await fails(/no answer from/, '--nats', `${reachable},tls://${hosts[0]}:${await reservePort()}`);
+  t.like(await auth('push'), { code: 0 });
+  await auth('set', '--reload-by-signal');
+});
+
+step('a rotation fails while the key that it revokes may still work', async (t) => {
+  t.timeout(120_000);
+  const { auth, reloadOf } = await world();
+  const rotate = (...flags: readonly string[]) => auth('rotate', 'operator', 'alice', '--yes', ...flags);
+  await auth('add', 'operator', 'alice');
+  t.like(await rotate(), { code: 1 });
+  t.like(await rotate('--keep-old'), { code: 0 });
+  t.like(await rotate('--drop-old'), { code: 1 });
+  await auth('set', '--reload-command', reloadOf(2));
+  t.like(await auth('push'), { code: 0 });
+  t.like(await rotate(), { code: 0 });
+  await auth('set', '--reload-by-signal');
+});
+
 step(
   'an enrolment says which files to copy if there is no reload command, and needs no copying with one',
   async (t) => {
@@ -98,7 +131,9 @@ step(
     const { auth, store, reloadOf } = await world();
     const copy = async (): Promise<void> => {
       await auth('set', '--reload-command', reloadOf(2));
-      t.regex((await auth('push')).stdout, /^✔.*\n.*tested on 2 servers/);
+      const { code, stdout } = await auth('push');
+      t.regex(stdout, /^✔.*\n.*tested on 2 servers/);
+      t.is(code, 0);
       await auth('set', '--reload-by-signal', '--json');
     };
     t.regex((await auth('certificate')).stdout, /^▲.*\n.*copy \S+server\.pem and \S+server\.key to each host/);
@@ -137,7 +172,7 @@ step(
     const retire = (id: string) => admin('routers', 'retire', id, '--yes', '--dir', store.directory);
     t.regex((await retire('edge-1')).stdout, /^▲ router edge-1 is disabled, and stays/);
     execFileSync('/bin/sh', ['-c', reloadOf(2)], { cwd: store.natsFolder });
-    await eventually(async () => (await auth('push')).stdout.includes('copied by hand'), { what: 'the reload' });
+    await eventually(async () => (await auth('push')).code === 0, { what: 'the reload' });
     t.regex((await retire('edge-1')).stdout, /^✔ router edge-1 is retired/);
 
     await auth('set', '--reload-command', reloadOf(1));

@@ -199,7 +199,7 @@ export const authPushCommand = defineFolderCommand({
   path: ['auth', 'push'],
   summary: 'Bring the NATS servers up to date with the folder, and test each server',
   description:
-    'In operator mode, it merges the folder with the register of the controllers, and sends all revocations to the servers and leaf nodes, including those of the keys that routers have replaced with `quorate router rotate`. The exit code is 1 if a server was unreachable, if a leaf node runs without a valid link, or if the controllers could not list those keys. After an upgrade it also renews the permissions; the clients of a role whose permissions have changed then reconnect once. With static keys, it writes nats/accounts.conf again and reloads the servers.',
+    'In operator mode, it merges the folder with the register of the controllers, and sends all revocations to the servers and leaf nodes, including those of the keys that routers have replaced with `quorate router rotate`. The exit code is 1 if a server was unreachable, if a leaf node runs without a valid link, or if the controllers could not list those keys. After an upgrade it also renews the permissions; the clients of a role whose permissions have changed then reconnect once. With static keys, it writes nats/accounts.conf again, reloads the servers, and exits with 1 unless each of them has that file.',
   settings: {
     ...folderSettings,
     acceptsUntested: acceptUntestedSetting,
