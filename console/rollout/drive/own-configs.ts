@@ -80,9 +80,8 @@ export async function routersOfFiles(client: ApiClient, described: Described) {
   const keys = new Set(described.entities.map(entityKey));
   const isOpen = described.entities.some(({ kind }) => !['router', 'config', 'configType'].includes(kind));
   const usesOthers = (view: RouterView): boolean => isOpen && reportOf(view)?.isAgent !== true;
-  const views = (await allRouters(client, { missing: true })).filter(
-    (view) => described.configs.has(view.id) || usesOthers(view),
-  );
+  const fleet = await allRouters(client, { missing: true });
+  const views = fleet.filter((view) => described.configs.has(view.id) || usesOthers(view));
   const isForeign = (view: RouterView): boolean => {
     const rejected = reportOf(view)?.rejected ?? [];
     const isOwn = ({ kind, id }: (typeof rejected)[number]): boolean =>
@@ -92,7 +91,7 @@ export async function routersOfFiles(client: ApiClient, described: Described) {
   const behind = views.filter((view) => view.online && !usesOthers(view) && applyStateOf(view) === 'pending');
   const configs = behind.length === 0 ? [] : await readConfigs(client, null, described);
   const lacking = new Set(configs.flatMap(({ router, row, isOwn }) => (isOwn && !isCurrent(row) ? router : [])));
-  const foreign = views.filter(isForeign).map(({ id }) => id);
+  const foreign = fleet.filter(isForeign).map(({ id }) => id);
   const leftOut = new Set([...foreign, ...behind.flatMap(({ id }) => (lacking.has(id) ? [] : id))]);
   return { routers: views.flatMap(({ id }) => (leftOut.has(id) ? [] : id)), foreign };
 }
