@@ -26,6 +26,7 @@ const selectingPauseMinMs = 250;
 export interface WaitSettings {
   readonly wait: boolean;
   readonly noWait?: boolean;
+  readonly detach?: boolean | undefined;
   readonly waitTimeoutMs?: number;
   readonly undoOnReject: boolean;
   readonly requestId?: string;
@@ -57,8 +58,8 @@ type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 /** The routers that were online when each client's command prepared to wait. */
 const baselines = new WeakMap<ApiClient, Baseline>();
 
-export function isWaiting({ wait, noWait, waitTimeoutMs, undoOnReject }: WaitSettings): boolean {
-  return undoOnReject || (noWait !== true && (wait || waitTimeoutMs !== undefined));
+export function isWaiting({ wait, noWait, detach, waitTimeoutMs, undoOnReject }: WaitSettings): boolean {
+  return undoOnReject || (!noWait && !detach && (wait || waitTimeoutMs !== undefined));
 }
 
 /**

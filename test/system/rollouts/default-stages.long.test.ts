@@ -114,6 +114,12 @@ test.serial('a paused rollout stays paused if its command is run again', async (
   }
 });
 
+test.serial('a change that needs no stages is awaited, unless it is detached', async (t) => {
+  const tag = (floor: number) => `model update router edge-1 --tag floor=${floor} --json`;
+  t.like(JSON.parse((await plain(tag(1))).stdout), { routers: { counts: { applied: 1 } } });
+  t.false('routers' in JSON.parse((await plain(`${tag(2)} --detach`)).stdout));
+});
+
 test.serial('a repeated update under its request id has the same result', async (t) => {
   await world.quorate('model create config --name own --set type=web.v1 --set data.port=1');
   await world.quorate('model update router edge-1 --set configs=[own] --wait');
