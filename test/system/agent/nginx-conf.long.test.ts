@@ -5,7 +5,7 @@ import path from 'node:path';
 import test from 'ava';
 import { blocksOf } from '../../project/hosts/manual.js';
 import { checkoutRoot } from '../../support/checkout.js';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, productDefaults } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { hasNginx, localConf, startShop } from './support/nginx-shop.js';
@@ -24,17 +24,18 @@ withNginx('an nginx.conf reaches the shops unchanged, and a typing error stops a
   cpSync(example, cwd, { recursive: true });
   writeFileSync(path.join(cwd, 'fleet/nginx.conf'), conf);
   writeFileSync(path.join(cwd, 'fleet/more.yaml'), '{ kind: router, name: shop-2, spec: { configs: [nginx] } }');
-  const quorate = (line = '') => callQuorate([...line.split(' ').slice(1), ...target], { cwd, timeoutMs });
+  const quorate = (line = '') =>
+    callQuorate([...line.split(' ').slice(1), ...target], { cwd, timeoutMs, env: productDefaults });
   const [setUp, mistake, correction] = blocksOf('agent.md').map(({ lines }) => lines.map(({ command }) => command));
   const follow = ([edit = '', apply]: readonly string[] = []) => {
     execSync(edit, { cwd });
-    return quorate(apply);
+    return quorate(`${apply} --bake 2s`);
   };
   t.like(await quorate(setUp?.[0]), { code: 0 });
   const start = (id: string) => startShop(t, 'nginx-conf', 'router:\n', ['--id', id, '--data-dir', 'data', ...target]);
   const shops = [await start('shop-1'), await start('shop-2')];
   for (const shop of shops) await shop.serves('Open from 9');
-  t.like(await quorate('quorate apply -f fleet/ --wait'), { code: 0 });
+  t.like(await quorate('quorate apply -f fleet/'), { code: 0 });
 
   const failed = await follow(mistake);
   t.is(failed.code, 1);
