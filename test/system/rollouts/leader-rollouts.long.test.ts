@@ -29,6 +29,7 @@ async function startRouter(id: string): Promise<void> {
   const rendering = { unchanged: [] as string[], drift: async () => [], fingerprint: async () => undefined };
   const handler: RenderingHandler = {
     rendering,
+    health: () => true,
     apply(data) {
       if (data?.['number'] !== change.number) return;
       change.offered.add(id);
