@@ -153,7 +153,9 @@ export async function startPipelineWorld(controllers: number) {
       const lies = liveConfigs.flatMap((config, at) =>
         routersOf(config).flatMap((id) => {
           const row = rows.find(({ type, routers }) => type === typeOf(config) && routers.includes(id));
-          const { change, state, reportedMsAgo } = row ?? {};
+          const { change, state, reportedMsAgo, reason } = row ?? {};
+          // The leader cannot know whether a router that is away has loaded a change before its undo.
+          if (!online.has(id) && reason === 'may still run a change that was taken back') return [];
           const version = versionOn(id, config);
           // An undo has no message.
           const isNamed =
