@@ -29,24 +29,28 @@ export async function describedIn(client: ApiClient, entities: Described['entiti
 
 /**
  * The configs of the online routers that the command concerns, and those that its files describe.
- * @param position the command's last write; null if there was none
+ * @param positions the command's last write, or that of each part; empty if there was none
  */
 export async function readConfigs(
   client: ApiClient,
-  position: Position | null,
+  positions: readonly Position[],
   described: Described | undefined,
 ): Promise<readonly RouterConfig[]> {
   const hasFiles = Boolean(described?.configs.size);
-  if (position === null && !hasFiles) return [];
-  const rows = await allRunningConfigs(client, { causes: true, change: position ?? undefined, concerned: !hasFiles });
-  const online = rows.filter(({ offline, reportedMsAgo }) => !(offline ?? reportedMsAgo));
-  const all = online.flatMap((row) =>
-    row.routers.map((router) => {
-      const files = described?.configs.get(router);
-      const isDescribed = files !== undefined && (files.isWhole || files.configs.has(row.type));
-      return { router, row, isDescribed, isOwn: position === null ? isDescribed : isChangedAt(position, row) };
-    }),
-  );
+  if (positions.length === 0 && !hasFiles) return [];
+  const found = new Map<string, RouterConfig & { readonly isDescribed: boolean }>();
+  for (const change of positions.length === 0 ? [undefined] : positions) {
+    const rows = await allRunningConfigs(client, { causes: true, change, concerned: !hasFiles });
+    for (const row of rows.filter(({ offline, reportedMsAgo }) => !(offline ?? reportedMsAgo)))
+      for (const router of row.routers) {
+        const key = JSON.stringify([router, row.type]);
+        const files = described?.configs.get(router);
+        const isDescribed = files !== undefined && (files.isWhole || files.configs.has(row.type));
+        const isOwn = change === undefined ? isDescribed : isChangedAt(change, row);
+        found.set(key, { router, row, isDescribed, isOwn: isOwn || found.get(key)?.isOwn === true });
+      }
+  }
+  const all = [...found.values()];
   const concerned = new Set(all.flatMap(({ router, isOwn }) => (isOwn ? router : [])));
   return withCauses(
     client,
@@ -89,7 +93,7 @@ export async function routersOfFiles(client: ApiClient, described: Described) {
     return view.online && rejected.length > 0 && !rejected.some(isOwn);
   };
   const behind = views.filter((view) => view.online && !usesOthers(view) && applyStateOf(view) === 'pending');
-  const configs = behind.length === 0 ? [] : await readConfigs(client, null, described);
+  const configs = behind.length === 0 ? [] : await readConfigs(client, [], described);
   const lacking = new Set(configs.flatMap(({ router, row, isOwn }) => (isOwn && !isCurrent(row) ? router : [])));
   const foreign = fleet.filter(isForeign).map(({ id }) => id);
   const leftOut = new Set([...foreign, ...behind.flatMap(({ id }) => (lacking.has(id) ? [] : id))]);

@@ -194,7 +194,8 @@ export async function judgeRollout(
   if (state !== 'completed' || position === null) return { ...ended, isConfirmed: false };
   const excused = parts.flatMap((part) => part.rollout.excused?.map(({ router }) => router) ?? []);
   const settings = { wait: true, undoOnReject: false, tolerate, ...(drive && { waitTimeoutMs: drive.timeoutMs }) };
-  const awaited = { position, described, excused, hasPassedStages: true };
+  const positions = parts.flatMap((part) => part.rollout.position ?? []);
+  const awaited = { position, parts: positions, described, excused, hasPassedStages: true };
   const found = await waitForRouters(context, client, settings, awaited).catch((error: unknown) => {
     if (context.signal.aborted) throw error;
     const { message, details, ...rest } = toQuorateError(error).toWire();

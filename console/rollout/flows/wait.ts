@@ -37,6 +37,8 @@ export interface WaitSettings {
 export interface Awaited {
   /** The command's last write. If it wrote nothing, the configs of its files are judged, or else the whole model. */
   readonly position: Position | null;
+  /** The last write of each part that this run has made, if the change has several. */
+  readonly parts?: readonly Position[];
   readonly described?: Described | undefined;
   /** The online routers that the change stops. They are not counted as applied. */
   readonly stopping?: readonly string[] | undefined;
@@ -116,7 +118,7 @@ export async function waitForRouters(
     timeoutMs,
     tolerate: given.tolerate,
     excused,
-    readConfigs: () => readConfigs(client, position, described),
+    readConfigs: () => readConfigs(client, awaited.parts ?? (position === null ? [] : [position]), described),
     ...(position === null && described && { routers: () => select(described), pauseMinMs: selectingPauseMinMs }),
     ...(!hasPassedStages && { baseline, lost: 'unconfirmed' as const, lostAfter }),
   };
