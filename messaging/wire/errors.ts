@@ -164,8 +164,8 @@ export const errorTable = {
     'Fix the cause on the router, or correct the entity. To see what an undo of the whole command would revert: `quorate model undo CHANGE --dry-run`.',
   ),
   'change-not-running': entry(
-    'The change was written, but an online router does not run it, because its agent has no rule for the config, or a file was edited by hand.',
-    'Add the rule to the agent, or write the files again with `quorate routers retry ID`. `quorate routers configs` shows what each router runs.',
+    'The change was written, but an online router does not run it, because its agent has no rule for the config, a file was edited by hand, or the program is unhealthy.',
+    'Add the rule to the agent, or write and load the files again with `quorate routers retry ID`. `quorate routers configs` shows what each router runs.',
   ),
   'rollout-failed': entry(
     'A staged rollout was stopped before it was complete.',

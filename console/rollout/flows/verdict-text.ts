@@ -18,6 +18,7 @@ const codes = {
   unverified: 'change-rejected',
   edited: 'change-not-running',
   'no-rule': 'change-not-running',
+  unhealthy: 'change-not-running',
   pending: 'timeout',
 } as const satisfies Record<FaultCause, string>;
 
@@ -78,6 +79,8 @@ function causeText(
       return `a file for ${typesOf(faults)} was changed by hand on ${routers()} (${namesOf(faults)})`;
     case 'no-rule':
       return `there is no rule for ${typesOf(faults)} on ${routers()} (${namesOf(faults)})`;
+    case 'unhealthy':
+      return `the health check for ${typesOf(faults)} fails on ${routers()} (${namesOf(faults)})`;
     case 'pending':
       return `${routers(counts.pending)} did not confirm the change within ${exactDuration(timeoutMs)}`;
   }
@@ -95,6 +98,8 @@ function remedyOf(
       return `Correct the change. Or remove the cause, and ask for another attempt: ${retry}`;
     case 'unverified':
       return `It counts as applied as soon as the health check passes. To load it again${others.length > 0 ? ', one router at a time' : ''}: ${followUp(context, 'routers retry', first)}`;
+    case 'unhealthy':
+      return `See the cause with \`quorate routers\`. To load the config again${others.length > 0 ? ', one router at a time' : ''}: ${followUp(context, 'routers retry', first)}`;
     case 'edited':
       return `To keep an edit, copy it into the config. To write the files again, which keeps a copy of the edits: ${retry}`;
     case 'no-rule':

@@ -37,7 +37,7 @@ export interface Evidence {
 }
 
 /** The reasons for which an online router counts against a command. The first that occurs names the failure. */
-export const faultCauses = ['rejected', 'lost', 'unverified', 'edited', 'no-rule', 'pending'] as const;
+export const faultCauses = ['rejected', 'lost', 'unverified', 'edited', 'no-rule', 'unhealthy', 'pending'] as const;
 export type FaultCause = (typeof faultCauses)[number];
 
 export interface Fault {
@@ -116,7 +116,9 @@ export function judgeCommand(evidence: Evidence): CommandVerdict {
     faulty,
     faults,
     unproven: own.filter(({ router, row: { cause } }) => cause && !isFault(cause) && !faultyRouters.has(router)),
-    earlier: configs.filter(({ isOwn, row }) => !isOwn && isFault(row.cause) && row.cause !== 'pending'),
+    earlier: configs.filter(
+      ({ isOwn, row }) => !isOwn && isFault(row.cause) && !['pending', 'unhealthy'].includes(row.cause),
+    ),
   };
 }
 

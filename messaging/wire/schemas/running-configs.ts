@@ -24,6 +24,7 @@ export const configCauses = [
   'unverified',
   'edited',
   'no-rule',
+  'unhealthy',
   'pending',
   'no-handler',
   'unproven',
@@ -45,8 +46,9 @@ export const runningConfigSchema = z.object({
   reason: z.string().optional(),
   /**
    * Only with `causes`: why the routers are not known to run the model's data. `unverified`: it waits for a health check
-   * that failed before it too. `no-rule`: an agent has no rule for the type. `no-handler`: another program reports nothing
-   * about the type; its state may be `current`. `unproven`: the report allows no conclusion.
+   * that failed before it too. `no-rule`: an agent has no rule for the type. `unhealthy`: the program has the data,
+   * but its own health check fails. `no-handler`: another program reports nothing about the type. With these last two,
+   * the state may be `current`. `unproven`: the report allows no conclusion.
    */
   cause: z.enum(configCauses).optional(),
   /** Only with `change`: whether that command has changed this config of these routers, and no later one has. */

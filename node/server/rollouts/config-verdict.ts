@@ -44,6 +44,7 @@ export function verdictsOf(history: History, router: Reporting): readonly Verdic
       return {
         ...common,
         ...(program?.unchangedTypes.includes(type) && { unchanged: true }),
+        ...(wanted.has(type) && program?.health?.healthy === false && { cause: 'unhealthy' as const }),
         // Such a program is trusted to read the config with `config()`, but nothing shows that it does.
         ...(program === undefined && applied?.programs.length && { cause: 'no-handler' as const }),
       };

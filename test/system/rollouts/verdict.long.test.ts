@@ -24,12 +24,16 @@ const stages = ['--stages', '@a', '--bake', '1s'];
 const at = (name: string): string => path.join(folder, name);
 const told = ({ code, stdout, stderr }: FinishedProcess): string => `exit ${code}\n${stdout}${stderr}`;
 
-/** A check fails while the file `ID.refuses` exists, and hangs while `ID.hangs` does. */
+/** A check fails while the file `ID.refuses` exists, and hangs while `ID.hangs` does. `TYPE.ID.dead` lasts until a reload. */
 async function startAgent(id: string, types: readonly string[]): Promise<void> {
   await agents.get(id)?.stop();
   const check = `while [ -e ${at(`${id}.hangs`)} ]; do sleep 0.1; done; [ ! -e ${at(`${id}.refuses`)} ]`;
-  const rule = { field: 'text', check, reload: 'true', health: 'true', healthInterval: '1s', probation: '1s' };
-  const apply = Object.fromEntries(types.map((type) => [type, { file: at(`${id}.${type}`), ...rule }]));
+  const ruleFor = (type: string) => {
+    const dead = at(`${type}.${id}.dead`);
+    const commands = { check, reload: `rm -f ${dead}`, health: `[ ! -e ${dead} ]` };
+    return { file: at(`${id}.${type}`), field: 'text', ...commands, healthInterval: '1s', probation: '1s' };
+  };
+  const apply = Object.fromEntries(types.map((type) => [type, ruleFor(type)]));
   writeFileSync(at(`${id}.yaml`), JSON.stringify({ router: { apply } }));
   const words = ['router', '--config', at(`${id}.yaml`), '--data-dir', at(id), '--id', id];
   const agent = await startQuorate([...words, '--cluster', cluster.name, '--nats', cluster.natsUrl]);
@@ -92,6 +96,19 @@ step('an edit by hand fails only the commands about that config, until a retry',
   t.is((await apply('dns', 'three')).code, 0);
   await edit();
   t.regex(told(await apply('dns', 'four')), /^exit 0\n/, 'new data replaces the edit');
+});
+
+step('a program that has died since its change fails only the runs about its config, until a retry', async (t) => {
+  writeFileSync(at('web.b.dead'), '');
+  await eventually(async () => (await quorate('routers configs b')).stdout.includes('unhealthy'), {
+    what: 'the fault to be noticed',
+    timeoutMs,
+  });
+  t.regex(told(await apply('web', 'three')), /^exit 1\n.*health check for web fails on 1 router \(b\).*retry b/s);
+  t.regex(told(await apply('web', 'three', '--tolerate', '1')), /^exit 0\n.*within the tolerance/s);
+  t.regex(told(await apply('dns', 'four')), /^exit 0\n.*the health check fails on b/s);
+  t.is((await quorate('routers retry b')).code, 0);
+  t.is((await apply('web', 'three')).code, 0);
 });
 
 step('a rejection fails every run and every command with that data, unless it is tolerated', async (t) => {

@@ -28,6 +28,8 @@ const sites = {
   unverified: { counted: 'rejected', own: 'unverified' },
   edited: { counted: 'applied', own: 'edited' },
   'no-rule': { counted: 'received', own: 'no-rule' },
+  unhealthy: { counted: 'applied', own: 'unhealthy' },
+  'other-unhealthy': { counted: 'applied', own: 'current', other: 'unhealthy' },
   lost: { counted: 'lost' },
   pending: { counted: 'pending', own: 'pending' },
   'pending-edited': { counted: 'pending', own: 'edited' },
@@ -79,6 +81,8 @@ const table: readonly (readonly [readonly Kind[], Partial<Evidence>, string])[] 
   [['runs', 'unverified'], {}, 'failed, doomed'],
   [['runs', 'edited'], {}, 'failed, doomed'],
   [['runs', 'no-rule'], {}, 'failed, doomed'],
+  [['runs', 'unhealthy'], {}, 'failed, doomed'],
+  [['other-unhealthy'], {}, 'confirmed'],
   [['runs', 'lost'], {}, 'failed, doomed'],
   [['runs', 'pending'], {}, 'failed, open'],
   [['runs', 'pending-edited'], {}, 'failed, open'],
@@ -106,7 +110,7 @@ for (const [kinds, more, expected] of table)
 
 test('each router that does not run the change counts once, also beyond the lists of the summary', (t) => {
   const harmless: readonly Kind[] = ['runs', 'other-edited', 'offline', 'unconcerned', 'silent', 'no-handler'];
-  const faulty: readonly Kind[] = ['rejects', 'unverified', 'edited', 'no-rule', 'lost', 'pending'];
+  const faulty: readonly Kind[] = ['rejects', 'unverified', 'edited', 'no-rule', 'unhealthy', 'lost', 'pending'];
   const fleets = fc.array(fc.constantFrom(...harmless, ...faulty), { maxLength: 400, size: 'max' });
   const property = fc.property(fleets, (kinds) => {
     const count = kinds.filter((kind) => faulty.includes(kind)).length;
