@@ -33,7 +33,7 @@ import { unfinishedRollout } from '../rollout/drive/start.js';
 import type { WaitSettings } from '../rollout/flows/wait.js';
 import { creationOf } from '../rollout/plan/edit-plan.js';
 import { pendingEntities, pendingRolloutRefusal } from '../rollout/plan/pending-entities.js';
-import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
+import type { StageFlags } from '../rollout/plan/stage-flags.js';
 import { type ClientSettings, withSession } from '../session/session.js';
 import {
   type ConfirmFlags,
@@ -86,8 +86,9 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
       .flatMap(([kind, ofKind]) => (kind === 'router' ? [] : ofKind));
     for (const warning of privateKeyWarnings(unchecked)) out.warn(warning);
     const count = sumOf(plan.create);
+    const routers = Array.from(entitiesByKind(source).get('router') ?? [], creationOf);
     await runWrite(context, session, given, async () => ({
-      ...(await intentToImport(client, settings, source)),
+      ...(await intentToCreate(client, settings, routers)),
       preview() {
         const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];
         if (out.json) out.printJson(planJson(source, plan));
@@ -108,14 +109,6 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
     }));
     return signal.aborted ? 1 : 0;
   });
-}
-
-/** An import has no stages, but the default ones refuse it if it stops several routers. */
-async function intentToImport(client: ApiClient, given: Omit<StageFlags, 'retry'>, source: Source) {
-  const routers = Array.from(entitiesByKind(source).get('router') ?? [], creationOf);
-  const { state, intent } = await intentToCreate(client, given, routers);
-  const staging = state?.policy === null ? stagingOf({ ...given, retry: true }) : null;
-  return { state, intent: { ...intent, staging } };
 }
 
 /** An import overwrites nothing, so a rollout is no reason to refuse it. */

@@ -58,7 +58,7 @@ export interface Input extends WriteSettings {
 
 type Named = WriteSettings & { readonly kind: string; readonly ref: string };
 
-export async function createEntities(context: CommandContext, given: Input): Promise<void> {
+export async function createEntities(context: CommandContext, given: Input & Omit<StageFlags, 'retry'>): Promise<void> {
   const documents = await documentsOf(context, given);
   const read = documents.map((each) => {
     const kind = kindOf(each, given.kind);

@@ -25,6 +25,7 @@ import {
   waitForRouters,
 } from '../rollout/flows/wait.js';
 import { type RolloutState, readRolloutState } from '../rollout/plan/plan-delivery.js';
+import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
 import { type Operator, requireAccess } from '../session/access.js';
 import type { Session } from '../session/session.js';
 import { type ConfirmFlags, confirm, type Question } from '../terminal/confirm.js';
@@ -214,11 +215,10 @@ export function rolloutNotices({ aborts, continues }: WritePlan): readonly strin
 /** The state is read only if a check needs it. Commands that only create have no `--retry`, so a retry is always allowed. */
 export async function intentToCreate(
   client: ApiClient,
-  given: { readonly overridePolicy?: string | undefined },
+  given: Omit<StageFlags, 'retry'>,
   writes: readonly IntendedWrite[],
 ): Promise<Pick<Write, 'state' | 'intent'>> {
-  return {
-    state: writes.some(isCheckedWhenNew) ? await readRolloutState(client, given) : null,
-    intent: { writes, retry: true },
-  };
+  const state = writes.some(isCheckedWhenNew) ? await readRolloutState(client, given) : null;
+  const staging = state && stagingOf({ ...given, retry: true }, state.policy);
+  return { state, intent: { writes, retry: true, staging } };
 }

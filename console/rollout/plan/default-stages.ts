@@ -64,7 +64,11 @@ const isUnheard = ({ online, protocolVersion }: RouterView): boolean => !online 
  * Returns whether a router has a rule or an `onConfig` handler for one of these types, or for any type.
  * An unheard router is assumed to have one, unless a known router runs such a config without any.
  */
-function takesPartIn({ before, after, routers }: Change): (router: string, types?: readonly string[]) => boolean {
+export function takesPartIn({
+  before,
+  after,
+  routers,
+}: Change): (router: string, types?: readonly string[]) => boolean {
   const views = new Map(routers.map((view) => [view.id, view]));
   const held = [before, after].map((model) => routerEffects([], model));
   const typesOf = (id: string): readonly string[] => held.flatMap((each) => each.get(id)?.changedTypes ?? []);

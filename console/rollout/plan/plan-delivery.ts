@@ -28,9 +28,10 @@ import { type UnfinishedRollout, unfinishedRollout } from '../drive/start.js';
 import { blindSpotWarnings } from './blind-spots.js';
 import { concernsSeveral, hasTester, impliedPolicy, showsLoss, stopRefusal } from './default-stages.js';
 import type { Change } from './edit-plan.js';
+import { enablingRefusal } from './enabled-routers.js';
 import { type LostServices, lossText, lostServices } from './lost-services.js';
 import { atOnceRefusal, impactOf, mayServeByHand, planWithinPolicy, usesStages } from './policy.js';
-import { conflictError, nounOf } from './refusal-text.js';
+import { conflictError, firstConfigsError, nounOf } from './refusal-text.js';
 import { planWithReturn } from './replace.js';
 import { fleetOf } from './split-stages.js';
 import type { StagePlan } from './stage-plan.js';
@@ -139,6 +140,8 @@ export async function planDelivery(
     cutOff,
     retry: options.retry === true,
   };
+  const enabling = input.policy && enablingRefusal(input);
+  if (enabling) return refused(enabling);
   const isWanted = isFlexible
     ? hasTester(fleet)
     : policy === null || replacement !== undefined || usesStages(input, { rollout: unfinished?.rollout });
@@ -236,8 +239,11 @@ async function planAtOnce(
   for (const id of configuredRouters(before)) firsts.delete(id);
   const limited = limitedRouters(before, after);
   if (limited.length === 0 && firsts.size === 0) return { warnings: [] };
+  // Stages apply to `create` and `import` too, but those commands have no steps that could be staged.
+  const missed = change.steps.length === 0 ? staging : null;
   // A leader that is still finding out which routers are online delays only a write that depends on the answer.
-  const isDecisive = policy === null ? limited.length > 1 : limited.length > 0 || firsts.size > limit;
+  const isDecisive =
+    policy === null ? limited.length > 1 || (missed && firsts.size > 1) : limited.length > 0 || firsts.size > limit;
   if (!isDecisive && (await client.request('routers.list', { limit: 1 })).provisional) return { warnings: [] };
   const routers = known ?? (await settledRouters(client));
   const impact = impactOf({ before, after, policy, routers });
@@ -247,6 +253,8 @@ async function planAtOnce(
   if (refusal) return refused(refusal);
   const stopping = impact.stopped.length < 2 ? [] : impact.stopped;
   const running = routers.flatMap((view) => (firsts.has(view.id) && mayServeByHand(view) ? view.id : []));
+  if (missed && running.length > (policy ?? impliedPolicy({ ...change, ...missed, routers })).allowance.limit)
+    return refused(firstConfigsError(running));
   const effects = routerEffects(before, after);
   const given = routers.filter(({ id }) => effects.get(id)?.changedTypes.length);
   const away = given.some(({ online }) => online) ? [] : idsOf(given);

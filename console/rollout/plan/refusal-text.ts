@@ -32,6 +32,14 @@ export function tooManyStoppedError(
   );
 }
 
+export function firstConfigsError(routers: readonly string[]): QuorateError {
+  return new QuorateError(
+    'check-failed',
+    `this gives ${routers.length} running routers (${namesText(routers, routers.length)}) their first config at once`,
+    'Nothing was changed. Use `quorate apply -f`, which does that in stages. To give it to all of them at once, add `--stages none`.',
+  );
+}
+
 /** How to stop routers on purpose. An override would also take the stages from the rest of the change. */
 export function stopRemedy(
   stopped: readonly string[],

@@ -1,7 +1,9 @@
 /** What the commands do if nobody has set a policy or an option. Real controllers and router clients. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import test from 'ava';
 import * as fc from 'fast-check';
-import { connectRouter } from '../../../messaging/index.js';
+import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import { productDefaults, quorateOn } from '../../support/cli.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { drawn } from '../../support/texts.js';
@@ -21,6 +23,13 @@ const stagesOf = async (running: ReturnType<typeof plain>) => {
   return stages?.map(({ routers }) => routers) ?? null;
 };
 const reset = () => world.quorate(`apply -f ${fleet(80)} --wait`);
+const viewOf = async (router: string) =>
+  (await world.api.request('routers.list', {})).routers.find(({ id }) => id === router);
+function tableOf(rows: readonly string[]): string {
+  const file = join(temporaryDirectory('table'), 'routers.csv');
+  writeFileSync(file, `${rows.join('\n')}\n`);
+  return file;
+}
 const lastRollout = async () => (await world.api.request('rollout.get', {})).rollout?.id;
 
 test.before(async () => {
@@ -99,6 +108,63 @@ test.serial('an import cannot stop several routers without `--stages none`', asy
   t.like(await plain(`import ${table(false)} --kind router --dry-run`), { code: 0 });
 });
 
+test.serial('`create` and `import` do not give running routers their first config together', async (t) => {
+  const { cluster } = world;
+  for (const [name, command] of [
+    ['created', 'model create router -f'],
+    ['imported', 'import --yes --kind router'],
+  ]) {
+    const [running, unknown] = [
+      [`${name}-1`, `${name}-2`],
+      [`${name}-3`, `${name}-4`],
+    ];
+    const line = (routers: readonly string[]) =>
+      `${command} ${tableOf(['name,id,configs', ...routers.map((id) => `${id},${id},web`)])}`;
+    const clients: RouterClient[] = [];
+    for (const id of running) {
+      const router = await connectRouter({
+        cluster: cluster.name,
+        servers: [cluster.natsUrl],
+        id,
+        dataDirectory: temporaryDirectory(id),
+      });
+      clients.push(router);
+      router.onConfig('web.v1', { apply: () => undefined });
+      await eventually(async () => (await viewOf(id))?.applied?.configTypes !== undefined, {
+        what: `the report of ${id}`,
+      });
+    }
+    t.regex((await plain(line(running))).stderr, /2 running routers.*check-failed.*apply -f.*--stages none/s);
+    t.like(await plain(line(unknown)), { code: 0 }, 'a first set-up');
+    t.like(await plain(`${line(running)} --stages none`), { code: 0 });
+    await Promise.all(clients.map((router) => router.close()));
+    for (const id of [...running, ...unknown]) await world.api.request('model.delete', { kind: 'router', id });
+  }
+});
+
+test.serial('routers are not enabled together with data that none has tried', async (t) => {
+  const disableAll = async () => {
+    for (const id of ids) t.like(await world.quorate(`model update router ${id} --set disabled=true`), { code: 0 });
+  };
+  const areBack = () =>
+    eventually(async () => (await Promise.all(ids.map(viewOf))).every((view) => view?.online), {
+      what: 'the return',
+    });
+  await disableAll();
+  t.like(await plain(`apply -f ${fleet(80)}`), { code: 0 }, 'the data is what they had');
+  await areBack();
+  await disableAll();
+  const refusal = /enables edge-1, edge-2, edge-3, .* config web.*check-failed.*`quorate (.+?=false).*--stages none/s;
+  t.regex((await plain(`apply -f ${fleet(harmful)}`)).stderr, refusal);
+  t.like(await plain(`model update config web --set data.port=${harmful}`), { code: 0 });
+  const [, remedy = ''] = refusal.exec((await plain(`apply -f ${fleet(harmful)}`)).stderr) ?? [];
+  t.is((await plain(`${remedy} --no-wait`)).code, 0);
+  await eventually(async () => (await viewOf('edge-1'))?.applied?.rejectedCount === 1, { what: 'the rejection' });
+  t.regex((await plain(`apply -f ${fleet(harmful)}`)).stderr, /enables edge-2, edge-3, /);
+  t.like(await plain(`apply -f ${fleet(86)} --bake 50ms`), { code: 0 });
+  await areBack();
+});
+
 test.serial('a paused rollout stays paused if its command is run again', async (t) => {
   const line = `apply -f ${fleet(83)} --bake 50ms`;
   const update = 'model update config web --set data.port=83 --bake 50ms';
@@ -130,7 +196,7 @@ test.serial('a repeated update under its request id has the same result', async 
 });
 
 test.serial('for drawn fleets, new data is staged, written at once or refused as the manual says', async (t) => {
-  const { cluster, api } = world;
+  const { cluster } = world;
   const pool = ['tester', 'away', 'plain', 'plainAway', 'new'].flatMap((kind) => [`${kind}-1`, `${kind}-2`]);
   const kindOf = (id: string) => id.slice(0, -2);
   for (const id of pool.filter((each) => kindOf(each) !== 'new')) {
@@ -139,13 +205,12 @@ test.serial('for drawn fleets, new data is staged, written at once or refused as
     t.teardown(() => router.close());
     if (!id.startsWith('plain')) router.onConfig('web.v1', { apply: () => undefined });
     await router.whenLive();
-    const view = async () => (await api.request('routers.list', {})).routers.find((each) => each.id === id);
-    await eventually(async () => id.startsWith('plain') || (await view())?.applied?.configTypes !== undefined, {
+    await eventually(async () => id.startsWith('plain') || (await viewOf(id))?.applied?.configTypes !== undefined, {
       what: `the report of ${id}`,
     });
     if (!/away/i.test(id)) continue;
     await router.close();
-    await eventually(async () => (await view())?.online === false, { what: `${id} to be offline` });
+    await eventually(async () => (await viewOf(id))?.online === false, { what: `${id} to be offline` });
   }
   const filesOf = (users: readonly string[], port: number) =>
     fileOf(

@@ -46,7 +46,9 @@ test.serial('first configs need stages, and a router that joins a changed config
   t.regex((await quorate(`apply -f ${fleet(79)} --until-stage 1`)).stdout, /is paused after stage 1 of 2/);
   await quorate('rollout abort --yes');
   t.deepEqual([...seen], ['{"port":79}']);
-  const created = await quorate(`model create -f ${fileOf(...routersWith('configs: [web]'))}`);
+  const create = `model create -f ${fileOf(...routersWith('configs: [web]'))}`;
+  t.regex((await quorate(create)).stderr, /running routers .* their first config at once \(check-failed\)/);
+  const created = await quorate(`${create} --stages none`);
   t.is(created.code, 0);
   t.regex(created.stderr, /gives \d running routers .* their first config at once/);
   await quorate('rollout policy clear');

@@ -7,7 +7,7 @@ import { replanning } from '../../../terminal/confirm.js';
 import { clientSettings, fileSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { repeated, type SettingTable } from '../../config/setting.js';
 import { kindArgument, optionalKindArgument, optionalRefArgument, refArgument } from '../../flags/model.js';
-import { messageSetting, overrideSetting, stageSettings, waitSettings } from '../../flags/rollout.js';
+import { messageSetting, noStagesSettings, overrideSetting, stageSettings, waitSettings } from '../../flags/rollout.js';
 import { always, defineCommand, defineSessionCommand } from '../../framework/command.js';
 
 const optionalKind = { ...optionalKindArgument, describe: 'Kind of entity; if omitted, the one in the file' };
@@ -64,6 +64,7 @@ const modelCreateCommand = defineCommand({
     requestId: requestIdSetting,
     overridePolicy: overrideSetting,
     message: messageSetting,
+    ...noStagesSettings,
     ...waitSettings,
     ...clientSettings,
     yes: yesSetting,
