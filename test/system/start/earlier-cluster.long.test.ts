@@ -62,7 +62,7 @@ test('a backup of an earlier cluster blocks founding, until quorate bootstrap is
   t.regex(sign, /\.snapshot is a backup of it/);
 
   const preview = await bootstrap('--dry-run', '--json');
-  t.deepEqual(JSON.parse(preview.stdout), { controllers: ['n1'], signs: [sign], clusterId: null });
+  t.deepEqual(JSON.parse(preview.stdout), { controllers: ['n1'], signs: [sign], clusterId: null, warnings: [sign] });
   t.regex((await bootstrap('--yes')).stderr, /not-confirmed/);
   const { code, stdout, stderr } = await bootstrap('--yes', '--i-understand', cluster.name, '--json');
   t.is(code, 0, stderr);
