@@ -33,7 +33,7 @@ export async function diffFiles(
         rows: given.routers ? await allRunningConfigs(client, {}) : undefined,
       };
     });
-    const options = { overwrite: true, ...given, enrolled };
+    const options = { overwrite: true, ...given, enrolled, isComparison: true } as const;
     const isSnapshot = manifests.wholeModel === 'snapshot';
     const absent = manifests.wholeModel === undefined ? [] : undescribed(held.entities, manifests);
     const view = await planFiles(

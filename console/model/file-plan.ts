@@ -1,5 +1,6 @@
 /** Reads the files of `apply` and `diff`, and plans the steps that make the model match them. */
 
+import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import { entityRules } from '../entity-rules.js';
@@ -7,7 +8,12 @@ import type { WholeModel } from '../model-access/read-model.js';
 import { type Manifest, manifestOf } from '../model-files/apply/manifests.js';
 import { plural } from '../presentation/format.js';
 import { clean } from '../presentation/text.js';
-import { type ApplyOptions as PlanOptions, planApply } from '../reconcile/apply-plan.js';
+import {
+  type ApplyPlan,
+  onlyStoresSelector,
+  type ApplyOptions as PlanOptions,
+  planApply,
+} from '../reconcile/apply-plan.js';
 import { type DescribedConfigs, describedConfigs } from '../reconcile/described-configs.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
 import { planJson, stageLines } from '../rollout/plan/plan-text.js';
@@ -58,10 +64,11 @@ export async function planFiles(
   { out }: CommandContext,
   held: WholeModel,
   { entities, notes, gaps }: Manifests,
-  options: Input & Pick<PlanOptions, 'overwrite' | 'enrolled'>,
+  options: Input & Pick<PlanOptions, 'overwrite' | 'enrolled'> & { readonly isComparison?: true },
 ): Promise<PlanView> {
   const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
-  const made = planApply(entities, held.entities, rules, options);
+  const whole = planApply(entities, held.entities, rules, options);
+  const made = options.isComparison ? asComparison(whole) : whole;
   const deletions = made.steps.filter(({ type }) => type === 'deleted').length;
   const [gap] = gaps;
   if (deletions > 0 && gap !== undefined) {
@@ -71,6 +78,18 @@ export async function planFiles(
   const allNotes = [...notes, ...made.notes];
   for (const note of allNotes) out.warn(clean(note));
   return new PlanView(Object.assign({}, made, { notes: allNotes }), held.entities);
+}
+
+/** A model that has every assignment of the files equals them, also if it has not stored their selectors. */
+function asComparison(plan: ApplyPlan): ApplyPlan {
+  const { steps, unchanged, notes } = plan;
+  if (steps.length === 0 || !steps.every((step) => step.type === 'updated' && onlyStoresSelector(step))) return plan;
+  const names = namesText(
+    steps.map(({ entity }) => entity.name),
+    steps.length,
+  );
+  const note = `the selector of ${names} is in effect, but not stored; \`quorate apply\` with these files stores it`;
+  return { ...plan, steps: [], writes: [], unchanged: unchanged + steps.length, notes: [...notes, note] };
 }
 
 export function showOnly(

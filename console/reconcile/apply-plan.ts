@@ -252,10 +252,9 @@ class ApplyPlanning {
     const before = { name: held.name, tags: held.tags, spec: comparedFields(held, spec) };
     const fields = withSelectorField(fieldChanges(before, { name, tags, spec }), held.tags, tags);
     if (fields.length === 0) return null;
-    const overwritesNothing = fields.every((each) => each.field === selectorField && each.before === undefined);
     const outdated = checkVersion(
       held,
-      this.#options.overwrite || overwritesNothing ? null : (manifest.version ?? null),
+      this.#options.overwrite || onlyStoresSelector({ fields }) ? null : (manifest.version ?? null),
     );
     if (outdated !== undefined) throw new QuorateError(outdated.code, outdated.message);
     const current = this.#current(held);
@@ -376,6 +375,10 @@ function inWritingOrder(matched: readonly Match[]): readonly Match[] {
 }
 
 const selectorField = 'routers';
+
+/** Whether an update only gives a config its first stored selector, which overwrites nothing. */
+export const onlyStoresSelector = ({ fields }: Pick<Step, 'fields'>): boolean =>
+  fields.length > 0 && fields.every(({ field, before }) => field === selectorField && before === undefined);
 
 /** Shows a selector as the files write it, in place of the tags that store it. */
 function withSelectorField(

@@ -25,6 +25,10 @@ test.serial('storing the selector of an earlier model needs no stages, and reloa
     async () => ports.size === 3 && (await api.request('routers.rollout', { prompt: true })).counts.applied === 3,
     { what: 'reports' },
   );
+  const compared = await quorate(`diff -f ${fileOf(web(selector), ...routers('north'))} --routers`);
+  t.is(compared.code, 0, compared.stdout);
+  t.regex(compared.stderr, /the selector of web is in effect, but not stored/);
+  t.is((await quorate(`diff -f ${fileOf(web('region=north'), ...routers('south'))}`)).code, 1);
   const loads = loaded.length;
   const { code, stdout, stderr } = await quorate(`apply -f ${fileOf(web(selector))}`);
   t.is(code, 0, stderr);
