@@ -3,9 +3,12 @@
 const within = (folder: string, names: string): string[] => names.split(' ').map((name) => `${folder}/${name}`);
 const longWithin = (folder: string, names: string): string[] => within(folder, names).map((name) => `${name}.long`);
 
-/** The files that use the product as its users do, named as below `test/` of the release. */
+/**
+ * The files that use the product as its users do, named as below `test/` of the release. `leader-rollouts` is left out,
+ * because all its routers imitate agents without `health`, which are no evidence for a stage.
+ */
 export const files: readonly string[] = [
-  ...longWithin('system/rollouts', 'leader-rollouts metered-rollouts policy-overrides policy nginx stages'),
+  ...longWithin('system/rollouts', 'metered-rollouts policy-overrides policy nginx stages'),
   ...longWithin('system/agent', 'haproxy dry-run command encrypted-values'),
   ...longWithin('system/router-config', 'drift on-config'),
   ...longWithin('ui/cli', 'cluster check-nats nats-ecosystem operator-files process streams terminal timeout'),
@@ -34,5 +37,9 @@ export const excluded: Readonly<Record<string, string>> = {
   'on a terminal, recover asks for the id to be typed': nameAlone,
   '--restore-from refuses a missing, empty, unrelated': missingSnapshot,
   "quorate restore restores a local file or a controller's backup": missingSnapshot,
+  'a retry says where an edit is kept': 'It expects a JSON result without the key `warnings`.',
+  'default stages print each updated router':
+    'It expects `rollout.stages` of the config file to allow stopping all routers.',
+  'an import ignores a column `configs` only': 'It needs the config that the next test of this list creates.',
   'unquoted texts that no schema asks for': 'It expects an unquoted False and off to be stored as texts.',
 };
