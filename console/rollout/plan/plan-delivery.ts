@@ -140,7 +140,7 @@ export async function planDelivery(
     cutOff,
     retry: options.retry === true,
   };
-  const enabling = input.policy && enablingRefusal(input);
+  const enabling = input.policy && (await enablingRefusal(client, input));
   if (enabling) return refused(enabling);
   const isWanted = isFlexible
     ? hasTester(fleet)

@@ -151,12 +151,18 @@ test.serial('routers are not enabled together with data that none has tried', as
       what: 'the return',
     });
   await disableAll();
+  await world.quorate('model update config web --set data.port=87');
+  await world.quorate('model create config --name spare --set type=web.v1');
+  const switched = (isDisabled: boolean) => fileOf(...routersWith(`configs: [spare], disabled: ${isDisabled}`));
+  t.like(await plain(`apply -f ${switched(true)}`), { code: 0 });
+  t.regex((await plain(`apply -f ${switched(false)}`)).stderr, /load the config spare together/);
   t.like(await plain(`apply -f ${fleet(80)}`), { code: 0 }, 'the data is what they had');
   await areBack();
   await disableAll();
   const refusal = /enables edge-1, edge-2, edge-3, .* config web.*check-failed.*`quorate (.+?=false).*--stages none/s;
   t.regex((await plain(`apply -f ${fleet(harmful)}`)).stderr, refusal);
   t.like(await plain(`model update config web --set data.port=${harmful}`), { code: 0 });
+  for (const id of ids) await world.quorate(`model update router ${id} --tag opens=monday`);
   const [, remedy = ''] = refusal.exec((await plain(`apply -f ${fleet(harmful)}`)).stderr) ?? [];
   t.is((await plain(`${remedy} --no-wait`)).code, 0);
   await eventually(async () => (await viewOf('edge-1'))?.applied?.rejectedCount === 1, { what: 'the rejection' });
