@@ -12,7 +12,6 @@ import { indirectHarmWarnings } from '../../presentation/stages.js';
 import type { UnfinishedRollout } from '../drive/start.js';
 import type { Change } from './edit-plan.js';
 import { planWithinPolicy } from './policy.js';
-import { enforced } from './refusal-text.js';
 import type { Replacement, StagePlan } from './stage-plan.js';
 
 /** From this protocol version on, a router goes back to what worked if it fails after an automatic undo (rule 6). */
@@ -80,8 +79,7 @@ export function shouldReturn(
 
 /** The plan in which holders return to the stable data, or null if all of them have to go first. */
 export function planWithReturn(input: Parameters<typeof planWithinPolicy>[0]): StagePlan | null {
-  const { replacement, routers } = input;
-  const policy = enforced(input.policy);
+  const { replacement, routers, policy } = input;
   if (!policy || !replacement || !shouldReturn(replacement, routers, policy.allowance.limit)) return null;
   try {
     return planWithinPolicy({ ...input, returnsHolders: true });
