@@ -42,7 +42,7 @@ step('a router without a rule says so, and so does a change of its config', asyn
   t.regex(await deploy(`--token ${token}`), /will configure no program/);
   t.regex(
     await host.succeed('quorate model update config motd --set data.text=two --wait 2>&1'),
-    /no rule or handler reports on the configs of site/,
+    /no handler reports on the configs of site/,
   );
   t.notRegex(await deploy('--agent agent.yaml'), /no program|kept/);
   await takesChange();
