@@ -25,12 +25,18 @@ const site = {
 };
 const siteConfig = { kind: 'config', name: 'berlin', spec: { type: 'site.v1', data: site } };
 
+/** Stand-ins for the files that the reader generates, by example. */
+const generated: Readonly<Record<string, readonly string[]>> = {
+  haproxy: [fileWith(JSON.stringify(siteConfig))],
+  sites: [fileWith('{ kind: router, name: from-the-spreadsheet }')],
+};
+
 const shipped = readdirSync(path.join(checkoutRoot, 'deploy'))
   .map((name) => ({ name, folder: path.join(checkoutRoot, 'deploy', name, 'fleet') }))
   .filter(({ folder }) => existsSync(folder))
   .map(({ name, folder }) => ({
     name: `deploy/${name}`,
-    files: name === 'haproxy' ? [folder, fileWith(JSON.stringify(siteConfig))] : [folder],
+    files: [folder, ...(generated[name] ?? [])],
   }));
 
 const inGuides = documents().flatMap(({ name, text }) =>
