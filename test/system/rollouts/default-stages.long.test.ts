@@ -120,6 +120,10 @@ test.serial('`create` and `import` do not give running routers their first confi
     ];
     const line = (routers: readonly string[]) =>
       `${command} ${tableOf(['name,id,configs', ...routers.map((id) => `${id},${id},web`)])}`;
+    const copy = `${fileOf()}.json`;
+    await world.quorate(line(running));
+    await world.quorate(`export --file ${copy}`);
+    for (const id of running) await world.api.request('model.delete', { kind: 'router', id });
     const clients: RouterClient[] = [];
     for (const id of running) {
       const router = await connectRouter({
@@ -136,7 +140,8 @@ test.serial('`create` and `import` do not give running routers their first confi
     }
     t.regex((await plain(line(running))).stderr, /2 running routers.*check-failed.*apply -f.*--stages none/s);
     t.like(await plain(line(unknown)), { code: 0 }, 'a first set-up');
-    t.like(await plain(`${line(running)} --stages none`), { code: 0 });
+    const wayOut = name === 'created' ? `${line(running)} --stages none` : `import ${copy} --yes`;
+    t.like(await plain(wayOut), { code: 0 });
     await Promise.all(clients.map((router) => router.close()));
     for (const id of [...running, ...unknown]) await world.api.request('model.delete', { kind: 'router', id });
   }
