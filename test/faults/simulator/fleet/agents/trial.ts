@@ -122,7 +122,11 @@ export class AgentTrial {
     const { site } = this.#fleet;
     const harmed = this.#watch.harmedFromNow();
     const { code, output } = await apply(site, this.#files);
-    if (code !== 0) return mustSucceed ? site.violate('harmless change fails', output) : undefined;
+    // A program that rejects its site config cannot load the shared one either, and the exit code must say so.
+    const lacksShared = this.#routers.some(({ program }) => !program.hasRun.has(this.#files.shared.version));
+    const isExcused = lacksShared && output.includes('the rollout is complete, but');
+    if (code !== 0) return mustSucceed && !isExcused ? site.violate('harmless change fails', output) : undefined;
+    if (mustSucceed && lacksShared) site.violate('false verdict', `a program lacks the change: ${output}`);
     this.#checkSuccess();
     const down = harmed().filter((router) => !this.#troubled.has(router));
     // Indirect harm to one router among three or more is only named.
