@@ -58,6 +58,8 @@ if (!Object.hasOwn(programs[group], name)) {
 
 const { file, tool } = programs[group][name];
 if (tool !== undefined) setUpWith([tool]);
+// As in the tests, a command has stages or waits only if its flags say so.
+Object.assign(process.env, { QUORATE_STAGES: 'none', QUORATE_WAIT: 'false' });
 const program = path.join(root, file);
 process.argv = [process.execPath, program, ...args];
 await import(pathToFileURL(program).href);

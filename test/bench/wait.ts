@@ -85,7 +85,7 @@ for (const reports of [false, true]) {
   console.log(`  write and wait:              ${await timeWrites(callQuorate, ['--wait'], outcome)}`);
   if (reports) {
     console.log(`  with the command's start:    ${await timeWrites(runQuorate, ['--wait'], outcome)}`);
-    console.log(`  the same without --wait:     ${await timeWrites(runQuorate, [], 'updated')}`);
+    console.log(`  the same with --no-wait:     ${await timeWrites(runQuorate, ['--no-wait'], 'updated')}`);
   }
   await fleet.end();
 }
