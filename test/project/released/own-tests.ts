@@ -31,6 +31,7 @@ export const excluded: Readonly<Record<string, string>> = {
   'a cancelled operation records who cancelled it': 'It cancels an operation in a script without --yes.',
   'verify names a stopped member as missing': 'It expects exit code 0 although a member was not compared.',
   'a dead HAProxy starts with the change': 'It expects exit code 0 from a retry that leaves the program down.',
+  'a router that loses its configs keeps serving': 'It first runs the previous test of this list.',
   'with --nats, the NATS variables apply unless': 'It expects NATS_CA to be ignored after a trial login.',
   'the instruction of a running step is shown in full': nameAlone,
   'on a terminal, reset asks for the id to be typed': nameAlone,
