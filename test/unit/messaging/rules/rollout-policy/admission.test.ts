@@ -73,7 +73,9 @@ function migration(configs: string[], upgraded: string) {
   );
   const routers = ids.map((id) => able(id, { applied: appliedOf(id) }));
   const input = { ...change, routers, sizes: parseStages(policy.stages) ?? [] };
-  const plan = planStages(input)?.plan ?? { stages: [], writes: [] };
+  // A planner that sees no difference between the routers takes them in the order of their ids.
+  const alike = ids.map((id) => able(id, { applied: { ...reporting, configTypes: ['web.v1', 'web.v2'] } }));
+  const plan = planStages({ ...input, routers: alike })?.plan ?? { stages: [], writes: [] };
   return {
     admitInOrder: () =>
       admitRollout(
