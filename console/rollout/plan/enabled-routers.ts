@@ -4,7 +4,7 @@ import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { hasReached, namesText } from '../../../messaging/rules/rollout/reports.js';
 import { isDisabledRouter, type NewData, newDataByRouter } from '../../../messaging/rules/rollout/router-effects.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
-import { shellWord } from '../../../messaging/util/shell-word.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
@@ -82,6 +82,6 @@ function enablingError(routers: readonly string[], config: string, { policy }: F
   return new QuorateError(
     'check-failed',
     `the change enables ${namesText(routers, routers.length)}, which would load the config ${config} together; they are not known to have had this data, and no online router runs it`,
-    `Nothing was changed. Enable one of them first: \`quorate model update router ${shellWord(routers[0] ?? 'ID')} --set disabled=false\`. Repeat this command when that router is online and healthy. To enable them all at once, add ${withoutStagesUnder(policy)}.`,
+    `Nothing was changed. Enable one of them first: \`quorate model update router ${shellOperands(routers[0] ?? 'ID', ' --set disabled=false')}\`. Repeat this command when that router is online and healthy. To enable them all at once, add ${withoutStagesUnder(policy)}.`,
   );
 }

@@ -36,7 +36,7 @@ export function firstConfigsError(routers: readonly string[]): QuorateError {
   return new QuorateError(
     'check-failed',
     `this gives ${routers.length} running routers (${namesText(routers, routers.length)}) their first config at once`,
-    'Nothing was changed. Use `quorate apply -f`, which does that in stages. To give it to all of them at once, add `--stages none`.',
+    'Nothing was changed. Use `quorate apply -f FILE`, which does that in stages. To give it to all of them at once, add `--stages none`.',
   );
 }
 
