@@ -8,7 +8,7 @@ import { withDescriptor } from '../../messaging/files/atomic-file.js';
 import { freeBytesAt } from '../../messaging/files/free-space.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
-import { sideFiles, sizeOf, trialWrite } from './directory/files.js';
+import { makePrivateDatabase, sideFiles, sizeOf, trialWrite } from './directory/files.js';
 import { type Connection, Database } from './sqlite.js';
 
 export type { Connection };
@@ -72,7 +72,10 @@ const walBytesMax = 64 << 20;
  * without modifying the database.
  */
 export function openDatabase(path: string, schema: Schema, options: OpenOptions): Connection {
-  const database = translate(path, () => new Database(path, { timeout: busyTimeoutMs }));
+  const database = translate(path, () => {
+    makePrivateDatabase(path);
+    return new Database(path, { timeout: busyTimeoutMs });
+  });
   try {
     return translate(path, () => {
       // On macOS a plain fsync leaves the data in the drive's cache. Other systems ignore this.

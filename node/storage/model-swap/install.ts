@@ -14,7 +14,7 @@
  * it. Step 2 then only records the file. Until that commit, the model stays just before the entry that it could not
  * apply, and the log still contains that entry.
  */
-import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { syncFile, syncFolder } from '../../../messaging/files/atomic-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -22,7 +22,7 @@ import type { Member } from '../../../messaging/wire/schemas/status.js';
 import type { ModelMeta } from '../../model/store.js';
 import { beginTimeline } from '../../model/timeline.js';
 import { initialConfiguration } from '../../raft/configuration.js';
-import { removeDatabase, sideFiles } from '../directory/files.js';
+import { makeWorkFolder, removeDatabase, sideFiles } from '../directory/files.js';
 import { restoreFolderName } from '../directory/names.js';
 import type { InitialState, StandaloneState } from '../types.js';
 import { editModelFile } from './edit-file.js';
@@ -100,7 +100,7 @@ export function writeStandaloneModel(folder: string, { identity, timeline, membe
 }
 
 function writeFirstModel(folder: string, meta: ModelMeta, members: readonly Member[]): ModelMeta {
-  mkdirSync(folder, { recursive: true });
+  makeWorkFolder(folder);
   const path = join(folder, initialName);
   removeDatabase(path);
   editModelFile(path, (database) => {

@@ -1,10 +1,10 @@
 /** Turns the directory of a standalone controller into that of a member, or back. */
 
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { syncFolder } from '../../../messaging/files/atomic-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Position } from '../../../messaging/wire/position.js';
+import { makeWorkFolder } from '../directory/files.js';
 import { modelFileName } from '../directory/names.js';
 import type { Identity, ModeChange, ModeChangeStep, PreparedModeChange } from '../types.js';
 import { modeName } from './install.js';
@@ -21,7 +21,7 @@ export class ModeSwitch {
   async prepareModeChange(change: ModeChange, onStep?: (step: ModeChangeStep) => void): Promise<PreparedModeChange> {
     const { meta, identity } = modeBefore(this.#parts.model.meta(), this.#parts.raft.identity(), change);
     this.#parts.model.commit();
-    mkdirSync(this.#parts.stagingFolder, { recursive: true });
+    makeWorkFolder(this.#parts.stagingFolder);
     const modelPath = join(this.#parts.directory, modelFileName);
     const path = join(this.#parts.stagingFolder, modeName);
     await this.#parts.worker.run({ job: 'copy-for-mode', modelPath, path, change, nodeId: identity.nodeId });

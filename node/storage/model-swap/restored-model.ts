@@ -4,7 +4,7 @@
  * file.
  */
 
-import { constants, copyFileSync, mkdirSync, renameSync } from 'node:fs';
+import { constants, copyFileSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { syncFile, syncFolder } from '../../../messaging/files/atomic-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -14,7 +14,7 @@ import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { ModelMeta } from '../../model/store.js';
 import { transitionBetween } from '../../model/transition.js';
 import { type Connection, openReadOnly, translate } from '../database.js';
-import { isNoRoom, removeDatabase, sha256OfFile } from '../directory/files.js';
+import { isNoRoom, makeWorkFolder, removeDatabase, sha256OfFile } from '../directory/files.js';
 import { unsealSnapshot } from '../snapshots/backup-messages.js';
 import { differenceTo, hasReadableBody } from '../snapshots/compare-restore.js';
 import { metaOf } from '../snapshots/inspect.js';
@@ -41,7 +41,7 @@ export function makeRestoredModel(model: RestoredModel): void {
   const { source, sha256, target } = model;
   const folder = dirname(target);
   const unfinished = join(folder, `.${basename(target)}.unfinished`);
-  mkdirSync(folder, { recursive: true });
+  makeWorkFolder(folder);
   removeDatabase(unfinished);
   try {
     copy(source, unfinished);

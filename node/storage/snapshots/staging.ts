@@ -4,14 +4,14 @@
  * that were lost or damaged by a power loss.
  */
 
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { syncFile, syncFolder } from '../../../messaging/files/atomic-file.js';
 import { freeBytesAt } from '../../../messaging/files/free-space.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { isNoRoom, removeWorkFiles, sizeOf } from '../directory/files.js';
+import { isNoRoom, makeWorkFolder, removeWorkFiles, sizeOf } from '../directory/files.js';
 import type { ChunkSource, SnapshotFile, StagedSnapshot, Staging, StagingMeta } from '../types.js';
 import { isVerdictOnFile } from './inspect.js';
 
@@ -29,7 +29,7 @@ export function openStaging(
   meta: StagingMeta,
   inspect: (path: string, name: string) => Promise<SnapshotFile>,
 ): Staging {
-  mkdirSync(folder, { recursive: true });
+  makeWorkFolder(folder);
   const found = readMeta(folder);
   const path = join(folder, incomingName);
   if (found?.sha256 !== meta.sha256 || found.sizeBytes !== meta.sizeBytes || sizeOf(path) > meta.sizeBytes) {
