@@ -15,6 +15,7 @@ import { writeSecretFile } from '../../messaging/nats/credentials/creds.js';
 import { createKeyPair } from '../../messaging/nats/credentials/nkeys.js';
 import { pollUntil } from '../../messaging/util/poll.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
+import { ignoringErrors } from '../../messaging/util/try-or.js';
 import { QuorateError, validate } from '../../messaging/wire/errors.js';
 import { type Certificate, makeAuthority, makeServerCertificate } from './certificate.js';
 import {
@@ -26,6 +27,7 @@ import {
   withIdentity,
   withoutExpired,
 } from './deployment.js';
+import { ignoreSecrets } from './gitignore.js';
 import { accountsConfiguration, fileNames, serverConfiguration } from './nats-config.js';
 import { upgradedDeployment } from './upgrade-folder.js';
 
@@ -45,6 +47,7 @@ export class AuthStore {
   readonly directory: string;
   /** For a new deployment, the files that it has written. All others in the folder are somebody else's. */
   #written: Set<string> | undefined;
+  #ignoresSecrets = false;
 
   constructor(directory: string) {
     this.directory = resolve(directory);
@@ -153,7 +156,15 @@ export class AuthStore {
         cause: error,
       });
     }
-    return upgradedDeployment(validate(deploymentSchema, found, 'invalid-config', this.#recordFile), this);
+    const deployment = validate(deploymentSchema, found, 'invalid-config', this.#recordFile);
+    // A folder that cannot be written must stay usable.
+    ignoringErrors(() => this.#ignoreSecrets());
+    return upgradedDeployment(deployment, this);
+  }
+
+  #ignoreSecrets(): void {
+    if (!this.#ignoresSecrets) ignoreSecrets(this.directory);
+    this.#ignoresSecrets = true;
   }
 
   /**
@@ -193,6 +204,7 @@ export class AuthStore {
   write(path: string, text: string): void {
     try {
       makeDirectory(dirname(path), 0o700);
+      this.#ignoreSecrets();
       if (this.#written?.has(path) === false) keepAside(path);
       this.#written?.add(path);
       writeSecretFile(path, text);

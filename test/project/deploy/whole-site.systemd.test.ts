@@ -101,6 +101,7 @@ step('with an exporter down on one shop, a region gets dnsmasq, and all get and 
   const served = await onShops('openssl s_client -connect 127.0.0.1:8443 </dev/null | openssl x509');
   t.is(served.join('\n'), await operator.succeed('cat sites/certificates/*.crt'));
   t.is(await operator.succeed(inFleet('./make-certificates')), '');
+  t.is(await operator.succeed('cat sites/certificates/.gitignore'), '/*.key');
   t.regex((await operator.run(inFleet('./is-everywhere'))).stdout, /shop-2 +exporter: .*unhealthy.*\n2 of 3/);
   await shops[1]?.succeed(`systemctl start ${exporter}`);
   await operator.sees(inFleet('./is-everywhere'), /3 of 3/);

@@ -95,6 +95,10 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
     await shops.at(-1)?.serves(`${id} is open from 9 to 18`);
   }
   t.like(await run('./enrol-sites first shop-1'), { code: 0, stderr: '' });
+  const hidden = await run(
+    'cp -r tokens copy && cd copy && git init -q && touch README && git status --porcelain; rm -rf ../copy',
+  );
+  t.is(hidden.stdout, '?? .gitignore\n?? README\n');
 
   await followNext();
   pipelineKey = 'ci';

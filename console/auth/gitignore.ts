@@ -1,0 +1,32 @@
+/** Keeps the secrets of a key folder out of git. The folder may also hold its owner's files, so the patterns are narrow. */
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+const secrets = [
+  'ca.key',
+  'bundles/*.bundle',
+  'creds/*.creds',
+  'hosts/*/server.key',
+  'kubernetes.yaml',
+  'leaves/*/*.creds',
+  'leaves/*/server.key',
+  'nats/server.key',
+  'offline/*.seed',
+  'probe',
+  'probe-????????-????-????-????-????????????',
+  'seeds/*.seed',
+  'signing/*.seed',
+];
+
+/** Each secret may also have an earlier version that was kept aside, and a temporary file of a killed command. */
+const patterns = secrets.flatMap((each) => [`/${each}`, `/${each}.kept-*`, `/${each.replace(/[^/]+$/, '.$&.*.new')}`]);
+
+/** Adds the patterns that the folder's `.gitignore` lacks, and leaves its other lines as they are. */
+export function ignoreSecrets(directory: string): void {
+  const path = join(directory, '.gitignore');
+  const held = existsSync(path) ? readFileSync(path, 'utf8') : '';
+  const lines = new Set(held.split(/\r?\n/));
+  const missing = patterns.filter((each) => !lines.has(each));
+  if (missing.length > 0)
+    appendFileSync(path, `${/[^\n]$/.test(held) ? '\n' : ''}# Private keys of Quorate\n${missing.join('\n')}\n`);
+}
