@@ -204,7 +204,8 @@ export class AuthStore {
   write(path: string, text: string): void {
     try {
       makeDirectory(dirname(path), 0o700);
-      this.#ignoreSecrets();
+      // For an existing deployment, `read` has tried this, and a failure must not hold up a revocation.
+      if (this.#written !== undefined) this.#ignoreSecrets();
       if (this.#written?.has(path) === false) keepAside(path);
       this.#written?.add(path);
       writeSecretFile(path, text);
