@@ -123,11 +123,14 @@ async function warnOfRollout(
   const unfinished = await unfinishedRollout(client, leader);
   if (unfinished === null) return;
   const { entities } = await readModel({ client, kinds: [], signal: context.signal });
-  const wanted = entitiesByKind(source)
+  const found = pendingRolloutRefusal(unfinished, pendingEntities(unfinished, entities, entitiesOf(source)));
+  if (found !== null) context.out.warn(clean(found.message));
+}
+
+function entitiesOf(source: Source) {
+  return entitiesByKind(source)
     .values()
     .flatMap((ofKind) => ofKind);
-  const found = pendingRolloutRefusal(unfinished, pendingEntities(unfinished, entities, wanted));
-  if (found !== null) context.out.warn(clean(found.message));
 }
 
 const unreadable = { code: 'import-invalid', remedy: 'Correct the path; - reads standard input.' } as const;
@@ -261,12 +264,7 @@ async function report(
     if (imported > 0) out.print(out.style('dim', `in ${formatDuration(tookMs)}, ${formatCount(perSecond)} a second`));
     for (const line of remarkLines(out, 'Refused', refused)) out.print(line);
   }
-  const routers = verified
-    ? await awaitRouters(
-        outcome.written,
-        [...entitiesByKind(source).values()].flatMap((all) => [...all]),
-      )
-    : undefined;
+  const routers = verified ? await awaitRouters(outcome.written, entitiesOf(source)) : undefined;
   const done = { imported, existed, refused, verified, position, tookMs, routers };
   if (out.json) out.printJson(Object.assign(planJson(source, plan), done));
   if (verified) return;

@@ -9,7 +9,7 @@ import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { configIdsOf, typeOfConfig } from '../../messaging/wire/kinds/config.js';
 import { findKind, type Spec } from '../../messaging/wire/kinds/index.js';
 import { policySides } from '../../messaging/wire/kinds/selection.js';
-import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
+import { byIdOfKind, entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { atPlace, type EntityRules } from '../entity-rules.js';
 import type { Step } from '../model-access/step.js';
@@ -138,7 +138,7 @@ class ApplyPlanning {
   }
 
   #fleet(matched: readonly Match[]): Fleet {
-    const before = new Map(this.#held.flatMap((each) => (each.kind === 'config' ? [[each.id, each] as const] : [])));
+    const before = byIdOfKind(this.#held, 'config');
     const staying = this.#trial.all().filter((each) => this.#described.has(entityKey(each)) || !this.#mayPrune(each));
     return {
       heldConfigs: before,

@@ -1,5 +1,7 @@
 /** Finds the routers that a set of files is about. Pure. */
+
 import { configIdsOf, typeOfConfig } from '../../messaging/wire/kinds/config.js';
+import { byIdOfKind } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 
 /** By router: the names of its described configs by type, and whether the router itself is described. */
@@ -10,7 +12,7 @@ export type DescribedConfigs = ReadonlyMap<
 
 /** The enabled routers that are described, with all their configs, and the users of a described config. */
 export function describedConfigs(model: readonly Entity[], isDescribed: (entity: Entity) => boolean): DescribedConfigs {
-  const configs = new Map(model.flatMap((each) => (each.kind === 'config' ? [[each.id, each] as const] : [])));
+  const configs = byIdOfKind(model, 'config');
   const routers = model.filter(({ kind, spec }) => kind === 'router' && spec['disabled'] !== true);
   return new Map(
     routers.flatMap((router) => {

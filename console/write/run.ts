@@ -47,7 +47,7 @@ export interface RunSettings extends Operator, WaitSettings, Partial<Pick<Confir
  */
 export type AwaitRouters = (
   position: Position | null,
-  entities?: readonly Pick<Entity, 'kind' | 'id'>[],
+  entities?: Iterable<Pick<Entity, 'kind' | 'id'>>,
 ) => Promise<ReportSummary | undefined>;
 
 /** The command's own part of a write: the change, the output, and the requests. */
@@ -162,7 +162,7 @@ async function writeAtOnce({ context, session: { client }, given }: Run, write: 
   await prepareWait(client, settings);
   const awaitRouters: AwaitRouters = async (position, entities) => {
     const described =
-      waits && position === null && entities ? await describedIn(client, entities) : describedBy(intent);
+      waits && position === null && entities ? await describedIn(client, [...entities]) : describedBy(intent);
     if (position === null && described === undefined) return undefined;
     return (await waitForRouters(context, client, settings, { position, described, stopping: plan.stopping }))?.routers;
   };

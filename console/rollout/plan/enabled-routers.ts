@@ -8,6 +8,7 @@ import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
+import { byIdOfKind } from '../../../messaging/wire/model/entity-key.js';
 import type { PastChange } from '../../../messaging/wire/schemas/changes.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { takesPartIn } from './default-stages.js';
@@ -23,8 +24,7 @@ interface History {
   readonly next: number | null;
 }
 
-const configsById = (model: readonly Entity[]) =>
-  new Map(model.flatMap((each) => (each.kind === 'config' ? [[each.id, each] as const] : [])));
+const configsById = (model: readonly Entity[]) => byIdOfKind(model, 'config');
 const dataOf = (config: Pick<Entity, 'spec'> | null | undefined): string | undefined =>
   config ? canonicalJson(config.spec['data'] ?? {}) : undefined;
 

@@ -6,6 +6,7 @@
 import { formatDuration, plural } from '../../util/words.js';
 import { QuorateError } from '../../wire/errors.js';
 import { configIdsOf } from '../../wire/kinds/config.js';
+import { byIdOfKind } from '../../wire/model/entity-key.js';
 import type { Entity } from '../../wire/schemas/model.js';
 import type { Allowance } from '../../wire/schemas/rollout-policy.js';
 import type { RouterView } from '../../wire/schemas/router.js';
@@ -57,7 +58,7 @@ export function affectedRouters(...[before, after, ignores]: Parameters<typeof r
 }
 
 export function routersById(model: readonly Entity[]): ReadonlyMap<string, Entity> {
-  return new Map(model.filter(({ kind }) => kind === 'router').map((router) => [router.id, router]));
+  return byIdOfKind(model, 'router');
 }
 
 /**

@@ -2,9 +2,11 @@
  * An agent's rule without `health` is *unchecked*: its reload succeeds even if the program dies of the config, so it is no
  * evidence for a stage. The planner and the leader both take that rule from here. Pure.
  */
+
 import { someNames } from '../../util/words.js';
 import { QuorateError } from '../../wire/errors.js';
 import { configIdsOf, typeOfConfig } from '../../wire/kinds/config.js';
+import { byIdOfKind } from '../../wire/model/entity-key.js';
 import type { Entity } from '../../wire/schemas/model.js';
 import { subjectsAmong } from '../rollout-policy/untried.js';
 import { type AppliedReport, programOf } from './programs.js';
@@ -60,9 +62,8 @@ export function trialsIn(
   { before, after }: Readonly<Record<'before' | 'after', readonly Entity[]>>,
   { isOnline, appliedOf, isCurrent }: ReportingFleet,
 ): readonly Trial[] {
-  const byId = (model: readonly Entity[], kind: string) =>
-    new Map(model.flatMap((each) => (each.kind === kind ? [[each.id, each] as const] : [])));
-  const [routers, oldConfigs, newConfigs] = [byId(before, 'router'), byId(before, 'config'), byId(after, 'config')];
+  const routers = byIdOfKind(before, 'router');
+  const [oldConfigs, newConfigs] = [byIdOfKind(before, 'config'), byIdOfKind(after, 'config')];
   const hadType = (id: string, type: string): boolean => {
     const router = routers.get(id);
     const held = router === undefined || router.spec['disabled'] === true ? [] : configIdsOf(router);
