@@ -65,5 +65,6 @@ test.serial('the key folders of the latest release get the file at their next us
   rmSync(at(`${first}/.gitignore`));
   mkdirSync(at(`${first}/.gitignore`));
   await quorate(t, `auth list --dir ${first}`);
+  await quorate(t, `auth certificate --dir ${first}`);
   t.true(statSync(at(`${first}/.gitignore`)).isDirectory(), 'a folder that cannot take the file still works');
 });
