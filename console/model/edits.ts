@@ -1,5 +1,6 @@
 /** Builds the write of `quorate model update` and `quorate model edit`. */
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { mayEnable } from '../../messaging/rules/registers/deploy-access.js';
 import { routerEffects } from '../../messaging/rules/rollout/router-effects.js';
 import { ignoring } from '../../messaging/wire/errors.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
@@ -21,8 +22,8 @@ import { oneByOne } from './one-by-one.js';
 import type { Update } from './precheck.js';
 
 /**
- * Returns the stages for these updates, or null. Default stages apply only if they edit a config or
- * assign configs to several routers, so that they never delay the disabling of a router.
+ * Returns the stages for these updates, or null. Default stages apply only if they edit a config, or
+ * enable or assign configs to several routers, so that they never delay the disabling of a router.
  * @throws QuorateError `usage`
  */
 export function stagingOfEdits(
@@ -34,12 +35,15 @@ export function stagingOfEdits(
   const kinds = updates.map(({ kind }) => kind);
   const reassigned = updates.filter(({ kind, patch }) => kind === 'router' && patch?.spec?.['configs'] !== undefined);
   if (kinds.includes('config') || reassigned.length > (given.stages == null ? 1 : 0)) return staging;
-  if (given.stages == null) return null;
+  if (given.stages == null) return updates.filter(mayEnableRouter).length > 1 ? staging : null;
   throw usageError(
     `an edit of a ${kinds[0]} cannot be staged`,
     'Give --undo-on-reject instead, or use `quorate apply`.',
   );
 }
+
+const mayEnableRouter = ({ kind, patch }: Pick<Edit, 'kind'> & Partial<Pick<Edit, 'patch'>>): boolean =>
+  kind === 'router' && patch !== undefined && mayEnable(patch);
 
 interface Updates {
   readonly updates: readonly Update[];
@@ -91,7 +95,7 @@ export function runUpdates(
         ...identity,
         claims: edits.map(entityKey),
         retry: given.retry,
-        staging: isStaged ? staging : null,
+        ...(isStaged ? { staging } : { unusedStaging: staging }),
       },
       announce(plan) {
         if (change !== undefined && plan.staged !== undefined && !out.json) {

@@ -87,10 +87,9 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
     for (const warning of privateKeyWarnings(unchecked)) out.warn(warning);
     const count = sumOf(plan.create);
     const routers = Array.from(entitiesByKind(source).get('router') ?? [], creationOf);
-    // A copy of a model brings back what the routers had, so nothing may hold up a recovery from it.
     const isCopy = source.isWholeModel === true || source.isPart === true;
     await runWrite(context, session, given, async () => ({
-      ...(await intentToCreate(client, isCopy ? { ...settings, stages: null } : settings, routers)),
+      ...(await intentToCreate(client, settings, routers, isCopy)),
       preview() {
         const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];
         if (out.json) out.printJson(planJson(source, plan));

@@ -16,6 +16,7 @@ import { entityRules } from '../entity-rules.js';
 import { allOfKind, enrolledRouters } from '../model-access/read-routers.js';
 import { uncheckedTexts } from '../model-files/formats/unquoted.js';
 import { affectsRouters, type Change } from '../rollout/plan/edit-plan.js';
+import { enablingRefusal } from '../rollout/plan/enabled-routers.js';
 import { pendingEntities, pendingRolloutRefusal } from '../rollout/plan/pending-entities.js';
 import type { Delivery, RolloutState } from '../rollout/plan/plan-delivery.js';
 import { replacementWarnings } from '../rollout/plan/replace.js';
@@ -50,6 +51,7 @@ export const writeChecks = {
   baseline: { concernsNew: never, run: baseline },
   'pending-rollout': { concernsNew: never, run: pendingRollout },
   'large-data': { concernsNew: isLarge, run: largeData },
+  'enabled-routers': { concernsNew: never, run: enabledRouters },
   delivery: {
     concernsNew: affectsRouters,
     run: ({ delivery: { warnings, refusal } }) => [...warnings, refusal ?? []].flat(),
@@ -73,6 +75,11 @@ export const isCheckedWhenNew = (write: IntendedWrite): boolean =>
 async function baseline({ state: { client, leader }, intent }: Facts): Promise<Findings> {
   const writes = intent.isUndo === true || intent.writes.length > 0;
   return writes ? [(await baselineRefusal(client, leader)) ?? []].flat() : [];
+}
+
+async function enabledRouters({ state: { client, policy }, intent, change }: Facts): Promise<Findings> {
+  const staging = intent.staging ?? intent.unusedStaging;
+  return staging && (staging.isImplied || policy) ? [(await enablingRefusal(client, change)) ?? []].flat() : [];
 }
 
 function replacement({ state: { unfinished }, change, delivery: { staged } }: Facts): Findings {

@@ -19,7 +19,7 @@ export interface IntendedWrite extends PendingWrite {
   readonly unquoted?: readonly UnquotedText[] | undefined;
 }
 
-export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsServices' | 'retry'> {
+export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsServices' | 'isCopy' | 'retry'> {
   readonly writes: readonly IntendedWrite[];
   /** The writes as steps on the whole model, which stages need. Without it, only the necessary kinds are read. */
   readonly change?: Omit<Change, 'input'> | undefined;
@@ -29,6 +29,8 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
   readonly mayContinue?: boolean | undefined;
   /** Allows a series of rollouts. A later run continues a series of the same name, which is `input` by default. */
   readonly series?: { readonly name?: string };
+  /** The command's stages, if the write is made without them. They still guard the enabling of routers. */
+  readonly unusedStaging?: DeliveryOptions['staging'];
   /** Set if the writes only bring back what was stored. */
   readonly isUndo?: boolean;
   /** Keys of further entities that the write needs. An override aborts a rollout that has locked one of them. */

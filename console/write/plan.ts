@@ -82,11 +82,11 @@ function isInTheWay(
 }
 
 function deliveryOf(state: RolloutState, change: Change, intent: Intent, { args }: Author): Promise<SeriesPlan> {
-  const { guardsServices, retry } = intent;
+  const { guardsServices, isCopy, retry } = intent;
   const series = seriesNameOf(intent);
   // Only a rollout can replace another.
   const staging = intent.staging ?? (change.replacement ? { sizes: [], bakeMs: 0 } : null);
-  const options = { staging, guardsServices, retry, args };
+  const options = { staging, guardsServices, isCopy, retry, args };
   return series === undefined ? planDelivery(state, change, options) : planInParts(state, change, options, series);
 }
 

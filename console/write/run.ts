@@ -217,8 +217,9 @@ export async function intentToCreate(
   client: ApiClient,
   given: Omit<StageFlags, 'retry'>,
   writes: readonly IntendedWrite[],
+  isCopy?: boolean,
 ): Promise<Pick<Write, 'state' | 'intent'>> {
   const state = writes.some(isCheckedWhenNew) ? await readRolloutState(client, given) : null;
   const staging = state && stagingOf({ ...given, retry: true }, state.policy);
-  return { state, intent: { writes, retry: true, staging } };
+  return { state, intent: { writes, retry: true, staging, isCopy } };
 }

@@ -68,7 +68,7 @@ export function takesPartIn({
   before,
   after,
   routers,
-}: Change): (router: string, types?: readonly string[]) => boolean {
+}: Omit<Change, 'sizes'>): (router: string, types?: readonly string[]) => boolean {
   const views = new Map(routers.map((view) => [view.id, view]));
   const held = [before, after].map((model) => routerEffects([], model));
   const typesOf = (id: string): readonly string[] => held.flatMap((each) => each.get(id)?.changedTypes ?? []);

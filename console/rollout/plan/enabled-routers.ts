@@ -1,19 +1,37 @@
 /** A disabled router is offline, so no stage can give it a change first. This guards the change that enables it. */
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { programOf } from '../../../messaging/rules/rollout/programs.js';
 import { hasReached, namesText } from '../../../messaging/rules/rollout/reports.js';
-import { isDisabledRouter, type NewData, newDataByRouter } from '../../../messaging/rules/rollout/router-effects.js';
+import {
+  isDisabledRouter,
+  type NewData,
+  newDataByRouter,
+  routerEffects,
+} from '../../../messaging/rules/rollout/router-effects.js';
+import {
+  allowsUnchecked,
+  evidenceOf,
+  mayCount,
+  type Trial,
+  uncheckedError,
+} from '../../../messaging/rules/rollout/unchecked.js';
+import { idsOf } from '../../../messaging/rules/rollout-policy/admission.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
+import { configIdsOf, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import { byIdOfKind } from '../../../messaging/wire/model/entity-key.js';
 import type { PastChange } from '../../../messaging/wire/schemas/changes.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import { settledRouters } from '../../model-access/read-routers.js';
 import { takesPartIn } from './default-stages.js';
-import { withoutStagesUnder } from './refusal-text.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
+
+type Models = Pick<FleetChange, 'before' | 'after'>;
+type Fleet = Pick<FleetChange, 'before' | 'after' | 'routers'>;
+type Witness = Omit<Trial, 'subject'> & { readonly id: string };
 
 /** A config that a router gets when it is enabled. */
 type Arrival = NewData & { readonly router: string };
@@ -29,44 +47,61 @@ const dataOf = (config: Pick<Entity, 'spec'> | null | undefined): string | undef
   config ? canonicalJson(config.spec['data'] ?? {}) : undefined;
 
 /** Refuses to enable several routers with a config that is new to them, unless an online router runs it or will test it. */
-export async function enablingRefusal(client: ApiClient, change: FleetChange): Promise<QuorateError | null> {
+export async function enablingRefusal(client: ApiClient, change: Models): Promise<QuorateError | null> {
+  const held = routersById(change.before);
+  const isReturning = (router: Entity): boolean => !isDisabledRouter(router) && isDisabledRouter(held.get(router.id));
+  const returning = new Set(idsOf([...routersById(change.after).values()].filter(isReturning)));
+  if (returning.size < 2) return null;
+  const fleet = { ...change, routers: await settledRouters(client) };
   const historyOf = (kind: string, ref: string): Promise<History> =>
     client.request('model.history', { kind, ref, trimmed: true });
-  const stored = configsById(change.before);
-  for (const [id, arrivals] of Map.groupBy(untriedArrivals(change), (each) => each.id)) {
-    if (arrivals.length < 2) continue;
+  const [stored, wanted] = [configsById(change.before), configsById(change.after)];
+  const witnesses = witnessesByConfig(fleet);
+  for (const [id, arrivals] of Map.groupBy(arrivalsOf(fleet, returning), (each) => each.id)) {
+    const trials = witnesses.get(id) ?? [];
+    if (arrivals.length < 2 || trials.some(mayCount)) continue;
     const config = stored.get(id);
     const history = config && (await historyOf('config', id));
     const ids: string[] = [];
     for (const { router, data } of arrivals)
       if (!config || !history || dataWhenDisabled(await historyOf('router', router), config, history) !== data)
         ids.push(router);
-    if (ids.length > 1) return enablingError(ids, configsById(change.after).get(id)?.name ?? id, change);
+    if (ids.length > 1) return enablingError(ids, wanted.get(id)?.name ?? id, trials);
   }
   return null;
 }
 
-/** The configs of the routers that the change enables, without those that an online router runs or will test. */
-function untriedArrivals(change: FleetChange): readonly Arrival[] {
-  const { before, after, routers } = change;
-  const held = routersById(before);
-  const enabled = [...routersById(after).values()].filter((router) => !isDisabledRouter(router));
-  const returning = new Set(enabled.flatMap(({ id }) => (isDisabledRouter(held.get(id)) ? id : [])));
-  if (returning.size < 2) return [];
-  const [was, will] = [configsById(before), configsById(after)];
-  const rewritten = new Set(will.keys().filter((id) => dataOf(was.get(id)) !== dataOf(will.get(id))));
-  const { isOnline, appliedOf } = fleetOf(routers);
-  const rejects = (router: string, config: string) => appliedOf(router)?.rejected.some(({ id }) => id === config);
-  const tried = new Set(
-    enabled
-      .filter(({ id }) => isOnline(id))
-      .flatMap((router) => configIdsOf(router).filter((id) => rewritten.has(id) || !rejects(router.id, id))),
-  );
-  const views = routers.map((view) => (returning.has(view.id) ? { ...view, refused: null } : view));
-  const takesPart = takesPartIn({ ...change, routers: views });
-  return [...newDataByRouter(before, after)]
+/** The configs for which the returning routers have a rule or a handler. */
+function arrivalsOf(change: Fleet, returning: ReadonlySet<string>): readonly Arrival[] {
+  const routers = change.routers.map((view) => (returning.has(view.id) ? { ...view, refused: null } : view));
+  const takesPart = takesPartIn({ ...change, routers });
+  return [...newDataByRouter(change.before, change.after)]
     .flatMap(([router, configs]) => (returning.has(router) ? configs.map((config) => ({ router, ...config })) : []))
-    .filter(({ router, id, type }) => !tried.has(id) && takesPart(router, [type]));
+    .filter(({ router, type }) => takesPart(router, [type]));
+}
+
+/** By the id of a config: the online routers that will test its new data, or whose program runs its data and is well. */
+function witnessesByConfig({ before, after, routers }: Fleet): ReadonlyMap<string, readonly Witness[]> {
+  const { isOnline, appliedOf, isCurrent } = fleetOf(routers);
+  const configs = configsById(after);
+  const effects = routerEffects(before, after);
+  const online = [...routersById(after).values()].filter((each) => isOnline(each.id) && !isDisabledRouter(each));
+  const witnessOf = (router: string, config: Entity): Witness | [] => {
+    const type = typeOfConfig(config);
+    const report = appliedOf(router);
+    const program = programOf(report, type);
+    const willTest = effects.get(router)?.changedTypes.includes(type) === true;
+    const runs = isCurrent(router, type) && program?.health?.healthy !== false;
+    if (program === undefined || !(willTest || runs)) return [];
+    const evidence = evidenceOf(report, { type, allowsUnchecked: allowsUnchecked(config.tags) }, !willTest);
+    return { id: config.id, router, type, config: config.name, isOnline: true, evidence };
+  };
+  const all = online.flatMap((router) =>
+    configIdsOf(router)
+      .flatMap((id) => configs.get(id) ?? [])
+      .flatMap((config) => witnessOf(router.id, config)),
+  );
+  return Map.groupBy(all, ({ id }) => id);
 }
 
 /** Undefined if the router did not have the config then, or if the histories do not show it. */
@@ -78,10 +113,13 @@ function dataWhenDisabled(ofRouter: History, config: Entity, ofConfig: History):
   return later.length === 0 ? dataOf(config) : dataOf(later.at(-1)?.before);
 }
 
-function enablingError(routers: readonly string[], config: string, { policy }: FleetChange): QuorateError {
+function enablingError(routers: readonly string[], config: string, unchecked: readonly Witness[]): QuorateError {
+  const what = `the change enables ${namesText(routers, routers.length)}, which would load the config ${config} together`;
+  const atOnce = 'To enable them all at once, add `--stages none`.';
+  if (unchecked.length > 0) return uncheckedError(`${what}, and no router can confirm its data`, unchecked, atOnce);
   return new QuorateError(
     'check-failed',
-    `the change enables ${namesText(routers, routers.length)}, which would load the config ${config} together; they are not known to have had this data, and no online router runs it`,
-    `Nothing was changed. Enable one of them first: \`quorate model update router ${shellOperands(routers[0] ?? 'ID', ' --set disabled=false')}\`. Repeat this command when that router is online and healthy. To enable them all at once, add ${withoutStagesUnder(policy)}.`,
+    `${what}; they are not known to have had this data, and no healthy online router runs it`,
+    `Nothing was changed. Enable one of them first: \`quorate model update router ${shellOperands(routers[0] ?? 'ID', ' --set disabled=false')}\`. Repeat this command when that router is online and healthy. ${atOnce}`,
   );
 }

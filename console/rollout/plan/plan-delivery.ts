@@ -28,7 +28,6 @@ import { type UnfinishedRollout, unfinishedRollout } from '../drive/start.js';
 import { blindSpotWarnings } from './blind-spots.js';
 import { concernsSeveral, hasTester, impliedPolicy, showsLoss, stopRefusal } from './default-stages.js';
 import type { Change } from './edit-plan.js';
-import { enablingRefusal } from './enabled-routers.js';
 import { type LostServices, lossText, lostServices } from './lost-services.js';
 import { atOnceRefusal, impactOf, mayServeByHand, planWithinPolicy, usesStages } from './policy.js';
 import { conflictError, firstConfigsError, nounOf } from './refusal-text.js';
@@ -79,6 +78,8 @@ export interface DeliveryOptions {
   readonly staging?: Staging | null;
   /** Whether the policy's stages are also used for a change that leaves a serving router without any service. */
   readonly guardsServices?: boolean;
+  /** Set if the writes are a copy of a model. Its routers have had their configs, so they may get them back together. */
+  readonly isCopy?: boolean | undefined;
   /** Whether an operator asks for another attempt at a change that has failed. */
   readonly retry?: boolean | undefined;
   /** The words of the command, which a remedy repeats. */
@@ -140,8 +141,6 @@ export async function planDelivery(
     cutOff,
     retry: options.retry === true,
   };
-  const enabling = input.policy && (await enablingRefusal(client, input));
-  if (enabling) return refused(enabling);
   const isWanted = isFlexible
     ? hasTester(fleet)
     : policy === null || replacement !== undefined || usesStages(input, { rollout: unfinished?.rollout });
@@ -226,7 +225,7 @@ function stageWarnings({ plan, repeated, stopped }: StagePlan, routers: readonly
 async function planAtOnce(
   state: RolloutState,
   change: Change,
-  { retry, args, staging }: DeliveryOptions,
+  { retry, args, staging, isCopy }: DeliveryOptions,
   known?: readonly RouterView[],
 ): Promise<Delivery> {
   const { client, leader, policy } = state;
@@ -240,7 +239,7 @@ async function planAtOnce(
   const limited = limitedRouters(before, after);
   if (limited.length === 0 && firsts.size === 0) return { warnings: [] };
   // Stages apply to `create` and `import` too, but those commands have no steps that could be staged.
-  const missed = change.steps.length === 0 ? staging : null;
+  const missed = change.steps.length === 0 && !isCopy ? staging : null;
   // A leader that is still finding out which routers are online delays only a write that depends on the answer.
   const isDecisive =
     policy === null ? limited.length > 1 || (missed && firsts.size > 1) : limited.length > 0 || firsts.size > limit;

@@ -90,8 +90,9 @@ export function trialsIn(
   );
 }
 
-const isUnchecked = ({ isOnline, evidence }: Trial): boolean => isOnline && evidence === 'unchecked';
-const mayCount = ({ evidence }: Trial): boolean => evidence === 'counts' || evidence === 'unknown';
+const isUnchecked = ({ isOnline, evidence }: Omit<Trial, 'subject'>): boolean => isOnline && evidence === 'unchecked';
+export const mayCount = ({ evidence }: Pick<Trial, 'evidence'>): boolean =>
+  evidence === 'counts' || evidence === 'unknown';
 
 export function hasOnlyUnchecked(trials: readonly Trial[]): boolean {
   return trials.some(isUnchecked) && !trials.some((each) => each.isOnline && mayCount(each));
@@ -117,7 +118,11 @@ export function uncheckedRefusal(trials: readonly Trial[], withoutStages: string
 }
 
 /** @param trials those that {@link hasOnlyUnchecked} */
-export function uncheckedError(what: string, trials: readonly Trial[], otherWay: string): QuorateError {
+export function uncheckedError(
+  what: string,
+  trials: readonly Omit<Trial, 'subject'>[],
+  otherWay: string,
+): QuorateError {
   const unchecked = trials.filter(isUnchecked);
   const configs = [...new Set(unchecked.map(({ config }) => config))];
   const away = [...new Set(trials.flatMap((each) => (each.evidence === 'counts' ? each.router : [])))];

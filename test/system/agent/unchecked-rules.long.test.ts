@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
+import { fileOf } from '../rollouts/policy-fleet.js';
 import { startSites } from './support/signalled-sites.js';
 import { checkUncheckedRules } from './support/unchecked-rules.js';
 
@@ -29,6 +30,21 @@ async function startRollout({ api }: TestCluster, text: string) {
 
 test.serial('a change that only such rules could test is refused, and each remedy works', async (t) => {
   await checkUncheckedRules(t, (await start(t)).sites);
+});
+
+test.serial('such a rule does not vouch for the data with which other routers are enabled', async (t) => {
+  const { sites } = await start(t);
+  const update = (isDisabled: boolean) => {
+    const routers = ['shop-2', 'shop-3'].map(
+      (name) => `{kind: router, name: ${name}, spec: {disabled: ${isDisabled}}}`,
+    );
+    return sites.quorate('model', 'update', '-f', fileOf(...routers));
+  };
+  t.like(await update(true), { code: 0 });
+  t.like(await sites.quorate('model', 'update', 'config', 'app', '--set', 'data.text=new'), { code: 0 });
+  t.regex((await update(false)).stderr, /enables shop-2, shop-3.*rule for app\.v1 \(on shop-1\) has no `health`/s);
+  t.like(await sites.quorate('model', 'update', 'config', 'app', '--tag', 'allow-unchecked=true'), { code: 0 });
+  t.like(await update(false), { code: 0 });
 });
 
 test.serial('the leader holds a program to the same rule, also under a policy', async (t) => {
