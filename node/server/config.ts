@@ -42,6 +42,8 @@ export interface ControllerConfig {
   readonly advertise: readonly string[];
   /** The addresses that were given for `advertise`, but are unusable. Set when the controller has connected. */
   readonly notAdvertised?: readonly string[];
+  /** Set at the start if anyone in the network can use the NATS server without a login. */
+  readonly hasOpenServer?: boolean;
   /**
    * Path of the seed that signs the keys of routers in NATS's operator mode. Without it, this controller cannot enrol
    * routers.

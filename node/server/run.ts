@@ -13,6 +13,7 @@ import { lackSentence, lacksOf } from '../../messaging/nats/credentials/security
 import { ownFirst } from '../../messaging/nats/dial/server-order.js';
 import { denialOf, exceededLimitOf } from '../../messaging/nats/failure.js';
 import { limitRemedies } from '../../messaging/nats/needs.js';
+import { isOpenToNetwork, openServerRemedy, openServerText } from '../../messaging/nats/probes/open-server.js';
 import { LogOutput } from '../../messaging/util/log-output.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
@@ -105,9 +106,7 @@ async function lockAndStart(config: ControllerConfig, log: Log, logLevels: LogLe
   if (missing.length > 0) {
     if (config.insecure !== true)
       throw new QuorateError('insecure', `${config.nodeId} would use NATS ${lackSentence(missing)}`);
-    log.warn('insecure', 'others can read and send messages on the connection to NATS', {
-      because: `NATS is used ${lackSentence(missing)}`,
-    });
+    warnOfInsecurity(log, `NATS is used ${lackSentence(missing)}`);
   }
   // Lock first, so that the directory cannot change between inspection and opening.
   const lock = lockDirectory(config.dataDirectory);
@@ -165,7 +164,8 @@ async function start(
   const connections = await connectAll(given, log, observer, () => routersOnline());
   if (natsStatusOf(connections, [])?.raftServers !== undefined)
     log.warn('nats-scattered', 'the connections are on different NATS servers', {});
-  const config = withAdvertised(given, connections.service.getServer());
+  const hasOpenServer = await checkServer(given, log, connections);
+  const config = { ...withAdvertised(given, connections.service.getServer()), hasOpenServer };
   const { promise: closed, resolve, reject } = Promise.withResolvers<void>();
   // Callers need not await `closed`, so an unhandled rejection must not end the process.
   closed.catch(() => undefined);
@@ -232,6 +232,28 @@ async function start(
   }
   let stopping: Promise<void> | undefined;
   return { stop: () => (stopping ??= stop()), closed };
+}
+
+function warnOfInsecurity(log: Log, because: string): void {
+  log.warn('insecure', 'others can read and send messages on the connection to NATS', { because });
+}
+
+/** Returns whether the server is open to the network. @throws QuorateError `insecure` unless the settings allow that */
+async function checkServer(config: ControllerConfig, log: Log, connections: Connections): Promise<boolean> {
+  const { service } = connections;
+  // If the connection is lost meanwhile, the controller waits for it as after any other loss.
+  if (!(await isOpenToNetwork(service, connectionOptions(config, 'probe')).catch(() => false))) return false;
+  const found = openServerText(service.getServer());
+  if (config.insecure === true) {
+    warnOfInsecurity(log, found);
+    return true;
+  }
+  await closeAll(connections);
+  throw new QuorateError(
+    'insecure',
+    found,
+    `${openServerRemedy} If nobody else can reach it, give --insecure instead.`,
+  );
 }
 
 function withServerOrder(config: ControllerConfig): ControllerConfig {

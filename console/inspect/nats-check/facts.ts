@@ -42,6 +42,8 @@ export interface ServerFacts {
         readonly denied: readonly string[];
         /** Subjects that were not tested, because another client listens there. */
         readonly notTried: readonly string[];
+        /** True if anyone in the network can use the server without a login. */
+        readonly isOpen?: boolean;
         readonly openTwins?: OpenTwins | undefined;
         /** JetStream streams that record the requests of the role. */
         readonly streams?: readonly string[];

@@ -19,6 +19,7 @@ import { mayBeDeployKey } from '../../../messaging/nats/credentials/deploy-key.j
 import { expiriesOf } from '../../../messaging/nats/credentials/expiry.js';
 import { isLoopback } from '../../../messaging/nats/credentials/security.js';
 import { denialOf, hasTimedOut, natsFailureOf } from '../../../messaging/nats/failure.js';
+import { isOpenToNetwork } from '../../../messaging/nats/probes/open-server.js';
 import { type Certificate, probeServer, type TlsGiven } from '../../../messaging/nats/probes/server-probe.js';
 import { isToLeafNode } from '../../../messaging/nats/search/past-leaf-nodes.js';
 import { searchServers } from '../../../messaging/nats/search/trials.js';
@@ -140,12 +141,13 @@ async function tryServer(facts: ServerFacts, options: GatherOptions): Promise<Se
     const tried = subjectsTriedOf(options.role, options.cluster, options.name, isOwnScopeKey(connectionOptions));
     const denied = await tryPermissions(connection, tried);
     const openTwins = await tryTwins(connection, options);
+    const isOpen = await isOpenToNetwork(connection, connectionOptions);
     const roundTripMs = await roundTripOf(connection);
     const streams = await recordingStreams(connection, tried.publish, roundTripMs);
     const limits = await tryLimits(connection, connectionOptions, options.role);
     return {
       ...facts,
-      connection: { ok: true, roundTripMs, denied, notTried: tried.notTried, openTwins, streams, limits },
+      connection: { ok: true, roundTripMs, denied, notTried: tried.notTried, isOpen, openTwins, streams, limits },
     };
   } catch (error) {
     return refused(facts, error);

@@ -10,6 +10,7 @@ import {
   natsRoundTripFailMs,
   natsRoundTripWarnMs,
 } from '../../../messaging/nats/needs.js';
+import { openServerRemedy, openServerText } from '../../../messaging/nats/probes/open-server.js';
 import type { ServerProbe } from '../../../messaging/nats/probes/server-probe.js';
 import { dateOf } from '../../../messaging/rules/health/judge/certificates.js';
 import { certificateWarnDays } from '../../../messaging/rules/health/judge/limits.js';
@@ -40,6 +41,7 @@ export function judgeNats(facts: NatsFacts): readonly Finding[] {
     ...(facts.isUnanswered ? [unanswered] : []),
     ...streamFindings(servers),
     ...servers.flatMap((server) => roundTripFinding(server, facts)),
+    ...servers.flatMap(loginFinding),
     ...servers.flatMap((server) => tlsFinding(server, facts)),
     ...certificateFindings(facts),
   ];
@@ -264,6 +266,10 @@ function roundTripFinding({ url, connection }: ServerFacts, { role }: NatsFacts)
   if (connection.roundTripMs > natsRoundTripWarnMs)
     return [warn('nats-round-trip', `${said}: this slows down every commit`, remedy)];
   return [ok('nats-round-trip', said)];
+}
+
+function loginFinding({ url, connection }: ServerFacts): readonly Finding[] {
+  return connection?.ok && connection.isOpen ? [fail('nats-login', openServerText(url), openServerRemedy)] : [];
 }
 
 function tlsFinding({ url, probe, isLoopback }: ServerFacts, { now }: NatsFacts): readonly Finding[] {

@@ -3,22 +3,24 @@ import { BlockList, isIPv4, isIPv6 } from 'node:net';
 import { asksForTls, hostOf } from '../address.js';
 import type { ConnectionOptions } from '../options.js';
 
+type Credentials = Omit<ConnectionOptions, 'servers' | 'name'>;
+
 /** A missing protection of a connection. */
 export type Lack = (typeof lacks)[number];
 export const lacks = ['authentication', 'tls'] as const;
 
 /**
  * Returns the protections that a connection lacks. `reached` lists all known addresses of the servers. If all of them
- * are loopback addresses, no protection is needed.
+ * are loopback addresses, the connection needs no protection. The server itself may still be open: see `isOpenToNetwork`.
  */
-export function lacksOf(reached: readonly string[], credentials: Omit<ConnectionOptions, 'servers' | 'name'>): Lack[] {
+export function lacksOf(reached: readonly string[], credentials: Credentials): Lack[] {
   if (reached.every(isLoopback)) return [];
-  const { user, token, tokenFile, nkeySeedFile, credsFile, creds, tls } = credentials;
-  const isAuthenticated = [user, token, tokenFile, nkeySeedFile, credsFile, creds, tls?.certFile].some(
-    (each) => each !== undefined,
-  );
-  const isEncrypted = tls !== undefined || reached.every(asksForTls);
-  return [...(isAuthenticated ? [] : ['authentication' as const]), ...(isEncrypted ? [] : ['tls' as const])];
+  const isEncrypted = credentials.tls !== undefined || reached.every(asksForTls);
+  return [...(hasLogin(credentials) ? [] : ['authentication' as const]), ...(isEncrypted ? [] : ['tls' as const])];
+}
+
+export function hasLogin({ user, token, tokenFile, nkeySeedFile, credsFile, creds, tls }: Credentials): boolean {
+  return [user, token, tokenFile, nkeySeedFile, credsFile, creds, tls?.certFile].some((each) => each !== undefined);
 }
 
 /** Matches `USER:PASSWORD@` or `TOKEN@` in each address of a list, also if the secret has a comma, a slash or an @ in it. */

@@ -115,7 +115,12 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
     },
     ...(sources.nats !== undefined && { nats: sources.nats }),
     backup: sources.backup,
-    insecure: lacksOf([...config.nats.servers, ...config.advertise], config.nats),
+    insecure: [
+      ...new Set([
+        ...(config.hasOpenServer ? ['authentication' as const] : []),
+        ...lacksOf([...config.nats.servers, ...config.advertise], config.nats),
+      ]),
+    ],
     writesRefused: refusalOf(sources, raft),
     operation: sources.operation,
     operationNodes: sources.operationNodes,

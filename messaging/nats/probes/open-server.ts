@@ -1,0 +1,41 @@
+/** Finds a NATS server on which anyone in the network can send messages to Quorate without a login. */
+import { randomUUID } from 'node:crypto';
+import { urlOf } from '../address.js';
+import { type ConnectionOptions, connect, type NatsConnection, toNatsOptions } from '../connection.js';
+import { hasLogin, isLoopback } from '../credentials/security.js';
+
+/**
+ * A server that asks for no login may still keep anonymous clients in another account. So if this client has a login, an
+ * anonymous one tries to send it a message.
+ * @param options those of the connection
+ */
+export async function isOpenToNetwork(connection: NatsConnection, options: ConnectionOptions): Promise<boolean> {
+  const { info } = connection;
+  if (info === undefined || info.auth_required || info.tls_verify || isLoopback(info.host)) return false;
+  if (!hasLogin(options)) return true;
+  const subject = `${options.inbox ?? '_INBOX'}.${randomUUID()}`;
+  const subscription = connection.subscribe(subject, { callback: () => undefined });
+  try {
+    await connection.flush();
+    await sendAnonymously(subject, connection.getServer(), options);
+    await connection.flush();
+    return subscription.getReceived() > 0;
+  } finally {
+    subscription.unsubscribe();
+  }
+}
+
+/** A refusal is the safe case, and no error. */
+async function sendAnonymously(subject: string, server: string, options: ConnectionOptions): Promise<void> {
+  const { name, connectTimeoutMs, tls } = options;
+  const given = toNatsOptions({ name, connectTimeoutMs, tls, servers: [urlOf(server, options.servers)] });
+  const anonymous = await connect({ ...given, reconnect: false, ignoreClusterUpdates: true }).catch(() => null);
+  anonymous?.publish(subject);
+  await anonymous?.drain().catch(() => undefined);
+}
+
+export const openServerText = (server: string): string =>
+  `the NATS server ${server} listens beyond loopback and needs no login, so anyone who reaches it can read and change everything`;
+
+export const openServerRemedy =
+  'Bind it to loopback, as `nats-server -a 127.0.0.1` does, or give it keys with `quorate auth init`.';
