@@ -6,9 +6,10 @@ import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { parseStages } from '../../messaging/rules/rollout/stage-sizes.js';
 import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
 import { afterWrites } from '../../messaging/rules/rollout-policy/pending-writes.js';
+import { shellOperands } from '../../messaging/util/shell-word.js';
 import { formatCount, plural } from '../../messaging/util/words.js';
 import { softwareVersion } from '../../messaging/version.js';
-import type { QuorateError } from '../../messaging/wire/errors.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
 import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
@@ -124,16 +125,26 @@ async function adminAccess({ state: { client }, intent, author }: Facts): Promis
 
 /**
  * Deleting a router revokes no key, so the old machine would receive the data of a new router with its id. The cluster has no
- * register of static keys, so with such a key, every deleted router may have one.
+ * register of static keys, so with such a key, every deleted router may have one. An undo is the way back, and only warns.
  */
 async function validKeys({ state: { client }, intent, author }: Facts): Promise<Findings> {
   const deleted = intent.writes.filter(({ type, kind }) => type === 'deleted' && kind === 'router').map(({ id }) => id);
   if (deleted.length === 0) return [];
   const enrolled = author.hasStaticKey ? undefined : await enrolledRouters(client);
   const routers = deleted.filter((id) => enrolled?.has(id) ?? true);
-  if (routers.length === 0) return [];
+  const [first] = routers;
+  if (first === undefined) return [];
+  const names = namesText(routers, routers.length);
+  if (enrolled !== undefined && !intent.isUndo)
+    return [
+      new QuorateError(
+        'check-failed',
+        `the key of the enrolled router ${names} would stay valid after the deletion`,
+        `Nothing was changed. Revoke its keys and delete it with \`quorate routers retire ${shellOperands(first)}\`.`,
+      ),
+    ];
   return [
-    `any key of ${namesText(routers, routers.length)} stays valid after the deletion. Before an id is used again, an administrator must run \`quorate routers retire ID\``,
+    `any key of ${names} stays valid after the deletion. Before an id is used again, an administrator must run \`quorate routers retire ID\``,
   ];
 }
 

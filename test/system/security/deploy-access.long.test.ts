@@ -29,7 +29,7 @@ test('it writes the model, and prunes no router with a key of either scope', asy
   t.like(await ci('check nats'), { code: 0 });
 });
 
-test("an administrator's deletion warns of a key, and a rollout keeps a router that was enrolled meanwhile", async (t) => {
+test("an administrator's deletion is refused, and a rollout keeps a router that was enrolled meanwhile", async (t) => {
   await admin('model create router --id late --name late');
   const connection = await openConnection({
     servers: urls,
@@ -48,7 +48,10 @@ test("an administrator's deletion warns of a key, and a rollout keeps a router t
   await auth(store, 'enrol router late --scope own');
   await t.throwsAsync(request('rollout.end', { id, as: 'completed' }), { message: /enrolled during the rollout/ });
   await request('rollout.end', { id, as: 'undone' });
-  t.regex((await admin('model delete router late --yes')).stderr, /any key of late stays valid/);
+  t.regex(
+    (await admin('model delete router late --yes')).stderr,
+    /enrolled router late would stay valid.*routers retire late/s,
+  );
 });
 
 test('a change that it may make only in part fails in its dry run, and before its first write', async (t) => {

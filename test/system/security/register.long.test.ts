@@ -134,13 +134,18 @@ test('a copy reports what another copy has revoked and added without a quorum', 
 test('a router is enrolled by the name of its entity, and revoked by it after the entity was deleted', async (t) => {
   t.timeout(120_000);
   const { b, admin, works } = await world();
-  const { entity } = JSON.parse((await admin('model create router --name berlin --json')).stdout);
+  const { entity } = JSON.parse(
+    (await admin('model create router --name berlin --json --request-id create-berlin')).stdout,
+  );
   const { creds } = await enrol(await tokenFor('berlin'));
   t.is(userClaimsOf(read(creds))?.name, entity.id);
   await admin(`model create router --id twin --name twin --tag quorate.key=${userClaimsOf(read(creds))?.sub}`);
   t.is((await auth(b, 'revoke router twin')).code, 0);
   t.true(await works(read(creds)));
-  t.is((await admin(`model delete router ${entity.id} --yes`)).code, 0);
+  t.regex((await admin(`model delete router ${entity.id} --yes`)).stderr, /routers retire/);
+  // Only an undo, or a program, deletes an enrolled router.
+  t.like(await admin('model undo create-berlin --overwrite --yes'), { code: 0 });
+  t.like(await admin('model get router berlin'), { code: 1 });
   t.is((await auth(b, 'revoke router berlin')).code, 0);
   t.false(await works(read(creds)));
 });

@@ -193,7 +193,17 @@ const table: Readonly<
       says: /enabling the revoked|stays disabled/,
     },
   ],
-  'valid-keys': [{ kind: 'router', before: plain, after: null, arrange: enrolled, says: /stays valid/ }],
+  'valid-keys': [
+    { kind: 'router', before: plain, after: null, arrange: enrolled, at: /undo/, says: /stays valid/ },
+    {
+      kind: 'router',
+      before: plain,
+      after: null,
+      arrange: enrolled,
+      at: /^(?!.*undo)/,
+      says: /would stay valid after the deletion/,
+    },
+  ],
   'unquoted-text': [null, config('1')].map((before) => ({
     kind: 'config',
     before,
@@ -243,6 +253,7 @@ for (const [check, rows] of Object.entries(table))
         const said = await enter(attempt).then((result) => JSON.stringify(result), String);
         await admin.run('rollout abort');
         await admin.run(`model delete ${row.kind} ${id} ${override}`);
+        if (row.arrange === enrolled) await admin.client.request('model.delete', { kind: 'router', id }).catch(String);
         t.regex(said, row.says);
       });
     }
