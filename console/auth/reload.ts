@@ -14,7 +14,7 @@ import { pollLast } from '../../messaging/util/poll.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { commandLineOf } from '../local/command-line.js';
 import { type Access, commonOptions } from './access.js';
-import { type Deployment, withoutExpired } from './deployment.js';
+import { type Deployment, serversOf, withoutExpired } from './deployment.js';
 import { type Applied, awayAttemptsMin, type Reload, type ServerEffect } from './effect.js';
 import { modeOf } from './mode.js';
 import { accountsConfiguration, fileNames } from './nats-config.js';
@@ -76,7 +76,7 @@ export async function changeAndReload(
     const beganAt = performance.now();
     const testAll = (): Promise<readonly ServerEffect[]> =>
       Promise.all(
-        access.servers.map(async (server) => ({
+        serversToTest(access).map(async (server) => ({
           server,
           state: states[(await tryLogin(server, { ...commonOptions(access), nkeySeedFile })).outcome],
         })),
@@ -100,6 +100,11 @@ export async function changeAndReload(
     if (allApplied(servers)) return { reload: done.done ? done : copiedByHand, status: 'confirmed', servers };
     return { reload: done, status: !isAbandoned && has(servers, 'outdated') ? 'outdated' : 'unknown', servers };
   });
+}
+
+/** The given addresses stand for the servers of the folder, as tunnels do, but only if there is one for each. */
+function serversToTest({ servers, deployment }: Access): readonly string[] {
+  return servers.length < deployment.hosts.length ? [...new Set([...servers, ...serversOf(deployment)])] : servers;
 }
 
 function has(servers: readonly ServerEffect[], state: ServerEffect['state']): boolean {

@@ -7,6 +7,7 @@ import {
   keysOf,
   known,
   needsOperatorMode,
+  wasRevoked,
   withEnrolment,
   withIdentity,
   withKeys,
@@ -65,7 +66,9 @@ export const staticKeys: KeyManager = {
 
   find({ deployment }, target) {
     const { role, name } = identityIn(target);
-    if (role !== 'router' || !hasToken(deployment, name)) known(deployment, role, name);
+    // A revocation is repeated until every server has it.
+    const isKnown = wasRevoked(deployment, { role, name }) || (role === 'router' && hasToken(deployment, name));
+    if (!isKnown) known(deployment, role, name);
     return Promise.resolve(target);
   },
 
@@ -73,8 +76,7 @@ export const staticKeys: KeyManager = {
     const { role, name } = identityIn(target);
     const make = (held: Deployment): Deployment => {
       const rest = role === 'router' ? withoutToken(held, name) : held;
-      const hasKey = role !== 'router' || identityOf(held, role, name) !== undefined;
-      return hasKey ? withoutIdentity(rest, role, name, now) : rest;
+      return identityOf(held, role, name) === undefined ? rest : withoutIdentity(rest, role, name, now);
     };
     const applied = await changeAndReload(access, make, now);
     access.store.removeKey({ role, name });

@@ -28,7 +28,6 @@ import { askControllers, type ControllerFacts } from '../controllers.js';
 import { wasRevoked } from '../deployment.js';
 import type { Applied } from '../effect.js';
 import { planKeyOperation, runKeyOperation } from '../key-operation.js';
-import { modeOf } from '../mode.js';
 import { isCopiedByHand } from '../reload.js';
 import type { Repetition } from './outcome.js';
 
@@ -151,8 +150,7 @@ function passChecks(
     refuseFailed(given, plan);
     refuseUnnamed({ yes: false, understood: given.understood }, 'cut off a controller', node);
     if (findings.every(({ outcome }) => outcome === 'ok')) return plan;
-    // With static keys, scripts do not need --yes unless a check has failed, so that existing scripts keep working.
-    const yes = given.yes || (failureIn(findings) === undefined && !out.canAsk && modeOf(access).reloadsServers);
+    const { yes } = given;
     await confirm({ out, signal }, { action: 'revoke', word: node, purpose: `cut ${node} off`, yes });
     if (yes || plan.again === undefined) return plan;
     // These checks show their own progress, so they run before the recheck does.

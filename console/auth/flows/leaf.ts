@@ -116,5 +116,5 @@ async function dropOldLinks(out: Output, access: Access, name: string): Promise<
     pending: `earlier links of leaf node ${name} may still work on servers that lack the change`,
   };
   out.result({ name, ...appliedJson(applied) }, () => appliedLines(out, access, applied, outcome));
-  return exitCodeOf(access, applied);
+  return exitCodeOf(applied);
 }

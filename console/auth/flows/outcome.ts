@@ -114,13 +114,7 @@ function lostHostLines(access: Access, away: readonly string[]): readonly string
     );
 }
 
-/**
- * Returns the exit code for a change. With static keys, it is normal that the change still has to be copied to the
- * servers, so that does not count as a failure.
- */
-export function exitCodeOf(access: Access, applied: Applied): ExitCode {
-  return isConfirmed(applied) || modeOf(access).reloadsServers ? 0 : 1;
-}
+export const exitCodeOf = (applied: Applied): ExitCode => (isConfirmed(applied) ? 0 : 1);
 
 /**
  * With static keys, fails if a reload had no effect.

@@ -57,7 +57,7 @@ function report(
   const isUntold = marked instanceof QuorateError;
   const refusedToo = marked === null || isUntold ? '' : '; the controllers refuse it';
   refuseWithoutEffect(access, applied, `${role} ${name} may still connect${refusedToo}`);
-  const code = exitCodeOf(access, applied);
+  const code = exitCodeOf(applied);
   const again = (options = ''): string =>
     `quorate auth revoke ${role} ${shellOperands(name, `${flagsOf(access).dirAndNats}${options}`)}`;
   const outcome = {

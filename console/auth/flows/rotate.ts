@@ -16,7 +16,7 @@ import { type Access, flagsOf, keyPathOf } from '../access.js';
 import { keyLossFindings, reloadFindings } from '../controller-checks.js';
 import { askControllers, type ControllerFacts, createKeyOn, switchKeyOn } from '../controllers.js';
 import { identityOf, known } from '../deployment.js';
-import { type Applied, appliedJson, isConfirmed } from '../effect.js';
+import { type Applied, appliedJson } from '../effect.js';
 import type { Who } from '../key-manager.js';
 import { type OpenKeys, operatorMode } from '../keys.js';
 import { kubernetesPlanOf } from '../kubernetes-access.js';
@@ -88,8 +88,8 @@ function report(out: Output, access: Access, given: RotateSettings, applied: Rec
   const file = keyPathOf(access, given);
   const seedFile = signsKeys && !existsSync(file) ? '' : file;
   const isPushed = !signsKeys || applied.servers.length > 0;
-  const mayOldKeyWork = !keepOld && !isConfirmed(applied);
-  const code = isPushed && (mayOldKeyWork || exitCodeOf(access, applied) !== 0) ? 1 : 0;
+  // A static key that is only added may still have to be copied to the servers, as after `auth add`.
+  const code = isPushed && (signsKeys || !keepOld) ? exitCodeOf(applied) : 0;
 
   const hasNew = `${who} has a new key, ${seedFile === '' ? 'which it created and stored itself' : `in ${seedFile}`}`;
   const outcome = dropOld

@@ -110,7 +110,9 @@ test('auth rotate refuses a key that was generated elsewhere, and the commands t
     const refused = await run('auth', 'rotate', ...who.split(' '), ...here);
     const advice = [...refused.stderr.matchAll(/`quorate ([^`]*)`/g)].map(([, command = '']) => command);
     t.deepEqual(advice, [['auth revoke', who, ...here].join(' '), ['auth add', who, ...access, ...here].join(' ')]);
-    for (const command of advice) t.is((await run(...command.split(' '))).code, 0, command);
+    const [revoked, added] = advice.map((command) => command.split(' '));
+    t.regex((await run(...(revoked ?? []), '--yes')).stdout, /may still work/, 'no server runs');
+    t.is((await run(...(added ?? []))).code, 0);
   }
 });
 

@@ -110,6 +110,19 @@ step('a push fails until every server is known to have the accounts', async (t) 
   await auth('set', '--reload-by-signal');
 });
 
+step('a revocation fails until every server refuses the key', async (t) => {
+  t.timeout(120_000);
+  const { auth, reloadOf, store } = await world();
+  await auth('set', '--reload-command', reloadOf(2));
+  await auth('add', 'operator', 'bob');
+  await auth('set', '--reload-command', reloadOf(1));
+  t.like(await auth('revoke', 'operator', 'bob'), { code: 1 });
+  t.like(await auth('revoke', 'operator', 'bob', '--nats', `tls://${hosts[0]}:${store.read().port}`), { code: 1 });
+  await auth('set', '--reload-command', reloadOf(2));
+  t.like(await auth('revoke', 'operator', 'bob'), { code: 0 });
+  await auth('set', '--reload-by-signal');
+});
+
 step('a rotation fails while the key that it revokes may still work', async (t) => {
   t.timeout(120_000);
   const { auth, reloadOf } = await world();
