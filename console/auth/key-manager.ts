@@ -8,8 +8,12 @@ import type { Marked } from './model-mark.js';
 import type { AuthStore, NewDeployment } from './store.js';
 import type { EnrolmentToken } from './token.js';
 
+/** What a new key of a router may read. Without it, `nextScope` decides. */
+export type WantedScope = 'whole' | 'own' | undefined;
+
 export interface Who extends Pick<Identity, 'name' | 'access' | 'deploy'> {
   readonly role: ManagedRole;
+  readonly scope?: WantedScope;
 }
 
 /** What a revocation names. With the role `key`, the name is a public key. */
@@ -43,8 +47,7 @@ export interface NewToken {
   /** The router's id or, in operator mode, the name of its entity. */
   readonly router: string;
   readonly expiresAt: number;
-  /** Default: the scope of the router's latest key or token, else `whole`. */
-  readonly scope?: 'whole' | 'own' | undefined;
+  readonly scope?: WantedScope;
 }
 
 export interface IssuedToken extends Pick<EnrolmentToken, 'router' | 'seed' | 'jwt'>, Pick<KeyEntry, 'scope'> {

@@ -31,7 +31,8 @@ export const staticKeys: KeyManager = {
   open: (access) => Promise.resolve(access),
   list: ({ deployment }) => Promise.resolve(deployment),
 
-  add(access, who, publicKey, now) {
+  add(access, { scope, ...who }, publicKey, now) {
+    if (scope === 'own') throw needsOperatorMode('a key with a scope');
     const make = (held: Deployment): Deployment => {
       if (publicKey === undefined) return withNewSeed(access.store, held, who, now);
       const owner = held.identities.find((each) => keysOf(each).includes(publicKey));

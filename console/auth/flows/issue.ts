@@ -10,7 +10,7 @@ import { type Access, flagsOf, keyPathOf, withControllers } from '../access.js';
 import { known, type ManagedRole, nameSchemaOf, serversOf, wasRevoked } from '../deployment.js';
 import { appliedJson } from '../effect.js';
 import { entriesOf } from '../key-entries.js';
-import type { Who } from '../key-manager.js';
+import type { WantedScope, Who } from '../key-manager.js';
 import { isPortForward } from '../kubernetes-access.js';
 import { modeOf } from '../mode.js';
 import { markEnrolled, notEnabled } from '../model-mark.js';
@@ -19,16 +19,20 @@ import { encodeToken } from '../token.js';
 import { appliedLines, connectionFlags, type FolderOptions, openFolder, refuseWithoutEffect } from './outcome.js';
 
 type AddOptions = FolderOptions &
-  Pick<Who, 'role' | 'name'> & { readonly access?: OperatorAccess; readonly publicKey?: string };
+  Pick<Who, 'role' | 'name' | 'scope'> & { readonly access?: OperatorAccess; readonly publicKey?: string };
+
+const ownPartNote =
+  'Its key can read only its own part of the model. For a program that reads more, give --scope whole.';
 
 export async function addKey({ out }: CommandContext, given: AddOptions): Promise<void> {
-  const { role, name } = given;
+  const { role, name, scope } = given;
   checkName(role, name);
   if (given.access !== undefined && role !== 'operator')
     throw usageError('--access is for operators', `Leave out --access: the role of a ${role} decides what it may do.`);
+  if (scope !== undefined && role !== 'router') throw usageError('--scope is for routers', 'Leave out --scope.');
   const access: OperatorAccess | undefined = role === 'operator' ? (given.access ?? 'read-only') : undefined;
   const { keys, access: folder } = await openFolder(out, given, 'use');
-  const applied = await keys.add(folder, { role, name, ...asRecorded(access) }, given.publicKey, Date.now());
+  const applied = await keys.add(folder, { role, name, scope, ...asRecorded(access) }, given.publicKey, Date.now());
   refuseWithoutEffect(folder, applied, `${role} ${name} cannot connect yet`);
   // If the router was revoked earlier, mark it as enrolled again. Otherwise the controllers would keep refusing it.
   if (role === 'router' && folder.deployment.revoked.some((each) => each.role === role && each.name === name)) {
@@ -51,6 +55,8 @@ export async function addKey({ out }: CommandContext, given: AddOptions): Promis
     ...(seedFile === null ? [] : [`  ${connectionFlags(folder, { role, name })}`]),
     ...(jwtFile === undefined ? [] : [`  its JWT, for a creds file with its own seed: ${jwtFile}`]),
   ]);
+  if (entriesOf(folder.store.read()).some((each) => each.publicKey === publicKey && each.scope === 'own'))
+    out.note(ownPartNote);
 }
 
 /** A key that replaces a revoked one does not inherit its access. A folder with static keys does not record what that was. */
@@ -79,7 +85,7 @@ export interface TokenOptions extends FolderOptions {
   readonly name: string;
   /** How long the token is valid, in milliseconds. */
   readonly valid: number;
-  readonly scope?: 'whole' | 'own';
+  readonly scope?: WantedScope;
   readonly routerServers?: readonly string[];
 }
 
@@ -110,7 +116,7 @@ export async function issueToken({ out }: CommandContext, given: TokenOptions): 
   });
   out.result({ router, token, expiresAt, reload: told }, () => token);
   out.note(`It works once, until ${new Date(expiresAt).toISOString()}; ${told.sentence}.`);
-  if (scope === 'own') out.note('Its key will be able to read only its own part of the model.');
+  if (scope === 'own') out.note(ownPartNote);
   if (router !== given.name) out.note(`The router ${given.name} has the id ${router}, under which it will connect.`);
   out.note(`The router will connect to ${servers.join(', ')}. To use other addresses, give --router-nats.`);
   if (isCopiedByHand(access))

@@ -1,4 +1,4 @@
-/** The folders `hosts/HOST/` of `quorate auth init --mode operator`, for NATS servers that are set up by hand. */
+/** The folders `hosts/HOST/` of `quorate auth init`, for NATS servers that are set up by hand. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../../messaging/files/text-file.js';

@@ -22,21 +22,23 @@ import {
 } from '../deployment.js';
 import { FolderError, keyIsTaken, routerHasKey } from '../folder-flags.js';
 import { entriesOf, withEntries } from '../key-entries.js';
+import type { WantedScope } from '../key-manager.js';
 import { fileNames } from '../nats-config.js';
 import type { AuthStore } from '../store.js';
 import { readAccount } from './account.js';
 import { requireDerivedRole } from './derived-roles.js';
 import type { RecordedKey } from './register.js';
+import { nextScope } from './router-scope.js';
 import type { FileText } from './server-files.js';
 import { signingSeed } from './signing-keys.js';
 
-type Who = Pick<Identity, 'role' | 'name' | 'access' | 'deploy'>;
+type Who = Pick<Identity, 'role' | 'name' | 'access' | 'deploy'> & { readonly scope?: WantedScope };
 
 /** Signs the JWT of a key that is recorded. */
 export function signIdentity(store: AuthStore, who: Who, publicKey: string): Promise<string> {
   const held = store.read();
   const order = heldBy(entriesOf(held), who).find((each) => each.publicKey === publicKey);
-  const speaker = speakerOf(principalOf(who));
+  const speaker = order?.scope === 'own' ? 'own-router' : speakerOf(principalOf(who));
   const signer = { account: trustOf(held).account, seed: signingSeed(store, speaker) };
   return signScopedUser({ name: who.name, publicKey, speaker, order }, signer);
 }
@@ -55,7 +57,7 @@ export async function writeKeyFile(
 /** Records the next key of an identity in the folder, unless `check` throws. */
 export async function recordKey(
   store: AuthStore,
-  { role, name, access, deploy }: Pick<KeyEntry, keyof Who>,
+  { role, name, access, deploy, scope: wanted }: Pick<KeyEntry, Exclude<keyof Who, 'scope'>> & Pick<Who, 'scope'>,
   publicKey: string,
   now: number,
   check?: (held: Deployment) => void,
@@ -63,7 +65,10 @@ export async function recordKey(
   const key = { role, name, access, ...(deploy && { deploy }), publicKey, kind: 'key', issuedAt: now } as const;
   await store.change(now, (held) => {
     check?.(held);
-    return withEntries(held, [{ ...key, ...nextOrder(heldBy(entriesOf(held), key)) }]);
+    const earlier = heldBy(entriesOf(held), key);
+    const scope = role === 'router' ? nextScope(earlier, wanted) : undefined;
+    if (scope !== undefined) requireDerivedRole('own-router', readAccount(trustOf(held).accountJwt).signingKeys);
+    return withEntries(held, [{ ...key, ...(scope && { scope }), ...nextOrder(earlier) }]);
   });
   return key;
 }
@@ -86,7 +91,7 @@ export function recordIdentity(store: AuthStore, who: Who, publicKey: string, no
       throw keyWasRevoked();
     if (other !== undefined) throw keyIsTaken(other);
     // This call throws if the name is taken.
-    withIdentity(held, { ...who, publicKey, createdAt: now });
+    withIdentity(held, { role: who.role, name: who.name, publicKey, createdAt: now });
     if (heldBy(entries, who).some(isValidKey)) throw routerHasKey(who.name);
   });
 }

@@ -25,6 +25,7 @@ import { routerEntity } from '../model-mark.js';
 import { readAccount } from './account.js';
 import { requireDerivedRole } from './derived-roles.js';
 import { save } from './register.js';
+import { nextScope } from './router-scope.js';
 import { signingSeed } from './signing-keys.js';
 
 /** The id of the router that has this id in the register, or had this name when it was enrolled. */
@@ -50,12 +51,6 @@ export async function findRouter(
   // A deleted router that can still connect takes precedence over a new entity with its name.
   const isOrphan = entity === null && hasKey(id);
   return named === null || isOrphan || !isIdentifier(named.id) ? { id, entity } : { id: named.id, entity: named };
-}
-
-/** Replacing a key or a token must not widen a router's access, unless the operator asks for that. */
-function nextScope(held: readonly KeyEntry[], wanted: NewToken['scope']): KeyEntry['scope'] {
-  if (wanted !== undefined) return wanted === 'own' ? wanted : undefined;
-  return held.toSorted((one, other) => one.generation - other.generation || one.serial - other.serial).at(-1)?.scope;
 }
 
 /** Creates a token, which replaces any earlier token of the router. Only a leader can record it, or accept it later. */

@@ -140,7 +140,10 @@ test('the controllers enrol a router: a token works once, and a newer one replac
   t.is((await enrol(encodeToken(foreign), directory)).code, 1);
   t.is(readFileSync(path.join(directory, 'ca.pem'), 'utf8'), decodeToken(token).authority, 'a failure changes nothing');
   t.regex((await auth('enrol', 'router', 'edge-1')).stderr, /already has a key/);
-  t.regex((await auth('list')).stdout, /router\tedge-1\t\tmay connect[\s\S]*router\tedge-other\t\ttoken given out/);
+  t.regex(
+    (await auth('list')).stdout,
+    /router\tedge-1\town\tmay connect[\s\S]*router\tedge-other\town\ttoken given out/,
+  );
   t.regex((await auth('serve')).stderr, /the controllers enrol routers/);
   for (const each of controllers) t.notRegex(each.logs(), seedPattern);
 });
@@ -148,7 +151,7 @@ test('the controllers enrol a router: a token works once, and a newer one replac
 test('a router rotates its key while it runs, is revoked with all its keys, and enrols again', async (t) => {
   t.timeout(180_000);
   const { auth, client } = await world();
-  const { config, creds, directory } = await enrol(await tokenFor('edge-2'));
+  const { config, creds, directory } = await enrol(await tokenFor('edge-2', '--scope=whole'));
   const router = await startQuorate(['router', '--config', config]);
   await eventually(async () => (await viewOf('edge-2'))?.online, { what: 'the router', show: router.logs });
   const first = copyOf(creds);
@@ -226,7 +229,7 @@ test("a leaf node forwards only its routers' traffic and applies revocations, an
   t.is((await auth('leaf', 'site1', ...where, '--routers', routers.join(), '--json')).code, 0);
   const leaf = await startFromFolder(folder, process.env['QUORATE_TEST_NATS_SERVER']);
   const url = `tls://127.0.0.9:${port}`;
-  const { config, creds, stderr } = await enrol(await tokenFor('edge-4'));
+  const { config, creds, stderr } = await enrol(await tokenFor('edge-4', '--scope=whole'));
   t.true(existsSync(config) && readFileSync(config, 'utf8').includes(url), stderr + leaf.logs());
   const router = await startQuorate(['router', '--config', config]);
   await eventually(async () => (await viewOf('edge-4'))?.online, { what: 'the router', show: router.logs });

@@ -109,8 +109,8 @@ export async function disconnected(connection: NatsConnection): Promise<void> {
   await connection.close();
 }
 
-export async function tokenFor(router: string): Promise<string> {
-  const { stdout, stderr, code } = await (await world()).auth('enrol', 'router', router);
+export async function tokenFor(router: string, ...flags: readonly string[]): Promise<string> {
+  const { stdout, stderr, code } = await (await world()).auth('enrol', 'router', router, ...flags);
   if (code !== 0) throw new Error(stderr);
   return stdout.trim();
 }

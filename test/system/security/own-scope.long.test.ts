@@ -95,7 +95,7 @@ async function startWorld() {
 }
 let started: ReturnType<typeof startWorld> | undefined;
 const world = () => (started ??= startWorld());
-const keys = new Map<string, Awaited<ReturnType<typeof enrol>>>();
+const keys = new Map<string, { readonly creds: string }>();
 
 async function enrolled(id: string, flags = '') {
   const token = await auth((await world()).store, `enrol router ${id}${flags}`);
@@ -160,22 +160,22 @@ async function accessOf(id: string): Promise<readonly string[]> {
 }
 
 test('directed delivery works with the permissions and the leaf node of release 0.3.0', async (t) => {
-  await enrolled('old');
+  await enrolled('old', ' --scope whole');
   await follows(t, 'old', 'own');
 });
 
 test('a push adds the role, and earlier keys keep their access', async (t) => {
   const { store } = await world();
-  t.regex((await auth(store, 'enrol router near --scope own')).stderr, /no role.*quorate auth push/s);
+  t.regex((await auth(store, 'enrol router near')).stderr, /no role.*quorate auth push/s);
   const { code, stdout, stderr } = await auth(store, 'push');
   t.is(code, 0, stdout + stderr);
   await follows(t, 'old', 'own');
   t.deepEqual(await accessOf('old'), ['events', 'sync']);
 });
 
-test('such a key reads its own part and nothing else, also behind a leaf node', async (t) => {
+test('a first key reads its own part and nothing else, also behind a leaf node', async (t) => {
   for (const id of ['near', 'far']) {
-    await enrolled(id, ' --scope own');
+    await enrolled(id);
     await follows(t, id);
     t.deepEqual(await accessOf(id), []);
   }
@@ -199,9 +199,23 @@ test('a router that is enrolled again keeps its scope, unless another is given',
   }
 });
 
+test('a key that is added to the folder has the same scopes, and keeps its scope in a rotation', async (t) => {
+  const { store } = await world();
+  for (const [name, flags, access] of [
+    ['added', '', []],
+    ['added-whole', ' --scope whole', ['events', 'sync']],
+  ] as const) {
+    keys.set(name, { creds: store.credsFile({ role: 'router', name }) });
+    for (const line of [`add router ${name}${flags}`, `rotate router ${name}`]) {
+      t.like(await auth(store, line), { code: 0 });
+      t.deepEqual(await accessOf(name), access, line);
+    }
+  }
+});
+
 test('a running router that holds the whole model asks for a restart when it gets such a key', async (t) => {
   const { store } = await world();
-  const { directory } = await enrolled('narrowed');
+  const { directory } = await enrolled('narrowed', ' --scope whole');
   const client = await connectRouter(await optionsOf('narrowed'));
   t.teardown(() => client.close());
   const alarms: string[] = [];

@@ -161,7 +161,7 @@ test('a new cluster from a backup refuses spent tokens, and finds the keys that 
   await killController();
   await startController(backup);
   t.like(await callQuorate(['router', 'rotate', '--config', first.config]), { code: 0 });
-  t.regex((await auth(a, 'list')).stdout, /edge-2\t\tmay connect/);
+  t.regex((await auth(a, 'list')).stdout, /edge-2\town\tmay connect/);
   for (const token of [before, after]) t.regex((await enrol(token)).stderr, /enrolment-refused/);
   t.is((await auth(a, 'revoke router edge-2')).code, 0);
   t.deepEqual([await works(read(first.creds)), await works(read(second.creds))], [true, false]);

@@ -31,6 +31,14 @@ import {
 import { always, argument, defineFolderCommand, requiredArgument } from '../../framework/command.js';
 import { stopSignal } from '../../framework/signals.js';
 
+const scopeSetting = setting({
+  flag: 'scope',
+  placeholder: 'whole|own',
+  describe: "What a router's key can read: the whole model, or only its own part, which needs operator mode",
+  defaultText: 'its previous scope, else own; with static keys, whole',
+  schema: choice(['whole', 'own']).optional(),
+});
+
 export const authAddCommand = defineFolderCommand({
   path: ['auth', 'add'],
   summary: 'Allow another controller, router or operator to connect',
@@ -47,6 +55,7 @@ export const authAddCommand = defineFolderCommand({
       defaultText: 'read-only',
       ...choiceValue(operatorAccesses),
     }),
+    scope: scopeSetting,
     publicKey: setting({
       flag: 'public-key',
       placeholder: 'KEY',
@@ -87,13 +96,7 @@ export const authEnrolCommand = defineFolderCommand({
       describe: 'How long the token is valid',
       ...timeValue({ min: 1_000, max: 7 * 24 * 3_600_000, byDefault: 3_600_000 }),
     }),
-    scope: setting({
-      flag: 'scope',
-      placeholder: 'whole|own',
-      describe: "What the key can read: the whole model, or only the router's own part",
-      defaultText: 'its previous scope, else whole',
-      schema: choice(['whole', 'own']).optional(),
-    }),
+    scope: scopeSetting,
     routerServers: setting({
       flag: 'router-nats',
       placeholder: 'URL,...',
@@ -106,7 +109,7 @@ export const authEnrolCommand = defineFolderCommand({
   },
   examples: {
     'A token that is valid for ten minutes': 'quorate auth enrol router edge-7 --valid 10m',
-    'A key that cannot read the configs of other routers': 'quorate auth enrol router edge-7 --scope own',
+    'A key for a program that reads the whole model': 'quorate auth enrol router gateway --scope whole',
   },
   run: issueToken,
 });
