@@ -1,6 +1,6 @@
 # Three controllers and a NATS server on one machine, to try containers out; for three hosts, see docs/guides/deployment.md.
 # First build the image `quorate` from deploy/container/Containerfile. Then:
-#   quorate auth init --cluster production --nats-host nats --nats-folder /etc/quorate/nats
+#   quorate auth init --mode static --cluster production --nats-host nats --nats-folder /etc/quorate/nats
 #   mkdir snapshots && chown -R 10001 quorate-auth snapshots
 #   docker compose -f deploy/compose/compose.yaml --project-directory . up --detach
 #   docker compose -f deploy/compose/compose.yaml --project-directory . run --rm console

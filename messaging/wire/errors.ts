@@ -81,7 +81,7 @@ export const errorTable = {
   ),
   insecure: entry(
     'The connection to NATS would not be secure: authentication or TLS is missing.',
-    'Create keys and certificates with `quorate auth init`, and use them: --nkey-seed-file, --tls-ca, tls:// addresses. If nobody else can reach the network, you can use --insecure instead.',
+    'Create keys and certificates with `quorate auth init`, and use them: --creds-file, --tls-ca, tls:// addresses. If nobody else can reach the network, you can use --insecure instead.',
   ),
   'key-revoked': entry('The identity was revoked.', 'Create a new key: `quorate auth add ROLE NAME`.'),
   'enrolment-refused': entry(

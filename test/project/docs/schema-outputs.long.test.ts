@@ -205,7 +205,7 @@ test('commands without a cluster', async (t) => {
     'context list',
   );
   await local('context use lab', 'context remove lab');
-  await local('auth init --cluster lab --dir @static', 'auth set --reload-command true --dir @static');
+  await local('auth init --mode static --cluster lab --dir @static', 'auth set --reload-command true --dir @static');
   t.pass();
 });
 

@@ -63,7 +63,17 @@ export async function startSite(network: ThreeHosts): Promise<Site> {
   };
   const folder = path.join(temporaryDirectory('hosts'), 'auth');
   await made([
-    ...['auth', 'init', '--cluster', cluster, '--dir', folder, '--operator-names', 'user1,user2,user3'],
+    ...[
+      'auth',
+      'init',
+      '--mode=static',
+      '--cluster',
+      cluster,
+      '--dir',
+      folder,
+      '--operator-names',
+      'user1,user2,user3',
+    ],
     ...['--controller-ids', hosts.map(idOf).join(','), '--nats-host', hosts.map(addressOf).join(',')],
     ...['--reload-command', 'true'],
   ]);

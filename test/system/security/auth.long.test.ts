@@ -46,6 +46,7 @@ test('auth init creates seeds that only the owner can read, prints none of them,
   const made = await run(
     'auth',
     'init',
+    '--mode=static',
     '--dir',
     directory,
     '--cluster',

@@ -25,6 +25,7 @@ async function startWorld() {
   const [port, clusterPort] = [await reservePort(), await reservePort()];
   await auth(
     'init',
+    '--mode=static',
     '--cluster',
     'demo',
     '--nats-host',

@@ -39,10 +39,9 @@ export const authGroup = defineGroup({
   path: ['auth'],
   summary: 'Manage the identities that may connect to NATS, and their permissions',
   description:
-    "Keeps a folder with the identities of a deployment (NKeys: files of mode 0600, never shown) and a complete configuration of nats-server: TLS, one account, and for each identity exactly the subjects that its role needs. In NATS's operator mode, which `quorate deploy plan` uses, keys can be changed without touching the NATS hosts. See docs/guides/security.md.",
+    "Keeps a folder with the identities of a deployment (NKeys: files of mode 0600, never shown) and a complete configuration of nats-server: TLS, one account, and for each identity exactly the subjects that its role needs. In NATS's operator mode, which is the default, keys can be changed without touching the NATS hosts. See docs/guides/security.md.",
   examples: {
-    Begin:
-      'quorate auth init --mode operator --cluster prod --nats-host nats1.example.com --controller-ids ctrl1,ctrl2,ctrl3',
+    Begin: 'quorate auth init --cluster prod --nats-host nats1.example.com --controller-ids ctrl1,ctrl2,ctrl3',
     'Who may connect?': 'quorate auth list',
   },
 });
@@ -51,7 +50,7 @@ export const authInitCommand = defineFolderCommand({
   path: ['auth', 'init'],
   summary: 'Create the keys of a deployment, and the configuration of its NATS servers',
   description:
-    'Creates a certificate authority and a certificate for the NATS servers, an NKey for each named controller and operator, and the folder nats/ with everything that the hosts of the NATS servers need. With several --nats-host, the servers form one NATS cluster, and all get the same folder. With --mode operator, each gets its own folder hosts/HOST, which stays the same when keys change. Nothing is overwritten.',
+    'Creates a certificate authority and a certificate for the NATS servers, an NKey for each named controller and operator, and for each NATS server a folder hosts/HOST with everything that it needs, which stays the same when keys change. With several --nats-host, the servers form one NATS cluster. With --mode static, all get the same folder nats/. Nothing is overwritten.',
   settings: {
     directory: folderSetting,
     cluster: connectionSettings.cluster,
@@ -60,9 +59,9 @@ export const authInitCommand = defineFolderCommand({
       placeholder: 'static|operator',
       choices: [...keyModes],
       describe:
-        "static: the keys are listed in the configuration of nats-server. operator (recommended): they are JWTs of NATS's operator mode",
-      defaultText: 'static',
-      schema: choice(keyModes).default('static'),
+        "operator: the keys are JWTs of NATS's operator mode. static: they are listed in the configuration of nats-server",
+      defaultText: 'operator',
+      schema: choice(keyModes).default('operator'),
     }),
     hosts: setting({ ...natsHosts, defaultText: defaultHost, schema: list(text(hostSchema)).default([defaultHost]) }),
     port: setting({
@@ -100,14 +99,14 @@ export const authInitCommand = defineFolderCommand({
   },
   examples: {
     'One NATS server on this machine': 'quorate auth init --cluster demo',
-    'Three NATS servers, in operator mode':
-      'quorate auth init --mode operator --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /var/lib/nats',
+    'Three NATS servers': 'quorate auth init --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /var/lib/nats',
     'Three NATS servers with static keys, which your own script updates after each change':
-      'quorate auth init --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /etc/nats --reload-command /usr/local/bin/push-nats-accounts',
+      'quorate auth init --mode static --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /etc/nats --reload-command /usr/local/bin/push-nats-accounts',
   },
   async run({ out }, given) {
     const store = new AuthStore(given.directory);
-    if (given.mode === 'operator' && given.reloadCommand !== undefined) throw noReloadInOperatorMode();
+    if (given.mode === 'operator' && given.reloadCommand !== undefined)
+      throw noReloadInOperatorMode('Leave out --reload-command, or give --mode static.');
     refuseSharedName([...given.controllers, ...given.operators, registrarName]);
     const wanted = {
       cluster: given.cluster,
@@ -157,10 +156,7 @@ export const authInitCommand = defineFolderCommand({
       `  a router          quorate auth enrol router NAME --dir ${shellWord(store.directory)}`,
       out.style('dim', `  Keep ${store.directory} private: it gives full access.`),
     ]);
-    if (given.mode === 'static')
-      out.note(
-        'These are static keys. For a new deployment, --mode operator is recommended: it needs no reloads, and all operators share one register of keys.',
-      );
+    if (given.mode === 'static') out.note('With static keys, the key of every router can read the whole model.');
   },
 });
 
@@ -176,8 +172,8 @@ function refuseSharedName(names: readonly string[]): void {
   });
 }
 
-const noReloadInOperatorMode = () =>
-  usageError('in operator mode, servers are not reloaded when keys change', 'Leave out --reload-command.');
+const noReloadInOperatorMode = (remedy = 'Leave out --reload-command.') =>
+  usageError('in operator mode, servers are not reloaded when keys change', remedy);
 
 export const authSetCommand = defineFolderCommand({
   path: ['auth', 'set'],
