@@ -5,7 +5,7 @@
 
 import { reportOf } from '../../../messaging/rules/rollout/programs.js';
 import { ignoresSuccessor } from '../../../messaging/rules/rollout/reports.js';
-import { routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
+import { routerEffects, touchedTypesIn } from '../../../messaging/rules/rollout/router-effects.js';
 import { countOf } from '../../../messaging/rules/rollout/stage-sizes.js';
 import { affectedRouters, routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import type { QuorateError } from '../../../messaging/wire/errors.js';
@@ -52,7 +52,10 @@ export function stopRefusal(change: Change): QuorateError | null {
   const { appliedOf, isInService } = fleetOf(routers);
   const takesPart = takesPartIn(change);
   const { stopped } = affectedRouters(before, after, ignoresSuccessor(appliedOf, true));
-  const serving = stopped.filter((id) => isInService(id) && takesPart(id));
+  const touched = touchedTypesIn(change);
+  // A router that runs without an entity has no config to lose, but its programs stop if it is created as disabled.
+  const lostBy = (id: string) => (touched(id).length > 0 ? touched(id) : undefined);
+  const serving = stopped.filter((id) => isInService(id) && takesPart(id, lostBy(id)));
   const policy = impliedPolicy(change);
   return serving.length > policy.allowance.limit ? tooManyStoppedError(serving, { ...change, policy }) : null;
 }

@@ -41,7 +41,7 @@ const fleets: readonly (readonly [fleet: readonly Kind[], isStaged: boolean, may
   [['unheard', 'unheard', 'withoutReports'], false, true],
   [['neverConnected', 'neverConnected'], false, true],
   [['withoutReports', 'offlineWithoutReports', 'withoutHandler'], false, true],
-  [['withOtherRule', 'withOtherRule'], false, false],
+  [['withOtherRule', 'withOtherRule'], false, true],
   [['revoked', 'revoked'], false, true],
 ];
 for (const [fleet, isStaged, mayAllStop] of fleets)
