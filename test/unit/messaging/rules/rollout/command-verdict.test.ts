@@ -68,6 +68,7 @@ const table: readonly (readonly [readonly Kind[], Partial<Evidence>, string])[] 
   [[], {}, 'unconfirmed'],
   [['runs'], {}, 'confirmed'],
   [['has-no-config'], {}, 'confirmed'],
+  [['has-no-config'], { summary: summaryOf({ applied: 1 }, { unconfirmed: true }) }, 'unconfirmed'],
   [['unconcerned'], {}, 'unconfirmed'],
   [['offline'], {}, 'unconfirmed'],
   [['runs', 'offline'], {}, 'confirmed'],
