@@ -5,7 +5,7 @@
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
-import { routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
+import { isDisabledRouter, routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
 import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
 import { idsOf, isWellIn } from '../../../messaging/rules/rollout-policy/admission.js';
 import { limitedRouters, routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
@@ -131,7 +131,7 @@ export async function planDelivery(
   if (staging == null || change.steps.length === 0 || isSmall)
     return withLoss(await planAtOnce(state, change, options));
 
-  const routers = await settledRouters(client);
+  const routers = withDisabledRefused(await settledRouters(client), change);
   const fleet = { ...change, ...staging, routers };
   const losing = cutOffInStages(change, lost).filter(fleetOf(routers).isInService);
   const cutOff = isFlexible && !showsLoss(fleet, losing) ? [] : losing;
@@ -185,6 +185,13 @@ export async function planDelivery(
 }
 
 const refused = (refusal: QuorateError): Delivery => ({ refusal, warnings: [] });
+
+/** A new leader lists a disabled router as merely offline, until that router calls. It cannot return to test a change. */
+function withDisabledRefused(routers: readonly RouterView[], { before }: Change): readonly RouterView[] {
+  const held = routersById(before);
+  const refused = new QuorateError('access-denied', 'the router is disabled').toWire();
+  return routers.map((view) => (!view.online && isDisabledRouter(held.get(view.id)) ? { ...view, refused } : view));
+}
 
 /** A rollout that is replaced no longer locks its entities, or reserves routers. */
 function withoutRollout({ policy }: RolloutState): Pick<RolloutState, 'policy' | 'unfinished'> {
