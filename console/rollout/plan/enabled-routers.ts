@@ -26,12 +26,13 @@ import { byIdOfKind } from '../../../messaging/wire/model/entity-key.js';
 import type { PastChange } from '../../../messaging/wire/schemas/changes.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { settledRouters } from '../../model-access/read-routers.js';
+import { allRunningConfigs } from '../../model-access/read-running.js';
 import { takesPartIn } from './default-stages.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 
 type Models = Pick<FleetChange, 'before' | 'after'>;
 type Fleet = Pick<FleetChange, 'before' | 'after' | 'routers'>;
-type Witness = Omit<Trial, 'subject'> & { readonly id: string };
+type Witness = Omit<Trial, 'subject'> & { readonly id: string; readonly willTest: boolean };
 
 /** A config that a router gets when it is enabled. */
 type Arrival = NewData & { readonly router: string };
@@ -46,29 +47,76 @@ const configsById = (model: readonly Entity[]) => byIdOfKind(model, 'config');
 const dataOf = (config: Pick<Entity, 'spec'> | null | undefined): string | undefined =>
   config ? canonicalJson(config.spec['data'] ?? {}) : undefined;
 
-/** Refuses to enable several routers with a config that is new to them, unless an online router runs it or will test it. */
+/** An arrival of data that the router is not known to have had. */
+interface Untried extends Arrival {
+  /** The request that stored the data. Null if the change itself writes it, and undefined if the history does not say. */
+  readonly request: string | null | undefined;
+}
+
+/**
+ * Refuses to enable several routers with data that is new to them, unless an online router runs it or will test it. As in a
+ * rollout, the configs of single sites share one canary for each type: a site that has its data from the same command.
+ */
 export async function enablingRefusal(client: ApiClient, change: Models): Promise<QuorateError | null> {
   const held = routersById(change.before);
   const isReturning = (router: Entity): boolean => !isDisabledRouter(router) && isDisabledRouter(held.get(router.id));
   const returning = new Set(idsOf([...routersById(change.after).values()].filter(isReturning)));
   if (returning.size < 2) return null;
   const fleet = { ...change, routers: await settledRouters(client) };
-  const historyOf = (kind: string, ref: string): Promise<History> =>
-    client.request('model.history', { kind, ref, trimmed: true });
   const [stored, wanted] = [configsById(change.before), configsById(change.after)];
-  const witnesses = witnessesByConfig(fleet);
+  const witnesses = witnessesIn(fleet);
+  const byConfig = Map.groupBy(witnesses, ({ id }) => id);
+  const single: Untried[] = [];
   for (const [id, arrivals] of Map.groupBy(arrivalsOf(fleet, returning), (each) => each.id)) {
-    const trials = witnesses.get(id) ?? [];
-    if (arrivals.length < 2 || trials.some(mayCount)) continue;
-    const config = stored.get(id);
-    const history = config && (await historyOf('config', id));
-    const ids: string[] = [];
-    for (const { router, data } of arrivals)
-      if (!config || !history || dataWhenDisabled(await historyOf('router', router), config, history) !== data)
-        ids.push(router);
-    if (ids.length > 1) return enablingError(ids, wanted.get(id)?.name ?? id, trials);
+    const trials = byConfig.get(id) ?? [];
+    if (trials.some(mayCount)) continue;
+    const untried = await untriedAmong(client, arrivals, stored.get(id));
+    if (untried.length > 1) return enablingError(untried, `the config ${wanted.get(id)?.name ?? id}`, trials);
+    single.push(...untried);
+  }
+  for (const [type, sites] of Map.groupBy(single, (each) => each.type)) {
+    if (sites.length < 2) continue;
+    const trials = witnesses.filter((each) => each.type === type);
+    const untried = await withoutCanary(client, sites, trials.filter(mayCount));
+    if (untried.length > 1)
+      return enablingError(untried, `their configs of the type ${type}`, trials.some(mayCount) ? [] : trials);
   }
   return null;
+}
+
+async function untriedAmong(
+  client: ApiClient,
+  arrivals: readonly Arrival[],
+  config: Entity | undefined,
+): Promise<readonly Untried[]> {
+  if (config === undefined) return arrivals.map((each) => ({ ...each, request: null }));
+  const historyOf = (kind: string, ref: string): Promise<History> =>
+    client.request('model.history', { kind, ref, trimmed: true });
+  const history = await historyOf('config', config.id);
+  const data = dataOf(config);
+  const request = history.changes.find(({ before }) => dataOf(before) !== data)?.requestId;
+  const untried: Untried[] = [];
+  for (const each of arrivals)
+    if (dataWhenDisabled(await historyOf('router', each.router), config, history) !== each.data)
+      untried.push({ ...each, request: each.data === data ? request : null });
+  return untried;
+}
+
+/** @param witnesses those with a config of the sites' type */
+async function withoutCanary(
+  client: ApiClient,
+  sites: readonly Untried[],
+  witnesses: readonly Witness[],
+): Promise<readonly Untried[]> {
+  const running = new Set(witnesses.flatMap(({ router, willTest }) => (willTest ? [] : router)));
+  const rows = running.size === 0 ? [] : await allRunningConfigs(client, {});
+  const commands = rows.flatMap(({ type, change, routers }) =>
+    type === sites[0]?.type && typeof change === 'object' && routers.some((id) => running.has(id)) ? change.id : [],
+  );
+  const isTested = witnesses.some(({ willTest }) => willTest);
+  return sites.filter(({ request }) =>
+    request === null ? !isTested : !commands.some((id) => `${request}-`.startsWith(`${id}-`)),
+  );
 }
 
 /** The configs for which the returning routers have a rule or a handler. */
@@ -80,8 +128,8 @@ function arrivalsOf(change: Fleet, returning: ReadonlySet<string>): readonly Arr
     .filter(({ router, type }) => takesPart(router, [type]));
 }
 
-/** By the id of a config: the online routers that will test its new data, or whose program runs its data and is well. */
-function witnessesByConfig({ before, after, routers }: Fleet): ReadonlyMap<string, readonly Witness[]> {
+/** The online routers that will test new data of a config, or whose program runs its data and is well. */
+function witnessesIn({ before, after, routers }: Fleet): readonly Witness[] {
   const { isOnline, appliedOf, isCurrent } = fleetOf(routers);
   const configs = configsById(after);
   const effects = routerEffects(before, after);
@@ -94,14 +142,13 @@ function witnessesByConfig({ before, after, routers }: Fleet): ReadonlyMap<strin
     const runs = isCurrent(router, type) && program?.health?.healthy !== false;
     if (program === undefined || !(willTest || runs)) return [];
     const evidence = evidenceOf(report, { type, allowsUnchecked: allowsUnchecked(config.tags) }, !willTest);
-    return { id: config.id, router, type, config: config.name, isOnline: true, evidence };
+    return { id: config.id, router, type, config: config.name, isOnline: true, evidence, willTest };
   };
-  const all = online.flatMap((router) =>
+  return online.flatMap((router) =>
     configIdsOf(router)
       .flatMap((id) => configs.get(id) ?? [])
       .flatMap((config) => witnessOf(router.id, config)),
   );
-  return Map.groupBy(all, ({ id }) => id);
 }
 
 /** Undefined if the router did not have the config then, or if the histories do not show it. */
@@ -113,10 +160,11 @@ function dataWhenDisabled(ofRouter: History, config: Entity, ofConfig: History):
   return later.length === 0 ? dataOf(config) : dataOf(later.at(-1)?.before);
 }
 
-function enablingError(routers: readonly string[], config: string, unchecked: readonly Witness[]): QuorateError {
-  const what = `the change enables ${namesText(routers, routers.length)}, which would load the config ${config} together`;
+function enablingError(untried: readonly Untried[], configs: string, unchecked: readonly Witness[]): QuorateError {
+  const routers = untried.map(({ router }) => router);
+  const what = `the change enables ${namesText(routers, routers.length)}, which would load ${configs} together`;
   const atOnce = 'To enable them all at once, add `--stages none`.';
-  if (unchecked.length > 0) return uncheckedError(`${what}, and no router can confirm its data`, unchecked, atOnce);
+  if (unchecked.length > 0) return uncheckedError(`${what}, and no router can confirm the data`, unchecked, atOnce);
   return new QuorateError(
     'check-failed',
     `${what}; they are not known to have had this data, and no healthy online router runs it`,

@@ -106,3 +106,36 @@ test('a copy of a model does not disable several running routers', async (t) => 
   t.regex((await quorate(`import ${copy} --yes`)).stderr, /3 online routers.*check-failed.*--stages none/s);
   t.like(await quorate(`import ${copy} --yes --stages none`), { code: 0 });
 });
+
+test('sites with their own configs need one canary, also under a new leader', async (t) => {
+  t.timeout(180_000);
+  const cluster = await startCluster({ controllers: 1 });
+  t.teardown(() => cluster.end());
+  const quorate = quorateOn(cluster, { env: productDefaults });
+  const apply = (port: number, disabled: readonly string[], flags = '') => {
+    const file = fileOf(
+      '{kind: configType, name: web.v1, spec: {schema: {}}}',
+      ...sleepers.map((id) => `{kind: config, name: ${id}, spec: {type: web.v1, data: {site: ${id}, port: ${port}}}}`),
+      ...sleepers.map((id) => routerOf(id, `configs: [${id}], disabled: ${disabled.includes(id)}`)),
+    );
+    return quorate(`apply -f ${file}${flags}`);
+  };
+  const [canary = '', ...others] = sleepers;
+  await apply(1, []);
+  for (const id of others) await (await startRouter(t, cluster, id, () => true)).close();
+  await startRouter(t, cluster, canary, () => true);
+  t.like(await apply(1, sleepers, ' --stages none'), { code: 0 });
+  t.like(await apply(1, [], ' --dry-run'), { code: 0 }, 'they had this data');
+  const refusal = /would load their configs of the type web\.v1 together/;
+  t.regex((await apply(2, [])).stderr, refusal, 'new data in the same change');
+  t.like(await apply(2, sleepers), { code: 0 });
+  t.regex((await apply(2, [])).stderr, refusal, 'data of an earlier change');
+
+  await cluster.restart(await cluster.leader());
+  t.like(await apply(2, others), { code: 0 });
+  await eventually(async () => (await apply(2, [], ' --dry-run')).code === 0, {
+    what: 'the canary',
+    timeoutMs: 90_000,
+  });
+  t.like(await apply(2, []), { code: 0 });
+});
