@@ -1,10 +1,10 @@
 /** Renders and checks the files of a rule, and compares them with the present ones. It changes none of them. */
 import { promises } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { contentOf } from '../../messaging/clients/router/config/config-store.js';
 import { dataKeyOf, revisionOf } from '../../messaging/clients/router/config/variants.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
-import { maskedText } from '../../messaging/util/private-keys.js';
+import { withMasks } from '../../messaging/util/masks.js';
 import type { JsonMap } from '../../messaging/wire/kinds/document.js';
 import { RuleCommands, type RuleContext } from './commands.js';
 import { differingPaths, type FileVersion, readSet } from './file-version.js';
@@ -30,8 +30,6 @@ export interface RulePreview {
 interface PreviewContext extends RuleContext {
   readonly recordFolder: string;
   readonly signal: AbortSignal;
-  /** Whether the differences include private keys, as JSON does. */
-  readonly isExact?: boolean;
 }
 
 /** `context.folder` is a temporary one, and `recordFolder` is that of the agent. */
@@ -64,7 +62,7 @@ export async function previewRule(
       const change = before === null ? 'created' : 'updated';
       if (!differing.includes(path)) files.push({ path, change: 'none', diff: '' });
       else if (after === null) files.push({ path, change: 'removed', diff: '' });
-      else files.push({ path, change, diff: await diffOf(before, after, context) });
+      else files.push({ path, change, diff: await diffOf(path, before, after, context) });
     }
     await commands.check(wanted, call, made);
     const others = commands.folder?.list().filter((path) => !(path in wanted) && !context.ruleFiles?.includes(path));
@@ -75,17 +73,18 @@ export async function previewRule(
 }
 
 async function diffOf(
+  path: string,
   before: FileVersion | null,
   after: FileVersion,
-  { folder, env, isExact }: PreviewContext,
+  { folder, env }: PreviewContext,
 ): Promise<string> {
   if (before?.sha256 === after.sha256) return 'Only the mode or the owner differs.';
   if ([before, after].some((version) => version !== null && (version.mode & 0o044) === 0))
     return 'The contents are not shown, because only the owner may read the file.';
-  for (const [name, version] of Object.entries({ present: before, new: after })) {
-    const text = version?.bytes?.toString('latin1') ?? '';
-    await promises.writeFile(join(folder, name), isExact ? text : maskedText(text), 'latin1');
-  }
+  const textOf = (version: FileVersion | null): string => version?.bytes?.toString('latin1') ?? '';
+  const texts = withMasks({ field: basename(path), before: textOf(before), after: textOf(after) });
+  await promises.writeFile(join(folder, 'present'), texts.before, 'latin1');
+  await promises.writeFile(join(folder, 'new'), texts.after, 'latin1');
   const line = 'cd "$FOLDER" && diff -u -L present -L new present new; status=$?; rm present new; test $status -le 1';
   const result = await runShell(line, { env: { PATH: env['PATH'], FOLDER: folder }, timeoutMs: 60_000, input: '' });
   return result.isOk ? result.output.toString().trimEnd() : `The difference cannot be shown: ${result.said}`;

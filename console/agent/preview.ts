@@ -16,7 +16,6 @@ import { formatPosition } from '../../messaging/wire/position.js';
 import { commandLineOf } from '../local/command-line.js';
 import { clean } from '../presentation/text.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
-import { warnOfShownKeys } from '../write/key-warnings.js';
 import { attributesWarning } from './attributes.js';
 import { previewRule, type RulePreview } from './dry-run.js';
 import { leftBehind } from './left-behind.js';
@@ -60,16 +59,14 @@ export async function dryRun(
         routerId: router.id,
         env,
         signal,
-        isExact: out.json,
         log: () => undefined,
       };
       previews.push(await previewRule(rule, effectiveData(model, router.id, rule.types), about));
     }
     out.result({ position: model.position, rules: previews }, () =>
-      [
-        ...warnOfShownKeys(out, previews.flatMap(linesOf)),
-        `Nothing was changed; the model is at ${formatPosition(model.position)}.`,
-      ].map(clean),
+      [...previews.flatMap(linesOf), `Nothing was changed; the model is at ${formatPosition(model.position)}.`].map(
+        clean,
+      ),
     );
   } finally {
     rmSync(folder, { recursive: true, force: true });

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
-import { maskedText } from '../../messaging/util/private-keys.js';
+import { withMaskedKeys } from '../../messaging/util/masks.js';
 import { ignoringErrors, tryOr } from '../../messaging/util/try-or.js';
 
 export interface ShellOptions {
@@ -170,7 +170,7 @@ class Tail {
 
   /** The bytes as one line, without colours, control characters and private keys. */
   text(): string {
-    return maskedText(stripVTControlCharacters(this.bytes().toString()))
+    return withMaskedKeys(stripVTControlCharacters(this.bytes().toString()))
       .replaceAll(/[\s\p{Cc}]+/gu, ' ')
       .trim();
   }

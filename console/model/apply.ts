@@ -69,6 +69,7 @@ async function prepareApply(
       staging,
       retry: given.retry,
       guardsServices: true,
+      isCopy: manifests.wholeModel !== undefined,
     },
     preview: (writePlan) =>
       showOnly(

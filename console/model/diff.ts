@@ -12,8 +12,7 @@ import { lossText, lostServices } from '../rollout/plan/lost-services.js';
 import { pendingEntities, pendingRolloutRefusal } from '../rollout/plan/pending-entities.js';
 import { withSession } from '../session/session.js';
 import { type CommandContext, type ExitCode, followUp } from '../terminal/context.js';
-import { writeOfStep } from '../write/intent.js';
-import { privateKeyWarnings } from '../write/key-warnings.js';
+import { privateKeyFindings } from '../write/private-keys.js';
 import { areAllCurrent, compareRouters, comparisonLines } from './compare-routers.js';
 import { configsOfFiles, type Input, type Manifests, planFiles, readAll, showOnly, unchangedOf } from './file-plan.js';
 import { readWhole } from './read.js';
@@ -60,9 +59,13 @@ export async function diffFiles(
     if (running !== undefined && !context.out.json) context.out.print(comparisonLines(running).join('\n'));
     if (onlyInModel.length > 0)
       context.out.warn(clean(onlyInModelNote(onlyInModel, followUp(context, 'model delete KIND NAME'))));
-    const written = view.plan.steps.map(writeOfStep).map(({ kind, patch }) => ({ ...patch, kind }));
-    const replaced = view.plan.steps.flatMap(({ type, before }) => (type === 'updated' && before) || []);
-    for (const warning of privateKeyWarnings(written, replaced)) context.out.warn(warning);
+    const written = view.plan.steps.flatMap(({ type, before, entity }) =>
+      type === 'deleted' ? [] : { before, after: entity },
+    );
+    for (const found of privateKeyFindings(written, manifests.wholeModel !== undefined))
+      context.out.warn(
+        clean(typeof found === 'string' ? found : `\`apply\` will refuse this: ${found.message}. ${found.remedy}`),
+      );
     if (lost !== undefined) context.out.warn(clean(lossText(lost)));
     if (refusal !== null) context.out.warn(clean(`${refusal.message}. ${refusal.remedy}`));
     if (running !== undefined && !areAllCurrent(running)) return 1;

@@ -46,7 +46,7 @@ import { type CommandContext, type ExitCode, followUp, inTarget, usageError } fr
 import type { Output } from '../terminal/output.js';
 import { ProgressLine } from '../terminal/progress.js';
 import { baselineRefusal } from '../write/baseline-refusal.js';
-import { privateKeyWarnings } from '../write/key-warnings.js';
+import { holdsKey } from '../write/private-keys.js';
 import { type AwaitRouters, intentToCreate, runWrite } from '../write/run.js';
 
 export interface ImportOptions
@@ -80,16 +80,15 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
     ];
     const refusal = plan.kinds.length > 0 ? await baselineRefusal(client, leader) : undefined;
     await warnOfRollout(context, client, leader, source);
-    // Routers pass the checks of every write below.
-    const unchecked = entitiesByKind(source)
-      .entries()
-      .flatMap(([kind, ofKind]) => (kind === 'router' ? [] : ofKind));
-    for (const warning of privateKeyWarnings(unchecked)) out.warn(warning);
     const count = sumOf(plan.create);
     const routers = Array.from(entitiesByKind(source).get('router') ?? [], creationOf);
+    // Of the other entities, only those with a private key concern a check.
+    const holders = phasesOf(plan).flatMap((phase) => [
+      ...Iterator.from(phase).filter((each) => each.kind !== 'router' && holdsKey(each)),
+    ]);
     const isCopy = source.isWholeModel === true || source.isPart === true;
     await runWrite(context, session, given, async () => ({
-      ...(await intentToCreate(client, settings, routers, isCopy)),
+      ...(await intentToCreate(client, settings, [...routers, ...holders.map(creationOf)], isCopy)),
       preview() {
         const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];
         if (out.json) out.printJson(planJson(source, plan));

@@ -3,6 +3,7 @@
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { isTextChange } from '../../messaging/rules/model/line-diff.js';
 import { likenessOfStep, mostUnusual } from '../../messaging/rules/model/unusual-changes.js';
+import { withMasks } from '../../messaging/util/masks.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { newRequestId } from '../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../messaging/wire/position.js';
@@ -29,7 +30,6 @@ import { type ConfirmFlags, refuseOutdated, replanning } from '../terminal/confi
 import { type CommandContext, type ExitCode, followUp, inTarget } from '../terminal/context.js';
 import { diffLines } from '../terminal/diff-lines.js';
 import { pending } from '../terminal/output.js';
-import { warnOfShownKeys } from '../write/key-warnings.js';
 import { ownRollout, type WritePlan } from '../write/plan.js';
 import { rolloutNotices, runWrite, type Write } from '../write/run.js';
 import { isRolloutLock, undoIntent } from '../write/undo-intent.js';
@@ -69,12 +69,15 @@ async function prepareUndo(
   const state = await readRolloutState(client, given);
   const plan = state.isOverride && state.unfinished && !hasAborted ? withoutRolloutLocks(asked) : asked;
   const linesOf = (writePlan: WritePlan) => [
-    ...warnOfShownKeys(out, planLines(context, plan, writePlan.staged !== undefined)),
+    ...planLines(context, plan, writePlan.staged !== undefined),
     ...stageLines(writePlan),
     ...rolloutNotices(writePlan),
   ];
   const preview = (writePlan: WritePlan): void =>
-    out.result({ ...plan, ...planJson(writePlan) }, () => [...linesOf(writePlan), 'Nothing was changed (--dry-run).']);
+    out.result({ ...withMasks(plan), ...planJson(writePlan) }, () => [
+      ...linesOf(writePlan),
+      'Nothing was changed (--dry-run).',
+    ]);
   const intent = await undoIntent(state, params, answer, {
     flags: given,
     signal,

@@ -32,7 +32,6 @@ import { type CommandContext, type ExitCode, followUp, inTarget } from '../termi
 import { planLines } from '../terminal/operation-lines.js';
 import { refusal } from '../terminal/refusal.js';
 import { StepPrinter } from '../terminal/step-printer.js';
-import { warnOfShownKeys } from '../write/key-warnings.js';
 import { withShellAdvice } from './advice.js';
 import { planOperation } from './plan-operation.js';
 import { listSnapshots } from './snapshots.js';
@@ -74,7 +73,7 @@ export async function runOperation(
     );
     if (given.dryRun) {
       out.result({ ...plan, diffs: undefined }, () => [
-        ...warnOfShownKeys(out, planLines(out, plan, inTarget(context), given)),
+        ...planLines(out, plan, inTarget(context), given),
         plan.mayRun
           ? `Nothing was changed (--dry-run).\n  To skip the question: ${inScriptOf(parameters, plan.confirmation)}`
           : 'It cannot start; nothing was changed.',
@@ -100,7 +99,7 @@ export async function confirmPlan(
 ): Promise<OperationView> {
   const { out } = context;
   const { parameters, confirmation: word, how } = plan;
-  out.noteData(warnOfShownKeys(out, planLines(out, plan, inTarget(context), given)).join('\n'));
+  out.noteData(planLines(out, plan, inTarget(context), given).join('\n'));
   if (!plan.mayRun) throw refusal(plan);
   if (how !== undefined) out.note(resumptionSentences[how]);
   refuseUnconfirmed(given, parameters, word);

@@ -2,7 +2,7 @@
 
 import { differs, type FieldChange, hasLines, innerChanges, rowsOf } from '../../messaging/rules/model/line-diff.js';
 import { ownValue } from '../../messaging/rules/model/patch.js';
-import { maskedForDiff } from '../../messaging/util/private-keys.js';
+import { withMasks } from '../../messaging/util/masks.js';
 import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
@@ -36,11 +36,10 @@ export function inDetail(changes: readonly FieldChange[]): readonly FieldChange[
 }
 
 /**
- * The changes for people to read: without private keys, and split until each is short, or is one text. `inDetail` is also
- * printed as JSON, and therefore stays as it is.
+ * The changes for people to read: without secrets, and split until each is short, or is one text.
  */
 export function shownChanges(changes: readonly FieldChange[]): readonly FieldChange[] {
-  return maskedForDiff(changes).flatMap(split);
+  return withMasks(changes).flatMap(split);
 }
 
 const isLong = (value: unknown): boolean => hasLines(value) || (JSON.stringify(value) ?? '').length > lineLengthMax;

@@ -1,5 +1,7 @@
 /** Formats values as YAML, with different colours for keys and values. */
+
 import { stringify } from 'yaml';
+import { withMasks } from '../../messaging/util/masks.js';
 import { clean, cut } from './text.js';
 import type { Tone } from './tones.js';
 
@@ -11,7 +13,7 @@ interface Piece {
 const keyed = /^(\s*(?:- )*)([^\s:#][^:]*:)(\s.*|)$/u;
 
 export function yamlLines(value: unknown, width: number): readonly (readonly Piece[])[] {
-  return textLines(stringify(value, { lineWidth: Math.max(20, width - 2) }), width);
+  return textLines(stringify(withMasks(value), { lineWidth: Math.max(20, width - 2) }), width);
 }
 
 /** Formats text that is already YAML. */

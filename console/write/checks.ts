@@ -1,5 +1,6 @@
 /** The checks of every write. Each returns warnings as text, and refusals as errors, of which the first in this list counts. */
 
+import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { hasLargeData, stagedSizeRefusal } from '../../messaging/rules/model/large-data.js';
 import { adminTags, deployRefusal, mayEnable } from '../../messaging/rules/registers/deploy-access.js';
 import { namesText } from '../../messaging/rules/rollout/reports.js';
@@ -23,7 +24,7 @@ import type { Delivery, RolloutState } from '../rollout/plan/plan-delivery.js';
 import { replacementWarnings } from '../rollout/plan/replace.js';
 import { baselineRefusal } from './baseline-refusal.js';
 import type { Author, IntendedWrite, Intent } from './intent.js';
-import { keysIn, privateKeyWarnings } from './key-warnings.js';
+import { holdsKey, type KeyWrite, privateKeyFindings } from './private-keys.js';
 import { formatRefusals, hasNewFormat } from './schema-formats.js';
 
 interface Facts {
@@ -61,7 +62,7 @@ export const writeChecks = {
   'admin-access': { concernsNew: isTaggedRouter, run: adminAccess },
   'valid-keys': { concernsNew: never, run: validKeys },
   'unquoted-text': { concernsNew: hasUnquotedData, run: unquotedText },
-  'private-key': { concernsNew: ({ patch }) => keysIn(patch).hasKey, run: privateKeys },
+  'private-key': { concernsNew: ({ patch }) => holdsKey(patch), run: privateKeys },
   'schema-format': {
     concernsNew: hasNewFormat,
     run: ({ intent }) => (intent.isUndo ? [] : formatRefusals(intent.writes)),
@@ -157,20 +158,11 @@ async function unquotedText({ state: { client }, intent: { writes } }: Facts): P
     [],
     writes.filter(({ kind }) => kind === 'configType'),
   );
-  // If an entity cannot be read, the write that follows reports the cause.
-  const read = (kind: string, ref: string) =>
-    client
-      .request('model.get', { kind, id: ref })
-      .catch(() => client.request('model.get', { kind, name: ref }))
-      .then(
-        ({ entity }) => entity,
-        () => undefined,
-      );
   const warnings: string[] = [];
   for (const { type, id, patch, unquoted = [] } of suspects) {
-    const spec = { ...(type === 'created' ? {} : (await read('config', id))?.spec), ...patch.spec };
+    const spec = { ...(type === 'created' ? {} : (await findEntity(client, 'config', id))?.spec), ...patch.spec };
     const typeId = typeOfConfig({ spec });
-    const configType = newTypes.find((each) => each.id === typeId) ?? (await read('configType', typeId));
+    const configType = newTypes.find((each) => each.id === typeId) ?? (await findEntity(client, 'configType', typeId));
     if (configType !== undefined) warnings.push(...uncheckedTexts(unquoted, spec['data'], configType, rules));
   }
   return warnings;
@@ -205,10 +197,29 @@ async function rejectedFiles({ state: { client, leader }, intent: { files } }: F
   return [`routers still reject earlier changes of these files: ${named}. See \`quorate routers --offline\``];
 }
 
-function privateKeys({ intent: { writes }, change: { before } }: Facts): Findings {
-  const updated = new Set(writes.filter(({ type }) => type === 'updated').map(entityKey));
-  return privateKeyWarnings(
-    writes.map(({ kind, patch }) => ({ ...patch, kind })),
-    before.filter((entity) => updated.has(entityKey(entity))),
-  );
+async function privateKeys({ state: { client }, intent, change }: Facts): Promise<Findings> {
+  const suspects = intent.writes.filter(({ type, patch }) => type !== 'deleted' && holdsKey(patch));
+  if (suspects.length === 0) return [];
+  const known = new Map((intent.files?.held ?? change.before).map((entity) => [entityKey(entity), entity]));
+  const writes: KeyWrite[] = [];
+  for (const write of suspects) {
+    const before =
+      write.type === 'created'
+        ? undefined
+        : (known.get(entityKey(write)) ?? (await findEntity(client, write.kind, write.id)));
+    const [after] = afterWrites(before ? [before] : [], [{ ...write, id: before?.id ?? write.id }]);
+    if (after !== undefined) writes.push({ before: before ?? null, after });
+  }
+  return privateKeyFindings(writes, intent.isUndo || intent.isCopy);
+}
+
+/** If an entity cannot be read, the write that follows reports the cause. */
+function findEntity(client: ApiClient, kind: string, ref: string): Promise<Entity | undefined> {
+  return client
+    .request('model.get', { kind, id: ref })
+    .catch(() => client.request('model.get', { kind, name: ref }))
+    .then(
+      ({ entity }) => entity,
+      () => undefined,
+    );
 }

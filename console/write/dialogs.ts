@@ -22,7 +22,6 @@ import { planDelivery, readRolloutState, type StagedWrite, type Staging } from '
 import { type Series, startPart } from '../rollout/plan/plan-parts.js';
 import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
 import { type Author, type IntendedWrite, type Intent, writeOfStep } from './intent.js';
-import { privateKeyWarnings } from './key-warnings.js';
 import { planWrite, type WritePlan } from './plan.js';
 import { Settler } from './settler.js';
 import { type UndoTarget, undoIntent } from './undo-intent.js';
@@ -162,11 +161,7 @@ export async function checkUndo(
   );
   if (refusal?.code === 'access-denied') throw refusal;
   const forbidden = refusal?.code === 'policy-violation' ? forbiddenBy(refusal) : undefined;
-  const shown = privateKeyWarnings(
-    [],
-    plan.steps.map((step) => ({ spec: step })),
-  );
-  return { ...plan, warnings: [...new Set([...warnings, ...shown])], forbidden, hasStages: staged !== undefined };
+  return { ...plan, warnings, forbidden, hasStages: staged !== undefined };
 }
 
 export type StagedEdit =

@@ -1,5 +1,78 @@
-/** Finds private keys in data, also in the forms that `private-keys.ts` cannot mask. Pure. */
-import { gap, hasLiveLines, maskedText, withoutMaskedBlocks } from './private-keys.js';
+/**
+ * Finds the secret parts of private keys in the forms other than the complete blocks of `private-keys.ts`. Only words that look
+ * like key material are found, so that no directive can hide from a reviewer. Pure.
+ */
+import { gap } from './private-keys.js';
+
+/** A part of a text that lies within one line. */
+export interface Range {
+  readonly from: number;
+  readonly to: number;
+}
+
+interface Word extends Range {
+  /** Its base64, without escapes. */
+  readonly digits: string;
+}
+
+/** The lines of one encoded value. */
+type Run = readonly Word[];
+
+const words = new RegExp(
+  String.raw`${gap.source}|((?:[A-Za-z\d+/]|%2[BF]|\\{1,4}(?:/|u002[BF]))+(?:=|%3D){0,2})|([^])`,
+  'g',
+);
+const digitsOf = (word: string): string =>
+  word
+    .replaceAll(/%2B|\\+u002B/g, '+')
+    .replaceAll(/%2F|\\+(?:\/|u002F)/g, '/')
+    .replaceAll('%3D', '=');
+const joined = (run: Run): string => run.map(({ digits }) => digits).join('');
+
+/** The lines of a value have one width, except that the first may begin late, and the last may end early. */
+function continues(run: Run, length: number, { digits }: Word): boolean {
+  const width = run.at(-1)?.digits.length ?? 0;
+  if (run.at(-1)?.digits.endsWith('=') || (run.length > 1 && width < (run.at(-2)?.digits.length ?? 0))) return false;
+  if (digits.length > width) return run.length === 1 && width >= 20 && digits.length >= 40;
+  const isName = /^[A-Z]?(?:[a-z][A-Z]?)*$/.test(digits);
+  return digits.length === width || ((width >= 20 || run.length > 2) && (length + digits.length) % 4 === 0 && !isName);
+}
+
+function runsOf(text: string, from = 0, to = text.length): readonly Run[] {
+  const runs: Word[][] = [];
+  let open: Word[] | undefined;
+  let length = 0;
+  for (const { 1: found, 2: other, index } of text.slice(from, to).matchAll(words)) {
+    if (other !== undefined) open = undefined;
+    if (found === undefined) continue;
+    const word = { from: from + index, to: from + index + found.length, digits: digitsOf(found) };
+    if (open === undefined || !continues(open, length, word)) {
+      [open, length] = [[], 0];
+      runs.push(open);
+    }
+    open.push(word);
+    length += word.digits.length;
+  }
+  return runs;
+}
+
+function isMaterial({ digits }: Word): boolean {
+  const isMixed = digits.length >= 16 && [/[a-z]/, /[A-Z]/, /\d/].every((kind) => kind.test(digits));
+  return isMixed || (digits.length >= 40 && /[A-Z]/.test(digits)) || /^[\da-f]{32}$/.test(digits);
+}
+
+/** The key material after each `opening`. A block that already has a fingerprint shows its other lines on purpose. */
+function materialAfter(opening: RegExp): (text: string) => readonly Range[] {
+  return (text) =>
+    [...text.matchAll(opening)].flatMap(({ 0: head, index }, at, all) => {
+      const from = index + head.length;
+      const rest = text.slice(from, Math.min(all[at + 1]?.index ?? Infinity, from + blockLengthMax));
+      const [body = ''] = rest.split(/END(?: |%20|\+)[A-Z]|Private-MAC|-----BEGIN/, 1);
+      if (body.includes('[private key ')) return [];
+      return runsOf(text, from, from + body.length).flatMap((run) => (run.some(isMaterial) ? run : []));
+    });
+}
+const blockLengthMax = 16 * 1024;
 
 /** The three spellings of a text within base64, without the digits that depend on its neighbours. */
 const inBase64 = (text: string): readonly string[] =>
@@ -9,73 +82,75 @@ const inBase64 = (text: string): readonly string[] =>
       .slice(Math.ceil((offset * 4) / 3), Math.floor(((offset + text.length) * 4) / 3)),
   );
 
-function hasEncoded(...marks: readonly string[]): (text: string) => boolean {
-  const spellings = marks.flatMap(inBase64);
-  return (text) => {
-    const joined = text.split(gap).join('');
-    return spellings.some((spelling) => joined.includes(spelling));
-  };
+const encodedMarks = [
+  'PRIVATE KEY-----',
+  'PRIVATE KEY BLOCK-----',
+  'AGE-SECRET-KEY-',
+  'NKEY SEED',
+  'PrivateKey = ',
+  'PuTTY-User-Key',
+  'BEGIN OpenVPN',
+].flatMap(inBase64);
+const hasEncodedMark = (digits: string): boolean => encodedMarks.some((mark) => digits.includes(mark));
+
+/** The object identifiers of the bags for a plain key, an encrypted key and a secret. */
+const keyBags = ['01', '02', '05'].map((last) => Buffer.from(`2a864886f70d010c0a01${last}`, 'hex'));
+
+/** Every form of a private key in DER is a sequence that begins with a small version number. So is a store of PKCS #12. */
+export function isKeyInDer(bytes: Buffer): boolean {
+  const [, form] =
+    /^30(?:[0-7].|81..|82....|83......)0201(00(?:30|02)|0104|0130|0330)/.exec(bytes.toString('hex', 0, 12)) ?? [];
+  return form === '0330' ? keyBags.some((bag) => bytes.includes(bag)) : form !== undefined;
 }
 
-/** Every form of a private key in DER, and PKCS #12, is a sequence that begins with a small version number. */
-function hasKeyInDer(text: string): boolean {
-  return [...withoutMaskedBlocks(text).matchAll(/(?<![A-Za-z\d/+]\n?)\+?(M[A-Za-z\d+/]{63})/g)].some(([, start = '']) =>
-    /^30(?:[0-7].|81..|82....)0201(?:00(?:30|02)|0104|0130|0330)/.test(Buffer.from(start, 'base64').toString('hex')),
+function encodedKeys(text: string): readonly Range[] {
+  if (!/M[A-Za-z\d+/]{63}/.test(text) && !hasEncodedMark(text.split(gap).join(''))) return [];
+  return runsOf(text).flatMap((run) => {
+    const digits = joined(run);
+    const isDer = digits.length >= 64 && isKeyInDer(Buffer.from(digits, 'base64'));
+    return isDer || hasEncodedMark(digits) ? run : [];
+  });
+}
+
+/** The first group of each match. The pattern needs the flags `d` and `g`. */
+export const groupsOf = (text: string, pattern: RegExp, offset = 0): readonly Range[] =>
+  [...text.matchAll(pattern)].flatMap(({ indices }) =>
+    indices?.[1] ? { from: offset + indices[1][0], to: offset + indices[1][1] } : [],
+  );
+
+function textOfOpenSsl(text: string): readonly Range[] {
+  const fields =
+    /(?:\b|\\n)(?:priv|privateExponent|prime[12]|exponent[12]|coefficient):((?:[\s"',]|\\n){1,32}(?:[\da-f]{2}:){8}(?:[\da-f]{2}(?::|\b)|[\s"',]|\\n){0,8192})/dg;
+  if (!/(?:\b|\\n)priv(?:ateExponent)?:/.test(text)) return [];
+  return groupsOf(text, fields).flatMap(({ from, to }) =>
+    groupsOf(text.slice(from, to), /((?:[\da-f]{2}:?)+)/dg, from),
   );
 }
 
-/** Each form that is shown as it is, with its test. Quotes may be escaped, because a text may hold JSON. */
-const unmaskedForms: Readonly<Record<string, (text: string) => boolean>> = {
-  PEM: (text) => /BEGIN(?: |%20|\+)(?:[A-Z\d +]|%20){0,64}?PRIVATE(?: |%20|\+)KEY/.test(withoutMaskedBlocks(text)),
-  'DER in base64': (text) => !/BEGIN [A-Z\d ]*PRIVATE KEY/.test(withoutMaskedBlocks(text)) && hasKeyInDer(text),
-  "OpenSSL's text": (text) => /(?:\bpriv|\\npriv|privateExponent):[\s\\n+-]{1,32}(?:[\da-f]{2}:){8}/.test(text),
-  'PEM in base64': hasEncoded('PRIVATE KEY-----', 'PRIVATE KEY BLOCK-----'),
-  'a key file in base64': hasEncoded(
-    'AGE-SECRET-KEY-',
-    'NKEY SEED',
-    'PrivateKey = ',
-    'PuTTY-User-Key',
-    'BEGIN OpenVPN',
-  ),
-  WireGuard: (text) =>
-    /(?:private|preshared)[-_ ]?key[\s\\"':=]{1,32}(?:[a-z\d+]|\\?\/){43}=/i.test(text) ||
-    // As netplan writes it.
-    (/mode[\s\\"':]{1,32}wireguard/.test(text) &&
-      /(?:\b|\\n)(?:key|private|shared)[\s\\"':]{1,32}[a-z\d+/]{43}=/i.test(text)),
-  JWK: (text) =>
-    /(?:\b|\\n)kty[\\"']{0,8}\s*:/.test(text) && /(?:\b|\\n)[dk][\\"']{0,8}\s*:[\s\\"']{0,32}[\w-]{22}/.test(text),
-  PuTTY: (text) => /PuTTY-User-Key-File-\d|Private-Lines: *\d/.test(text),
-  OpenVPN: (text) => /BEGIN OpenVPN [\w -]{1,32} key/i.test(text),
-};
+/** Quotes may be escaped, because a text may hold JSON. */
+const forms: readonly ((text: string) => readonly Range[])[] = [
+  materialAfter(/BEGIN(?: |%20|\+)(?:[A-Z\d +]|%20){0,64}?PRIVATE(?: |%20|\+)KEY/g),
+  materialAfter(/BEGIN OpenVPN [\w -]{1,32} key/gi),
+  // PuTTY
+  materialAfter(/Private-Lines: *\d+/g),
+  encodedKeys,
+  textOfOpenSsl,
+  // WireGuard, also as netplan writes it
+  (text) => groupsOf(text, /(?:private|preshared)[-_ ]?key[\s\\"':=]{1,32}((?:[a-z\d+]|\\{0,4}\/){43}=)/dgi),
+  (text) =>
+    /mode[\s\\"':]{1,32}wireguard/.test(text)
+      ? groupsOf(text, /(?:(?<![\w-])|\\n)(?:key|private|shared)[\s\\"':]{1,32}([a-z\d+/]{43}=)/dgi)
+      : [],
+  // JWK
+  (text) =>
+    /(?:\b|\\n)kty[\\"']{0,8}\s*:/.test(text)
+      ? groupsOf(text, /(?:\b|\\n)(?:[dkpq]|dp|dq|qi)[\\"']{0,8}\s*:[\s\\"']{0,32}([\w-]{22,})/dg)
+      : [],
+];
 
 /** No key is shorter, so most names and tags need no test. */
 const keyLengthMin = 22;
 
-/** Each text of the data. A map or a list also counts as one text of lines, because a key may be spread over its items. */
-function textsOf(value: unknown): readonly string[] {
-  if (typeof value === 'string') return value.length < keyLengthMin ? [] : [value];
-  if (typeof value !== 'object' || value === null) return [];
-  const entries = Object.entries(value);
-  const lines = entries.flatMap(([key, each]) =>
-    typeof each !== 'string' || each.includes('\n') ? [] : Array.isArray(value) ? each : `${key}: ${each}`,
-  );
-  return [lines.join('\n'), ...entries.flat()].flatMap(textsOf);
-}
-
-export interface FoundKeys {
-  readonly hasKey: boolean;
-  /** The forms of the keys that no mask hides. */
-  readonly unmasked: readonly string[];
-  /** Whether a key that is commented out has a line that is not. */
-  readonly hasLiveLines: boolean;
-}
-
-export function findKeys(value: unknown): FoundKeys {
-  const texts = textsOf(value);
-  const unmasked = Object.entries(unmaskedForms).flatMap(([form, isIn]) => (texts.some(isIn) ? form : []));
-  return {
-    hasKey: unmasked.length > 0 || texts.some((text) => maskedText(text) !== text),
-    unmasked,
-    hasLiveLines: texts.some(hasLiveLines),
-  };
-}
+/** The ranges may overlap. */
+export const keyRangesIn = (text: string): readonly Range[] =>
+  text.length < keyLengthMin ? [] : forms.flatMap((form) => form(text));

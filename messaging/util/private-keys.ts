@@ -1,8 +1,4 @@
-/**
- * Replaces private keys in data that is shown to people. Only a seed, a key of age or the base64 of a complete block is replaced, so that
- * no other text can hide from a reviewer. Pure.
- */
-import { hash } from 'node:crypto';
+/** Finds seeds, keys of age, and the base64 of complete blocks of private keys. `key-forms.ts` finds the other forms. Pure. */
 import { ageKeys } from './secret-shapes.js';
 
 /** A line break may be escaped, as in a JSON, properties or XML file or a URL, and a line may be quoted or commented out. */
@@ -29,13 +25,10 @@ function isBase64(lines: readonly string[]): boolean {
   );
 }
 
-const maskOf = (key: string): string => `[private key ${hash('sha256', key).slice(0, 12)}]`;
+type Mask = (key: string) => string;
 
-export const maskedText = (text: string): string =>
-  replaceBlocks(text, masked).replace(seeds, maskOf).replace(ageKeys, maskOf);
-
-/** The text without the blocks that `maskedText` masks. */
-export const withoutMaskedBlocks = (text: string): string => replaceBlocks(text, () => '');
+export const replaceKeyBlocks = (text: string, mask: Mask): string =>
+  replaceBlocks(text, mask).replace(seeds, mask).replace(ageKeys, mask);
 
 /** Whether a block that is commented out has a line that is not. */
 export const hasLiveLines = (text: string): boolean =>
@@ -74,22 +67,22 @@ function runsOf(text: string, at: number, head: string, body: string): readonly 
 const dataLines = (text: string): readonly string[] => text.split(gap).filter((line) => line !== '');
 
 /** Replaces each block that holds base64, with or without its live lines. */
-function replaceBlocks(text: string, replace: (head: string, runs: readonly Run[]) => string): string {
+function replaceBlocks(text: string, mask: Mask): string {
   if (!text.includes('PRIVATE KEY')) return text;
   return text.replace(blocks, (block, head: string, _label: string, body: string, at: number) => {
     const runs = runsOf(text, at, head, body);
     const hidden = runs.flatMap((run) => (run.isLive ? [] : dataLines(run.text)));
-    return isBase64(hidden) || isBase64(dataLines(body)) ? replace(head, runs) : block;
+    return isBase64(hidden) || isBase64(dataLines(body)) ? masked(head, runs, mask) : block;
   });
 }
 
-function masked(head: string, runs: readonly Run[]): string {
+function masked(head: string, runs: readonly Run[], mask: Mask): string {
   const shown = runs.map(({ text, isLive }) => {
     const lines = isLive ? [] : dataLines(text);
     const [first, last] = [lines[0], lines.at(-1)];
     if (first === undefined || last === undefined) return text;
     const [from, to] = [text.indexOf(first), text.lastIndexOf(last) + last.length];
-    return `${text.slice(0, from)}${maskOf(text.slice(from, to))}${text.slice(to)}`;
+    return `${text.slice(0, from)}${mask(text.slice(from, to))}${text.slice(to)}`;
   });
   return head + shown.join('');
 }
@@ -105,11 +98,3 @@ export function mapTexts<Value>(value: Value, replace: (text: string) => string)
   };
   return mapped(value) as Value;
 }
-
-export const withMaskedKeys = <Value>(value: Value): Value => mapTexts(value, maskedText);
-
-/** Like `withMaskedKeys`. Text that looks like a fingerprint is marked, so that it differs from the key that it replaces. */
-export const maskedForDiff = <Value>(value: Value): Value =>
-  mapTexts(value, (text) =>
-    maskedText(text.replaceAll(/\[private key(?= [\da-f]{12}\])/g, '[the literal text: private key')),
-  );

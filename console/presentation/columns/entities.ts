@@ -1,7 +1,7 @@
 /** Columns of the table of entities. */
 
 import { type Labels, labelOf } from '../../../messaging/rules/model/selector.js';
-import { maskedText, withMaskedKeys } from '../../../messaging/util/private-keys.js';
+import { withMasks } from '../../../messaging/util/masks.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { formatTime } from '../format.js';
 import { type Column, type Columns, keyedByName, none, numberCell, sortedNumber, sortedText } from './column.js';
@@ -37,7 +37,7 @@ export function labelColumn<Row>(
     widthMax: 32,
     dropOrder,
     cell: (row) => {
-      const text = maskedText(labelOf(labelsOf(row), name));
+      const text = withMasks({ name, value: labelOf(labelsOf(row), name) }).value;
       return text === '' ? none : { text };
     },
     by: (row) => labelOf(labelsOf(row), name),
@@ -56,7 +56,7 @@ function otherColumns(added: number): readonly Column<Entity>[] {
 }
 
 function inline(fields: Readonly<Record<string, unknown>>): string {
-  return Object.entries(withMaskedKeys(fields))
+  return Object.entries(withMasks(fields))
     .map(([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`)
     .join(' ');
 }

@@ -3,6 +3,7 @@
 import { isTextChange, lineDiff } from '../../../messaging/rules/model/line-diff.js';
 import { type Likeness, likenessOf, mostUnusual } from '../../../messaging/rules/model/unusual-changes.js';
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
+import { withMasks } from '../../../messaging/util/masks.js';
 import { ModelGraph } from '../../../messaging/wire/model/graph.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { Step } from '../../model-access/step.js';
@@ -64,7 +65,7 @@ export class PlanView {
         kind,
         id,
         name,
-        fields: inDetail(step.fields),
+        fields: inDetail(withMasks(step.fields)),
         concerns: new Set(this.#concerned(step)).size,
       };
     });

@@ -77,7 +77,7 @@ export async function stepsOfUndo(
 }
 
 export function creationOf({ kind, name, id = name, tags, spec }: Draft): PendingWrite {
-  return { type: 'created', kind, id, patch: { tags, spec } };
+  return { type: 'created', kind, id, patch: { name, tags, spec } };
 }
 
 /** Whether the write can change what a router runs. A new router can be disabled, or get its first config. */

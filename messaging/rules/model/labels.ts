@@ -76,3 +76,8 @@ export function checkTags(kind: string, tags: Readonly<Record<string, string | n
     }
   }
 }
+
+/** Whether a tag that allows something is present, and does not say no. */
+export function isSetIn(tags: Readonly<Record<string, string>>, tag: string): boolean {
+  return !/^(false|no|off|0)$/i.test(tags[tag] ?? 'false');
+}

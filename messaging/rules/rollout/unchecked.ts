@@ -8,6 +8,7 @@ import { QuorateError } from '../../wire/errors.js';
 import { configIdsOf, typeOfConfig } from '../../wire/kinds/config.js';
 import { byIdOfKind } from '../../wire/model/entity-key.js';
 import type { Entity } from '../../wire/schemas/model.js';
+import { isSetIn } from '../model/labels.js';
 import { subjectsAmong } from '../rollout-policy/untried.js';
 import { type AppliedReport, programOf } from './programs.js';
 import { namesText } from './reports.js';
@@ -17,7 +18,7 @@ const allowUncheckedTag = 'allow-unchecked';
 
 /** Whether the tags of a config state that a reload suffices for it. */
 export function allowsUnchecked(tags: Readonly<Record<string, string>>): boolean {
-  return !/^(false|no|off|0)$/i.test(tags[allowUncheckedTag] ?? 'false');
+  return isSetIn(tags, allowUncheckedTag);
 }
 
 /** What it shows that a router has taken a config. `none` is for a router that cannot try it. */

@@ -7,7 +7,7 @@ import { hash } from 'node:crypto';
 import { isTextChange, lineDiff, splitAtTexts } from '../../../messaging/rules/model/line-diff.js';
 import { affectedRouters } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { visibleLine } from '../../../messaging/util/escapes.js';
-import { maskedForDiff } from '../../../messaging/util/private-keys.js';
+import { withMasks } from '../../../messaging/util/masks.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { plural } from '../../../messaging/util/words.js';
 import { nextOfConfig, withoutStagedData } from '../../../messaging/wire/kinds/config.js';
@@ -122,7 +122,7 @@ function textDiffs(database: ReturnType<typeof openReadOnly>, configs: readonly 
     const [before, after] = (bodies.get(config) ?? []).map((body) =>
       tryOr((): unknown => JSON.parse(body).spec.data, undefined),
     );
-    const changes = splitAtTexts(maskedForDiff({ field: 'data', before, after }));
+    const changes = splitAtTexts(withMasks({ field: 'data', before, after }));
     if (changes.length === 0) return [];
     const texts = changes.map((each) =>
       isTextChange(each) ? each : { ...each, before: jsonLines(each.before), after: jsonLines(each.after) },

@@ -211,12 +211,13 @@ const table: Readonly<
     at: /^(?!.*(undo|import))/,
     says: /quote/,
   })),
-  'private-key': [null, config('1')].map((before) => ({
-    kind: 'config',
-    before,
-    after: config(JSON.stringify(makeAuthority('test', 0).privateKey)),
-    says: /no secret store/,
-  })),
+  'private-key': [null, config('1')].flatMap((before) => {
+    const row = { kind: 'config', before, after: config(JSON.stringify(makeAuthority('test', 0).privateKey)) };
+    return [
+      { ...row, at: /^(?!.*(undo|import))/, says: /puts a private key into the config e\d+/ },
+      { ...row, at: /undo|import/, says: /every backup has the private key/ },
+    ];
+  }),
   'schema-format': [
     {
       kind: 'configType',
@@ -257,24 +258,6 @@ for (const [check, rows] of Object.entries(table))
         t.regex(said, row.says);
       });
     }
-
-test('private-key warns wherever the removal of an unmasked key is shown', async (t) => {
-  const row = {
-    kind: 'config',
-    before: config(`"PrivateKey = ${'A'.repeat(43)}="`),
-    after: config('1'),
-    says: /WireGuard/,
-  };
-  await put(row, 'tunnel', row.before);
-  const file = fileOf(textOf(row, 'tunnel', row.after));
-  for (const line of [
-    `diff -f ${file}`,
-    `apply -f ${file} --dry-run`,
-    `model update -f ${file}`,
-    'model diff config tunnel',
-  ])
-    t.regex(await admin.run(line), row.says, line);
-});
 
 test('a rollout takes back only its own writes, whichever request ids a key uses', async (t) => {
   const [earlier, id] = [newRequestId(), newRequestId()];

@@ -2,6 +2,7 @@
 
 import { withRegularFile } from '../../../../messaging/files/given-file.js';
 import { isTextChange } from '../../../../messaging/rules/model/line-diff.js';
+import { withMasks } from '../../../../messaging/util/masks.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
@@ -20,7 +21,6 @@ import { type CommandContext, usageError } from '../../../terminal/context.js';
 import { diffLines } from '../../../terminal/diff-lines.js';
 import { type Column, printedColumns, tableLines } from '../../../terminal/table.js';
 import { printList } from '../../../terminal/watch.js';
-import { privateKeyWarnings, warnOfShownKeys } from '../../../write/key-warnings.js';
 import {
   clientSettings,
   dryRunSetting,
@@ -80,7 +80,6 @@ export const modelHistoryCommand = defineCommand({
   async run(context, { kind, ref, since, from, limit = since === undefined ? limitDefault : Infinity, ...given }) {
     if (kind !== undefined && ref === undefined)
       throw usageError('NAME is missing: which entity?', `Name it: \`quorate model history ${kind} NAME\`.`);
-    const shown = (lines: readonly string[]) => (given.watch ? lines : warnOfShownKeys(context.out, lines));
     const print = (source: HistorySource) =>
       printList(
         context,
@@ -96,8 +95,8 @@ export const modelHistoryCommand = defineCommand({
           const all = `${changes.length === 0 ? 'No changes' : 'These are all changes'} ${span}.`;
           const more = limit < limitMax ? `--limit ${Math.min(limit * 5, limitMax)}` : '--since instead of --limit';
           return {
-            json,
-            lines: changes.length === 0 ? [] : shown(tableLines(context.out, changes, columns(context))),
+            json: context.out.json ? withMasks(json) : json,
+            lines: changes.length === 0 ? [] : tableLines(context.out, changes, columns(context)),
             notes: next === null ? [all, ...gaps] : [`To see older changes, give ${more}.`],
           };
         },
@@ -153,8 +152,7 @@ export const modelDiffCommand = defineSessionCommand({
         missing,
         `See the entity after the change: \`quorate model history ${kind} ${shellOperands(ref, ' --json')}\`.`,
       );
-    for (const warning of privateKeyWarnings([], [found.before ?? {}, found.entity])) out.warn(warning);
-    if (out.json) return out.printJson({ change: found, fields });
+    if (out.json) return out.printJson(withMasks({ change: found, fields }));
     out.note(`${changeHead(found)}`);
     const changes = shownFieldsOf(found) ?? [];
     // A table would cut a value that is wider than its column.

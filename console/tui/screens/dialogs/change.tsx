@@ -1,6 +1,6 @@
 import { hasLines, isTextChange, lineDiff } from '../../../../messaging/rules/model/line-diff.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
-import { withMaskedKeys } from '../../../../messaging/util/private-keys.js';
+import { withMasks } from '../../../../messaging/util/masks.js';
 import type { Conflict } from '../../../model-files/apply/merge-edit.js';
 import { entityYaml } from '../../../model-files/formats/entity-document.js';
 import { type FieldChange, fieldChanges, shownChanges } from '../../../presentation/field-changes.js';
@@ -116,7 +116,8 @@ function conflictLines({ field, base, theirs, yours }: Conflict, width: number):
     return Object.entries({ theirs, yours })
       .flatMap(([side, after]) => shownChanges([{ field: `${side}: ${field}`, before: base, after }]))
       .flatMap((change) => changeOfField(change, width));
-  const shown = (value: unknown): string => (value === undefined ? '(not set)' : JSON.stringify(withMaskedKeys(value)));
+  const shown = (value: unknown): string =>
+    value === undefined ? '(not set)' : JSON.stringify(withMasks({ field, after: value }).after);
   return [
     [],
     [{ text: `   ${field}`, tone: 'accent' }],
@@ -144,7 +145,7 @@ export function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: numb
     return [
       ...sentenceLines(glyphs.warn, 'All of this will be deleted.', width, 'warn'),
       [],
-      ...(base === null ? [] : textLines(entityYaml(withMaskedKeys(base)), width)),
+      ...(base === null ? [] : textLines(entityYaml(withMasks(base)), width)),
     ];
   }
   if (document === null) return [];

@@ -1,8 +1,8 @@
 /** The detail screens of a router, an entity, an event and a snapshot. */
 
 import { leaderOf, membersOf } from '../../../../messaging/rules/health/judge/members.js';
+import { withMasks } from '../../../../messaging/util/masks.js';
 import { joinPhrases, volatile } from '../../../../messaging/util/phrase.js';
-import { withMaskedKeys } from '../../../../messaging/util/private-keys.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
@@ -232,7 +232,7 @@ export function entityLines(viewport: Viewport, entity: Entity): readonly Spans[
   const { width } = viewport;
   return [
     headingSpans({ title: `${entity.kind} ${entity.name}`, width }),
-    ...textLines(entityYaml(withMaskedKeys(entity)), width),
+    ...textLines(entityYaml(withMasks(entity)), width),
   ];
 }
 
@@ -268,7 +268,7 @@ export function EntityScreen({
         title,
         ...problem,
         ...runningLines(running, width),
-        ...textLines(entityYaml(withMaskedKeys(entity.entity)), width),
+        ...textLines(entityYaml(withMasks(entity.entity)), width),
       ]}
     />
   );

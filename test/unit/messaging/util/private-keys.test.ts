@@ -1,7 +1,8 @@
 /** What the mask hides, and what it must show. */
 import test from 'ava';
 import * as fc from 'fast-check';
-import { hasLiveLines, maskedText } from '../../../../messaging/util/private-keys.js';
+import { withMaskedKeys } from '../../../../messaging/util/masks.js';
+import { hasLiveLines } from '../../../../messaging/util/private-keys.js';
 import { withoutKeys } from '../../../../messaging/util/secret-shapes.js';
 import { testSeed } from '../../../support/seed.js';
 
@@ -21,7 +22,7 @@ test('a commented block shows each line without its prefix, and hides the others
       fc.pre(!opening?.includes('#') || prefix.includes('#'));
       const commented = [(opening ?? prefix) + begin, ...[...lines, end].map((line) => prefix + line)];
       const text = commented.toSpliced(1 + (place % (lines.length + 1)), 0, live).join(lineEnd);
-      const shown = maskedText(text);
+      const shown = withMaskedKeys(text);
       t.true(shown.split(lineEnd).includes(live), shown);
       t.false(
         lines.some((line) => shown.includes(line)),
@@ -34,19 +35,19 @@ test('a commented block shows each line without its prefix, and hides the others
 });
 
 test('the prefix of another kind of comment does not hide a line', (t) => {
-  t.regex(maskedText(`# ${begin}\n# ${'A'.repeat(64)}\n; disabled\n# ${end}`), /\n; disabled\n/);
+  t.regex(withMaskedKeys(`# ${begin}\n# ${'A'.repeat(64)}\n; disabled\n# ${end}`), /\n; disabled\n/);
 });
 
 test('a key stays masked after a comment, on one commented line, and if its base64 begins with slashes', (t) => {
   const line = `//${'A'.repeat(62)}`;
   for (const text of [`# key\n${begin}\n${line}\n${end}`, `# key = "${begin}\\n${line}\\n${end}"`])
-    t.notRegex(maskedText(text), /AAAA/);
+    t.notRegex(withMaskedKeys(text), /AAAA/);
 });
 
 test('the secret key of age is hidden in plans and in errors', async (t) => {
   const keys = fc.stringMatching(/^AGE-SECRET-KEY-(PQ-)?1[02-9AC-HJ-NP-Z]{58}$/);
   const texts = fc.property(keys, fc.constantFrom('', '# key\n', '"\\n', '%0A'), (key, before) => {
-    t.regex(maskedText(`${before}${key}\nnext`), /\[private key \w{12}\]\nnext$/);
+    t.regex(withMaskedKeys(`${before}${key}\nnext`), /\[private key \w{12}\]\nnext$/);
     t.is(withoutKeys(before + key, '?'), `${before}?`);
   });
   await t.notThrowsAsync(fc.assert(texts, { seed: testSeed() }));

@@ -11,13 +11,12 @@ import { withEntry } from '../../../../../console/session/contexts.js';
 import { Output } from '../../../../../console/terminal/output.js';
 import { changeOfField } from '../../../../../console/tui/screens/dialogs/change.js';
 import { createKeyPair } from '../../../../../messaging/nats/credentials/nkeys.js';
-import { findKeys } from '../../../../../messaging/util/key-forms.js';
-import { maskedText } from '../../../../../messaging/util/private-keys.js';
+import { keysIn, withMaskedKeys } from '../../../../../messaging/util/masks.js';
 import { isJsonMap } from '../../../../../messaging/wire/kinds/document.js';
 import type { Entity } from '../../../../../messaging/wire/schemas/model.js';
 import { testSeed } from '../../../../support/seed.js';
 
-const hasPrivateKey = (value: unknown): boolean => findKeys(value).hasKey;
+const hasPrivateKey = (value: unknown): boolean => keysIn(value).size > 0;
 const silent = { write: () => true };
 const out = new Output(
   { stdin: process.stdin, stdout: silent, stderr: silent, env: {} },
@@ -159,17 +158,21 @@ for (const [form, wrap] of Object.entries<(key: string) => unknown>({
       [],
     );
     t.is(new Set(shown.match(/private key \w+/g)).size, 2);
-    t.true(JSON.stringify(viewOf([[before, after]]).json()).includes(keys[1]?.split('\n')[1] ?? '?'));
+    t.false(JSON.stringify(viewOf([[before, after]]).json()).includes(keys[1]?.split('\n')[1] ?? '?'));
   });
 
 test('an encrypted key is masked, and nothing else can hide between the markers', (t) => {
   t.true(hasPrivateKey(newKey({ cipher: 'aes-128-cbc', passphrase: 'secret' })));
   for (const harmful of [
-    newKey().replace('\n-----END', '\nPermitRootLogin yes\n-----END'),
     '# -----BEGIN PRIVATE KEY-----\nallow all\n# -----END PRIVATE KEY-----',
     '# -----BEGIN PRIVATE KEY-----\npassword: x\n',
   ])
-    t.is(maskedText(harmful), harmful);
+    t.is(withMaskedKeys(harmful), harmful);
+  for (const line of ['PermitRootLogin yes', 'KbdInteractiveAuthentication yes', 'deny all'])
+    t.regex(
+      withMaskedKeys(newKey().replace(/\n[^\n]*\n-----END/, `\n${line}\n-----END`)),
+      new RegExp(`\\]\n${line}\n`),
+    );
 });
 
 test('a key is masked however a file escapes it, and so is a seed', (t) => {
@@ -189,7 +192,7 @@ test('a key is masked however a file escapes it, and so is a seed', (t) => {
     JSON.stringify(`-----BEGIN USER NKEY SEED-----\n${seed}\n`),
   ]) {
     t.true(hasPrivateKey(text), text);
-    t.notRegex(maskedText(text), /[\w+/]{40}/);
+    t.notRegex(withMaskedKeys(text), /[\w+/]{40}/);
   }
 });
 
@@ -219,10 +222,10 @@ test('a failed check repeats no part of a key, wherever its output is cut', asyn
   }
 });
 
-test('a key that cannot be masked gets the warning, and a pasted fingerprint is a change', (t) => {
+test('an incomplete key is found, and a pasted fingerprint is a change', (t) => {
   const key = newKey();
   t.true(hasPrivateKey(key.split('\n')));
-  t.regex(planOf(key, maskedText(key)), /\+\[the literal text: private key/);
+  t.regex(planOf(key, withMaskedKeys(key)), /\+\[the literal text: private key/);
 });
 
 test('the one new value that differs is listed, whatever else differs from site to site', async (t) => {

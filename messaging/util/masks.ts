@@ -1,0 +1,103 @@
+/**
+ * Replaces the secrets in data that is shown to people. A private key becomes its fingerprint. A password becomes a number,
+ * because a fingerprint would let a reader test guesses. Within one piece of data, equal numbers mean equal values. Pure.
+ */
+import { hash } from 'node:crypto';
+import { keyRangesIn, type Range } from './key-forms.js';
+import { cached } from './memoize.js';
+import { gap, mapTexts, replaceKeyBlocks } from './private-keys.js';
+import { secretOfEntry, secretRangesIn } from './secret-settings.js';
+
+type Mask = (secret: string) => string;
+
+interface Masks {
+  readonly key: Mask;
+  /** Absent if only keys are replaced. */
+  readonly setting?: Mask;
+}
+
+const fingerprint: Mask = (key) => `[private key ${hash('sha256', key).slice(0, 12)}]`;
+
+export const withMaskedKeys = (text: string): string => replaceInText(text, { key: fingerprint });
+
+/** Text that looks like a mask is marked, so that it differs from the secret that it replaces. */
+export function withMasks<Value>(value: Value): Value {
+  const numbers = new Map<string, number>();
+  const setting: Mask = (secret) => `[secret ${cached(numbers, secret, () => numbers.size + 1)}]`;
+  const marked = mapTexts(value, (text) =>
+    text.replaceAll(/\[(?=(?:private key [\da-f]{12}|secret \d+)\])/g, '[the literal text: '),
+  );
+  return replaceInData(marked, { key: fingerprint, setting }, '') as Value;
+}
+
+/** The parts of the private keys in JSON data, without the layout of a block. */
+export function keysIn(value: unknown): ReadonlySet<string> {
+  const keys = new Set<string>();
+  const key: Mask = (found) => {
+    keys.add(found.split(gap).join(''));
+    return fingerprint(found);
+  };
+  replaceInData(value, { key }, '');
+  return keys;
+}
+
+function replaceInText(text: string, { key, setting }: Masks, name = ''): string {
+  const withoutBlocks = replaceKeyBlocks(text, key);
+  const rest = replaceRanges(withoutBlocks, keyRangesIn(withoutBlocks), key);
+  if (setting === undefined) return rest;
+  const whole = secretOfEntry(name, rest);
+  return replaceRanges(rest, whole ? [whole] : secretRangesIn(rest), setting);
+}
+
+/** Of ranges that overlap, the first and longest counts. */
+function replaceRanges(text: string, ranges: readonly Range[], mask: Mask): string {
+  let [shown, done] = ['', 0];
+  for (const { from, to } of ranges.toSorted((one, other) => one.from - other.from || other.to - one.to)) {
+    if (from < done) continue;
+    shown += text.slice(done, from) + mask(text.slice(from, to));
+    done = to;
+  }
+  return shown + text.slice(done);
+}
+
+/** @param name that of the entry which has this value */
+function replaceInData(value: unknown, masks: Masks, name: string): unknown {
+  if (typeof value === 'string' || typeof value === 'number') {
+    const text = String(value);
+    const shown = replaceInText(text, masks, name);
+    return shown === text ? value : shown;
+  }
+  if (typeof value !== 'object' || value === null) return value;
+  const isList = Array.isArray(value);
+  const entries = replaceAcrossEntries(Object.entries(value), isList, masks.key);
+  if (isList) return entries.map(([, each]) => replaceInData(each, masks, name));
+  // The change of a field, and a variable of Kubernetes, have their name beside their values.
+  const { field, name: variable }: { field?: unknown; name?: unknown } = value;
+  const nameOf = (key: string): string =>
+    String((key === 'value' ? variable : key === 'before' || key === 'after' ? field : undefined) ?? key);
+  return Object.fromEntries(
+    entries.map(([key, each]) => [replaceInText(key, masks), replaceInData(each, masks, nameOf(key))]),
+  );
+}
+
+/** The short texts of a map or a list also count as the lines of one text, because a key may be spread over them. */
+function replaceAcrossEntries(entries: [string, unknown][], isList: boolean, mask: Mask): [string, unknown][] {
+  // A complete block keeps its single fingerprint.
+  const isLine = (each: unknown): each is string =>
+    typeof each === 'string' && !each.includes('\n') && !(each.includes('-----BEGIN ') && each.includes('-----END '));
+  const lines = entries.map(([key, each]) => (isLine(each) ? `${isList ? '' : `${key}: `}${each}\n` : ''));
+  const ranges = keyRangesIn(lines.join('')).toSorted((one, other) => other.from - one.from);
+  if (ranges.length === 0) return entries;
+  let end = 0;
+  return entries.map(([key, each], at) => {
+    end += lines[at]?.length ?? 0;
+    if (!isLine(each)) return [key, each];
+    const start = end - each.length - 1;
+    const own: Range[] = [];
+    for (let next = ranges.at(-1); next !== undefined && next.from < end; next = ranges.at(-1)) {
+      if (next.from >= start) own.push({ from: next.from - start, to: next.to - start });
+      ranges.pop();
+    }
+    return [key, replaceRanges(each, own, mask)];
+  });
+}

@@ -1,0 +1,65 @@
+/**
+ * Finds the values of settings whose names end in password, secret or token. Only a value of one word is found, so that no
+ * directive can hide from a reviewer. Pure.
+ */
+import { groupsOf, type Range } from './key-forms.js';
+
+const isNoSecret = (value: string): boolean => /^(?:true|false|yes|no|on|off|0|1|null|none|[\W_]{0,2})$/i.test(value);
+
+/** The tags of Quorate hold only public keys. */
+const isSecretName = (name: string): boolean =>
+  /(?:password|secret|token)$/i.test(name) && !/(?:^|\.)quorate\./.test(name);
+
+/** The secret in the value of a map's entry. It may be a file, whose line break stays. */
+export function secretOfEntry(name: string, value: string): Range | undefined {
+  const [range] = isSecretName(name) ? groupsOf(value, /^\s*(\S+)\s*$/dg) : [];
+  return range && !isNoSecret(value.trim()) ? range : undefined;
+}
+
+/** A name, which may be in quotes. Those may be escaped, because a text may hold JSON. */
+const name = String.raw`(?:password|secret|token)(?:\\{0,4}["']\]?)?`;
+const assigned = String.raw`[ \t]*(?:=>|:=|[:=])[ \t]*`;
+/** A character of a value without quotes. In a connection string or a URL, the next setting ends the value. */
+const bare = String.raw`(?:(?![;&,][\w-]+=|\\n)\S)`;
+const closers = String.raw`(?:\\{0,4}["']|[,;}]){0,8}`;
+const lineEnd = String.raw`(?=[ \t]*(?:$|\\n)|[ \t]+(?:#|;|//))`;
+const valueMax = '{1,4096}';
+const pattern = (source: string): RegExp => new RegExp(source, 'dgim');
+
+const patterns: readonly RegExp[] = [
+  // "password": "x", and define('PASSWORD', 'x')
+  ...['"', "'"].map((quote) =>
+    pattern(
+      String.raw`${name}(?:${assigned}|[ \t]+|(?<=["']),[ \t]*(?=[^\n]{1,4096}\)))(?:${quote}((?:[^\s${quote}\\]|\\\S)${valueMax})${quote})`,
+    ),
+  ),
+  pattern(String.raw`${name}(?:${assigned}|[ \t]+)\\{1,4}"((?:(?!\\{1,4}")\S)${valueMax})\\{1,4}"`),
+  // password=x, which further settings may follow
+  pattern(String.raw`${name}=(?!["'>]|\\{1,4}")(${bare}+?)(?=${closers}(?!${bare}))`),
+  // password: x, password = x, and {password: x, user: y}
+  pattern(
+    String.raw`${name}(?!=[^\s>])${assigned}(?![\s"'>|=]|\\{1,4}")(${bare}${valueMax}?)(?:${closers}${lineEnd}|(?=[,;}][ \t]|[ \t]+\}))`,
+  ),
+  // password x, as the last word of a line or a statement
+  pattern(String.raw`${name}[ \t]+(?![#:="'{]|\\{1,4}")((?:(?!\\n)[^\s;])${valueMax})(?:${lineEnd}|(?=;))`),
+  // user alice password x1 groups staff. A value of letters alone could be prose, and a line of PAM begins with the name.
+  pattern(
+    String.raw`\S[ \t]{1,32}[\w-]{0,64}?${name}[ \t]+(?![#:="'{(\[]|\\{1,4}"|[a-z]+[.,:]?\s)((?:(?!\\n)[^\s;])${valueMax})`,
+  ),
+  // A block of YAML, a variable of Kubernetes, XML, and the login in a URL
+  pattern(String.raw`${name}:[ \t]*[|>][-+]?[ \t]*\r?\n[ \t]+(\S+)${lineEnd}`),
+  pattern(String.raw`name: [^\s]{0,200}?${name}\s{1,64}value: ["']?([^\s"']+)["']?${lineEnd}`),
+  pattern(String.raw`(?:password|secret|token)>([^\s<>]+)</`),
+  pattern(String.raw`://[^\s/:@"']{0,200}:([^\s/@"']${valueMax})@`),
+];
+
+/** The ranges may overlap. */
+export function secretRangesIn(text: string): readonly Range[] {
+  if (!/password|secret|token|:\/\//i.test(text)) return [];
+  return patterns
+    .flatMap((each) => groupsOf(text, each))
+    .filter(
+      ({ from, to }) =>
+        !isNoSecret(text.slice(from, to)) && !/^\[(?:private key|the literal)/.test(text.slice(from, from + 12)),
+    );
+}
