@@ -6,12 +6,16 @@ import { isDeepStrictEqual } from 'node:util';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
 import type { RouterLog } from '../../messaging/clients/router/index.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
+import { isKeyInDer } from '../../messaging/util/key-forms.js';
+import { keysIn } from '../../messaging/util/masks.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { ApplyStep } from '../../messaging/wire/schemas/rollout.js';
 import { filesOfField, textOfField } from './field.js';
 import { type FileSet, type FileVersion, sha256Of } from './file-version.js';
 import { RuleFolder } from './folder.js';
+import { knownTexts, type Sources } from './known-texts.js';
 import { checkFileRule, type Owner, ownerOf } from './machine-check.js';
+import { withoutPrivateText } from './private-text.js';
 import { realPathsProblem, withRealPaths } from './real-paths.js';
 import type { SavedSet } from './record.js';
 import { type ApplyRule, type FileRule, needsRealPaths } from './rule.js';
@@ -49,7 +53,8 @@ interface Call extends Omit<ShellOptions, 'env' | 'timeoutMs'> {
 /** The least time that `render` gets while the program runs harmful files. */
 const urgentRenderMinMs = 3_000;
 const slowReloadText = "; if the program needs longer, raise the rule's `timeout`";
-const newFileMode = 0o644;
+const newFileMode = (bytes: Buffer): number =>
+  isKeyInDer(bytes) || keysIn(bytes.toString('latin1')).size > 0 ? 0o600 : 0o644;
 /** Leaves room for the words around the output, within the 256 characters of a reason. */
 const saidCharactersMax = 170;
 
@@ -74,6 +79,8 @@ export class RuleCommands {
   /** The data and the revision of the last `render` of this process, if it was complete. */
   #lastInput: unknown;
   #lastRenderMs = 0;
+  /** What the last `render` got and has produced, complete or not. */
+  #newest: Pick<Sources, 'data' | 'rendered'> = { data: undefined, rendered: {} };
 
   /** @throws QuorateError `invalid-config` */
   constructor(rule: ApplyRule, context: RuleContext) {
@@ -98,13 +105,14 @@ export class RuleCommands {
   async render(data: unknown, earlier: readonly (FileSet | undefined)[], call: Call): Promise<FileSet> {
     const rendered: Record<string, FileVersion> = {};
     this.#lastInput = undefined;
+    this.#newest = { data, rendered };
     const beganAt = performance.now();
     const add = (file: FileRule & Owner, bytes: Buffer): void => {
       const held = earlier.map((each) => each?.[file.path]).find(Boolean);
       rendered[file.path] = {
         sha256: sha256Of(bytes),
         bytes,
-        mode: file.mode ?? held?.mode ?? newFileMode,
+        mode: file.mode ?? held?.mode ?? newFileMode(bytes),
         uid: file.uid ?? held?.uid ?? -1,
         gid: file.gid ?? held?.gid ?? -1,
       };
@@ -224,17 +232,32 @@ export class RuleCommands {
     throw new CommandError(said === '' ? failure : `${failure}: ${said}`, result.ending, step);
   }
 
-  #shell(line: string, call: Call): Promise<ShellResult> {
+  async #shell(line: string, call: Call): Promise<ShellResult> {
     const { revision, file = this.#firstPath, directory = this.#directory, checkPaths, ...options } = call;
     const { env, routerId, shell = runShell } = this.#context;
     // These variables can hold the router's credentials, and the output of a command is sent to the controllers.
     const inherited = Object.entries(env).filter(([name]) => !/^(QUORATE|NATS)_/.test(name));
     const own = { QUORATE_ROUTER_ID: routerId, QUORATE_FILE: file, QUORATE_DIR: directory, QUORATE_REVISION: revision };
-    return shell(line, {
+    const running: Promise<ShellResult> = shell(line, {
       ...options,
       env: { ...Object.fromEntries(inherited), ...own, ...(checkPaths && { QUORATE_CHECK_PATHS: checkPaths }) },
       timeoutMs: this.#rule.timeout,
     });
+    const result = await running;
+    return result.isOk || result.said === '' ? result : { ...result, said: this.#withoutSecrets(result.said) };
+  }
+
+  #withoutSecrets(said: string): string {
+    const { files, check, reload, health } = this.#rule;
+    const { folder: ownFolder, ruleFiles = [] } = this.#context;
+    const known = knownTexts(said, {
+      ...this.#newest,
+      paths: [...this.paths, ...ruleFiles, ...tryOr(() => this.folder?.list() ?? [], [])],
+      commands: [...files.map(({ render }) => render), check, reload, health].flatMap((line) => line ?? []),
+      directory: this.#directory,
+      ownFolder,
+    });
+    return withoutPrivateText(said, known);
   }
 }
 

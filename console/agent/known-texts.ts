@@ -1,0 +1,70 @@
+/** Reads the texts that the output of a rule's command could quote, and sorts them by who may read them. */
+import { readFileSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { withMasks } from '../../messaging/util/masks.js';
+import { mapTexts } from '../../messaging/util/private-keys.js';
+import { tryOr } from '../../messaging/util/try-or.js';
+import type { FileSet } from './file-version.js';
+import { isBelow } from './folder.js';
+import type { KnownTexts } from './private-text.js';
+
+export interface Sources {
+  /** The newest data of the rule, and the files that it gave, which may not be in place yet. */
+  readonly data: unknown;
+  readonly rendered: FileSet;
+  /** The files of all rules. */
+  readonly paths: readonly string[];
+  readonly commands: readonly string[];
+  /** Where relative paths begin. */
+  readonly directory: string;
+  /** The agent's folder, whose copies are private whatever their originals are. */
+  readonly ownFolder: string;
+}
+
+const namedFilesMax = 200;
+const fileBytesMax = 4 * 1024 * 1024;
+
+const isPrivateMode = (mode: number): boolean => (mode & 0o004) === 0;
+
+/** Follows the paths that the output, the commands and the files name, as a script or an `include` does. */
+export function knownTexts(said: string, sources: Sources): KnownTexts {
+  const { data, rendered, paths, commands, directory, ownFolder } = sources;
+  const open = [textsOf(withMasks(data)), ...commands];
+  const hidden = [textsOf(data)];
+  const written = new Set([...Object.keys(rendered), ...paths]);
+  const named = new Set<string>();
+  const follow = (text: string): void => {
+    for (const [name] of text.matchAll(/[\w@+.-]{0,255}[/.][\w@+./-]{1,4096}/g)) {
+      if (named.size >= namedFilesMax) return;
+      for (const path of [resolve(directory, name), resolve(name)])
+        if (!written.has(path) && !named.has(path) && !isBelow(ownFolder, path) && isReadable(path)) named.add(path);
+    }
+  };
+  // A file that `render` wrote may have a secret from a private file, so it never makes a text open.
+  const add = (mode: number, text: string, isWritten: boolean): void => {
+    if (isPrivateMode(mode)) hidden.push(text);
+    else if (!isWritten) open.push(text);
+    if (!text.includes('\0')) follow(text);
+  };
+  const read = (path: string): void => {
+    if (isReadable(path))
+      tryOr(() => add(statSync(path).mode, readFileSync(path, 'utf8'), written.has(path)), undefined);
+  };
+  for (const text of [said, ...commands]) follow(text);
+  for (const version of Object.values(rendered)) if (version) add(version.mode, String(version.bytes ?? ''), true);
+  for (const path of written) read(path);
+  for (const path of named) read(path);
+  return { open: [...open, ...written, ...named, ownFolder].join('\n'), hidden: hidden.join('\n') };
+}
+
+/** The files of /proc and /sys have no size, and reading one may block. */
+function isReadable(path: string): boolean {
+  const found = tryOr(() => statSync(path, { throwIfNoEntry: false }), undefined);
+  return found?.isFile() === true && found.size > 0 && found.size <= fileBytesMax && !path.startsWith('/sys/');
+}
+
+function textsOf(data: unknown): string {
+  const texts = [JSON.stringify(data) ?? ''];
+  mapTexts(data, (text) => String(texts.push(text)));
+  return texts.join('\n');
+}
