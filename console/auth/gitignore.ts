@@ -1,6 +1,7 @@
 /** Keeps the secrets of a key folder out of git. The folder may also hold its owner's files, so the patterns are narrow. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { syncFolder } from '../../messaging/files/atomic-file.js';
 
 const secrets = [
   'ca.key',
@@ -27,6 +28,8 @@ export function ignoreSecrets(directory: string): void {
   const held = existsSync(path) ? readFileSync(path, 'utf8') : '';
   const lines = new Set(held.split(/\r?\n/));
   const missing = patterns.filter((each) => !lines.has(each));
-  if (missing.length > 0)
-    appendFileSync(path, `${/[^\n]$/.test(held) ? '\n' : ''}# Private keys of Quorate\n${missing.join('\n')}\n`);
+  if (missing.length === 0) return;
+  const text = `${/[^\n]$/.test(held) ? '\n' : ''}# Private keys of Quorate\n${missing.join('\n')}\n`;
+  appendFileSync(path, text, { flush: true });
+  syncFolder(directory);
 }
