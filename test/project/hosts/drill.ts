@@ -153,7 +153,9 @@ export class Scene {
     await this.boot(options.match(/10\.0\.0\.\d+/g) ?? []);
     await operator.succeed(`quorate deploy plan --cluster ${cluster} ${options} --ssh root`);
     await operator.sees('quorate status', /Healthy|Standalone/);
-    await router.succeed(`quorate deploy router --token ${await operator.succeed('quorate auth enrol router edge-1')}`);
+    // The router is a copy of the whole model.
+    const token = await operator.succeed('quorate auth enrol router edge-1 --scope whole');
+    await router.succeed(`quorate deploy router --token ${token}`);
     for (const name of ['writer', 'bob']) await operator.succeed(`quorate auth add operator ${name} --access admin`);
     const program = path.join(checkoutRoot, 'dist', 'test', 'project', 'hosts', 'writer.js');
     const words = [...operator.network, process.execPath, program, operator.pathOf('quorate-auth')];
