@@ -93,7 +93,9 @@ export function managedProcess(
       this.startedAt = Date.now();
       const { main = quorateMain, env: more, stderrTo } = this.launch;
       const args = [...argumentsFor(dataDirectory), ...once];
-      const options = { name: id, env: { ...env, ...more }, stderrTo };
+      // The directory is temporary, so backups are of no use. Another build may not know this value.
+      const defaults = main === quorateMain && { QUORATE_BACKUP_EVERY: 'off' };
+      const options = { name: id, env: { ...defaults, ...env, ...more }, stderrTo };
       started.push(await (start?.(id, args) ?? startProcess(process.execPath, [main, ...args], options)));
     },
   };

@@ -41,6 +41,16 @@ export function timeValue({ min, max, byDefault }: Range) {
   return { placeholder: 'TIME', defaultText: exactDuration(byDefault), schema };
 }
 
+/** Also accepts `off`, which some YAML tools turn into `false`. */
+export function orOff<Value>(schema: z.ZodType<Value>): z.ZodType<Value | 'off'> {
+  return z.unknown().transform((raw, context) => {
+    if (raw === false || raw === 'off') return 'off';
+    const { data, error } = schema.safeParse(raw);
+    for (const { message } of error?.issues ?? []) context.addIssue({ code: 'custom', message: `${message}, or off` });
+    return data ?? z.NEVER;
+  });
+}
+
 /** A time in the past, in milliseconds since 1970: `2h` means two hours ago, `2026-12-20T09:30` is local time. */
 export function pastTime(): z.ZodType<number> {
   return z.unknown().transform((raw, context) => {

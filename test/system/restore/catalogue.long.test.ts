@@ -71,3 +71,14 @@ test("a follower's scheduled backup is saved and restored, and the restore is un
   }
   t.deepEqual(await servicesOf(cluster, node), ['kept0', 'later0']);
 });
+
+test('a controller writes backups unless they are turned off', async (t) => {
+  const cluster = await startCluster({ controllers: 1, env: { QUORATE_BACKUP_EVERY: '' } });
+  t.teardown(() => cluster.end());
+  const backup = async () => (await cluster.api.request('status.get', {}, { node: 'n1' })).backup;
+  const written = await eventually(async () => (await backup())?.last, { what: 'a backup', timeoutMs: 60_000 });
+  t.like(await backup(), { everyMs: 6 * 3_600_000, keep: 28, failure: null });
+  t.true(written?.path.startsWith(cluster.node('n1').dataDirectory));
+  await cluster.restart('n1', { env: { QUORATE_BACKUP_EVERY: 'off' } });
+  t.is(await backup(), null);
+});

@@ -25,7 +25,7 @@ import {
   setting,
   switchSetting,
 } from '../../config/common.js';
-import { countValue, httpAddress, type SettingValues, settingNames, timeValue } from '../../config/setting.js';
+import { countValue, httpAddress, orOff, type SettingValues, settingNames, timeValue } from '../../config/setting.js';
 import { defineCommand } from '../../framework/command.js';
 import { runDaemon } from '../../framework/signals.js';
 
@@ -141,14 +141,14 @@ export const nodeSettings = {
   backupEvery: setting({
     ...settingNames('backup-every', 'node.backup.every'),
     placeholder: 'TIME',
-    describe: 'Write a snapshot this often, and read it back',
-    defaultText: 'no scheduled backups',
-    schema: durationMs(1_000, 7 * 24 * 3_600_000).optional(),
+    describe: 'Write a snapshot this often, and read it back; `off` disables scheduled backups',
+    defaultText: '6h',
+    schema: orOff(durationMs(1_000, 7 * 24 * 3_600_000)).default(6 * 3_600_000),
   }),
   backupKeep: setting({
     ...settingNames('backup-keep', 'node.backup.keep'),
     describe: 'How many scheduled backups to keep; older ones are deleted once a new one is verified',
-    ...countValue({ min: 1, max: 1_000, byDefault: 7 }),
+    ...countValue({ min: 1, max: 1_000, byDefault: 28 }),
   }),
   backupDirectory: directorySetting({
     ...settingNames('backup-dir', 'node.backup.dir'),
@@ -202,7 +202,7 @@ export const nodeCommand = defineCommand({
         compareEveryMs: given.compareEvery,
         history: { keepMs: given.historyKeep, eventsMax: given.historyMax },
         backup:
-          given.backupEvery === undefined
+          given.backupEvery === 'off'
             ? undefined
             : {
                 everyMs: given.backupEvery,
