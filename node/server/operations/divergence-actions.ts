@@ -46,7 +46,23 @@ export async function settleDivergences(sources: WorkflowSources): Promise<void>
   const ofStrangers = (sources.routers()?.objections() ?? []).flatMap(({ id, reason, history }): Divergence[] =>
     history === undefined || reason === 'ahead' ? [] : [{ kind: 'lost', ...history, routers: [id] }],
   );
-  await recordDivergences(sources, [...openDivergences(sources.storage.model), ...ofStrangers].map(settled));
+  const found = [...openDivergences(sources.storage.model), ...ofStrangers, ...partsReported(sources)];
+  await recordDivergences(sources, found.map(settled));
+}
+
+/**
+ * The parts that scoped routers report, unless the record of their history names them. Without a record of its own, such
+ * a part would count as late under the next leader.
+ */
+function partsReported({ storage, routers }: WorkflowSources): readonly Divergence[] {
+  const records = new Map(storage.model.records('divergence').map(({ key, value }) => [key, value]));
+  const parts = (routers()?.routers() ?? []).flatMap(({ id, scope, kept = [] }) =>
+    (scope === 'own' ? kept : [])
+      .map((file) => divergenceOfFile(id, file))
+      .filter((part) => part.kind === 'lost' && records.get(divergenceKey(part))?.routers.includes(id) === false),
+  );
+  // At the limit, a new record would displace a settlement that covers more routers.
+  return parts.slice(0, Math.max(0, divergencesMax - records.size)).map((part) => ({ ...part, isLate: true }));
 }
 
 /** Returns undefined for an empty list. */

@@ -99,6 +99,7 @@ function rewrite(path: string, { meta, records, replaces }: RestoredModel): void
         routers: () => routersIn(database),
         history: metaOf(database)?.history,
       },
+      isNewCluster,
       mayUse,
     });
     database.exec('DELETE FROM journal; DELETE FROM records; DELETE FROM meta');

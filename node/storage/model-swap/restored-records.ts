@@ -6,6 +6,7 @@ import { entriesInTags } from '../../../messaging/rules/registers/revocation.js'
 import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { staysRefused } from '../../model/deleted-routers.js';
+import { isOpen } from '../../model/divergences.js';
 import type { HistoryRange, RecordBucket, RecordTypes } from '../../model/store.js';
 
 export interface RecordRow {
@@ -24,6 +25,7 @@ export interface RestoreSides {
   readonly cluster: RestoreSide;
   /** `history` is the snapshot's newest range, which its meta holds. */
   readonly snapshot: RestoreSide & { readonly history: HistoryRange | undefined };
+  readonly isNewCluster: boolean;
   mayUse(gate: FeatureGate): boolean;
 }
 
@@ -51,7 +53,10 @@ const rules: { readonly [Bucket in RecordBucket]: Rule<RecordTypes[Bucket]> } = 
   predecessor: 'keep',
   // The restore replaces it, if the difference is small. One of an earlier timeline is ignored.
   transition: 'keep',
-  divergence: 'keep',
+  // A settlement outlives its cluster, because routers may report their files again.
+  divergence: {
+    merge: (_held, saved, { isNewCluster }) => [...saved].filter(([, each]) => isNewCluster && !isOpen(each)),
+  },
   changedRouters: 'keep',
   policyOverride: 'keep',
   rollout: 'drop',

@@ -1,14 +1,12 @@
 /** A controller is restarted from an older copy, and routers hold the only copies of the later changes. */
-import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import test, { type ExecutionContext } from 'ava';
-import { connectRouter, type RouterClient, type RouterOptions } from '../../../messaging/index.js';
-import { callWorkflow } from '../../support/cli.js';
-import { startCluster } from '../../support/cluster.js';
+import test from 'ava';
+import type { RouterClient } from '../../../messaging/index.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
-const timeoutMs = 60_000;
+import { clusterWithCopy, timeoutMs } from './older-copy.js';
 
 function namesIn(router: RouterClient): string {
   return String(
@@ -22,57 +20,6 @@ function namesIn(router: RouterClient): string {
 function holds(router: RouterClient, names: string): Promise<unknown> {
   const show = () => `${router.phase} ${namesIn(router)}`;
   return eventually(() => show() === `live ${names}`, { what: `${router.id} to hold ${names}`, timeoutMs, show });
-}
-
-/** A cluster with the services `kept` and `lost`, and a copy of its directory that has only the first. */
-async function clusterWithCopy(t: ExecutionContext) {
-  t.timeout(5 * timeoutMs);
-  const cluster = await startCluster({ timing: 'shipped', controllers: 1 });
-  t.teardown(() => cluster.end());
-  const { dataDirectory } = cluster.node('n1');
-  const folder = temporaryDirectory('routers');
-  const status = () => cluster.api.request('status.get', {}, { node: 'n1', timeoutMs });
-  const site = {
-    cluster,
-    async create(...names: readonly string[]) {
-      for (const name of names) await cluster.api.request('model.create', { kind: 'service', name }, { timeoutMs });
-    },
-    async router(id: string, options?: Partial<RouterOptions>) {
-      const reach = { cluster: cluster.name, servers: [cluster.natsUrl] };
-      const router = await connectRouter({ ...reach, id, dataDirectory: join(folder, id), ...options });
-      t.teardown(() => router.close());
-      return router;
-    },
-    lostFiles: (id: string) =>
-      readdirSync(join(folder, id)).flatMap((name) => (/^model\.lost.*json$/.test(name) ? join(folder, id, name) : [])),
-    async startFromCopy() {
-      await cluster.kill('n1');
-      rmSync(dataDirectory, { recursive: true });
-      cpSync(`${dataDirectory}-copy`, dataDirectory, { recursive: true });
-      await cluster.restart('n1');
-    },
-    async alarmSays(text: RegExp) {
-      let said = '';
-      const look = async () => {
-        said = (await status()).alarms.find(({ code }) => code === 'history-lost')?.message ?? 'nothing';
-        return text.test(said);
-      };
-      await eventually(look, { what: `the alarm to say ${text}`, timeoutMs, show: () => said });
-    },
-    quorate: (...args: readonly string[]) =>
-      callWorkflow([...args, '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs }),
-    async confirm(...args: readonly string[]) {
-      const { code, stdout, stderr } = await site.quorate(...args, '--yes', '--i-understand', cluster.name);
-      t.is(code, 0, stdout + stderr);
-    },
-  };
-  await eventually(async () => JSON.stringify(await status()).includes('history-ids'), { what: 'the gate', timeoutMs });
-  await site.create('kept');
-  await cluster.stop('n1');
-  cpSync(dataDirectory, `${dataDirectory}-copy`, { recursive: true });
-  await cluster.restart('n1');
-  await site.create('lost');
-  return site;
 }
 
 test('a router keeps the lost changes and reloads, and the alarm stays until an operator ends it', async (t) => {
@@ -165,6 +112,63 @@ test('a scoped router that returns after the adoption raises the alarm again, al
     if (id === 'away') await site.router(id, { scope: 'own' });
     await site.alarmSays(new RegExp(`^router ${id} .*kept in`));
     await site.confirm('routers', 'adopt');
+    await site.alarmSays(/^nothing$/);
+  }
+});
+
+test('a settled file raises no alarm if its router returns with older files, after an election or a new start from a backup', async (t) => {
+  const site = await clusterWithCopy(t);
+  const { cluster, folder } = site;
+  // A record names only ten routers.
+  const ids = Array.from({ length: 12 }, (_, at) => `shop-${at}`);
+  const startAll = () => Promise.all(ids.map((id) => site.router(id, { scope: 'own' })));
+  const reporting = async () =>
+    (await cluster.api.request('routers.list', {}, { timeoutMs })).routers
+      .filter(({ online }) => online)
+      .map(({ kept = [] }) => kept.length);
+  const allReport = (files: number) =>
+    eventually(async () => String(await reporting()) === String(ids.map(() => files)), {
+      what: `${files} files on each router`,
+      timeoutMs,
+    });
+  let routers = await startAll();
+  await Promise.all(routers.map((router) => router.whenLive(timeoutMs)));
+  await site.startFromCopy();
+  await allReport(1);
+  await site.alarmSays(/others/);
+  await site.confirm('routers', 'adopt');
+  await allReport(0);
+  const backup = join(temporaryDirectory('backup'), 'settled.snapshot');
+  await site.quorate('snapshot', 'save', backup);
+
+  const events = {
+    'an election': () => cluster.restart('n1'),
+    'a restore': () => site.confirm('restore', backup),
+    'a new start from the backup': async () => {
+      await cluster.kill('n1');
+      rmSync(cluster.node('n1').dataDirectory, { recursive: true });
+      const { code, stderr } = await site.quorate(
+        'restore',
+        '--from',
+        backup,
+        '--id',
+        'n1',
+        '--data-dir',
+        cluster.node('n1').dataDirectory,
+        '--yes',
+        '--i-understand',
+        cluster.name,
+      );
+      t.is(code, 0, stderr);
+      await cluster.restart('n1');
+    },
+  };
+  for (const [name, happen] of Object.entries(events)) {
+    await Promise.all(routers.map((router) => router.close()));
+    for (const file of globSync(join(folder, '*', '*.settled'))) rmSync(file);
+    await happen();
+    routers = await startAll();
+    await t.notThrowsAsync(allReport(0), name);
     await site.alarmSays(/^nothing$/);
   }
 });

@@ -59,6 +59,7 @@ class Cluster {
     objections: () =>
       this.claims.flatMap((each) => objectionOf({ ...holding(each.id, null), ...each }, own, this.position) ?? []),
     summaries: () => [],
+    routers: () => [],
     askReports: () => undefined,
     generationOf: () => 1,
     reload: (id) => void this.told.push(`reload ${id}`),

@@ -23,13 +23,15 @@ const expected: Record<Exclude<RecordBucket, 'key' | 'hosts'>, string> = {
   deletedRouter: 'held saved',
 };
 
-const rows = (key: string) => Object.keys(expected).map((bucket) => ({ bucket, key, value: '{"through":1}' }));
+const value = JSON.stringify({ through: 1, index: 1, settledThrough: 1 });
+const rows = (key: string) => Object.keys(expected).map((bucket) => ({ bucket, key, value }));
 const disabled = (id: string) => ({ ...entity('router', id), spec: { disabled: true } });
 
 function restored({ held = rows('held'), routers = [] as string[], hasGates = true }) {
   const records = restoredRecords({
     cluster: { records: held, routers: () => routers.map(disabled) },
     snapshot: { records: rows('saved'), routers: () => [entity('router', 'returns')], history: undefined },
+    isNewCluster: held.length === 0,
     mayUse: () => hasGates,
   });
   const keysOf = (bucket: string) => new Set(records.filter((row) => row.bucket === bucket).map(({ key }) => key));
@@ -40,8 +42,14 @@ test('a restore keeps, merges or drops each bucket', (t) => {
   t.deepEqual(restored({}), expected);
 });
 
-test('a new cluster takes the deleted routers and the policy of its snapshot, but not the members', (t) => {
-  t.like(restored({ held: [] }), { deletedRouter: 'saved', rolloutPolicy: 'saved', member: '', gate: '' });
+test('a new cluster takes the deleted routers, the policy and the settlements of its snapshot, but not the members', (t) => {
+  t.like(restored({ held: [] }), {
+    deletedRouter: 'saved',
+    rolloutPolicy: 'saved',
+    divergence: 'saved',
+    member: '',
+    gate: '',
+  });
 });
 
 test('a disabled router that a restore deletes stays refused, once all members know that rule', (t) => {
