@@ -8,6 +8,7 @@ import type { ApplyHandler } from './apply/applier.js';
 import type { ConnectedRouter, RouterClient, RouterRefusal } from './client-api.js';
 import { type RouterClock, realClock } from './clock.js';
 import type { ConfigHandler } from './config/config-handler.js';
+import { HeldConfigs } from './config/held-configs.js';
 import type { Opener } from './connection/link-options.js';
 import { systemOpener } from './connection/link-options.js';
 import { ModelSaver } from './disk/model-saver.js';
@@ -95,8 +96,10 @@ class NatsRouterClient implements RouterClient {
     const raise = (alarm: NewAlarm): void => this.#session.raise(alarm);
     const disk = { ...diskOptionsOf(options), model: this.#model, clock, raise };
     const saver = saved && new ModelSaver({ ...disk, finding: saved });
+    const held = new HeldConfigs(disk);
     const reporter = new Reporter({
       ...disk,
+      held,
       log,
       isTooOld: saved?.found === 'too-old',
       phase: () => this.phase,
@@ -108,7 +111,7 @@ class NatsRouterClient implements RouterClient {
     const saveSoon = (): void => {
       if (!isClosing()) saver?.changed(originOf(this.#session.state)?.clusterId ?? null);
     };
-    const local = new LocalModel(this.#model, saver, saveSoon, (change) => {
+    const local = new LocalModel(this.#model, saver, held, saveSoon, (change) => {
       reporter.push(change);
       events.changed(change);
     });
@@ -131,7 +134,11 @@ class NatsRouterClient implements RouterClient {
 
   config<Data>(type: string, service?: string): Data | undefined {
     const kind = service === undefined ? 'router' : 'service';
-    return copyOfData(configOf(this.#model, this.#model.get(kind, service ?? this.id), type)) as Data | undefined;
+    const hold = service === undefined ? this.#local.held.holdOf(type) : undefined;
+    const config = hold
+      ? (hold.config ?? undefined)
+      : configOf(this.#model, this.#model.get(kind, service ?? this.id), type);
+    return copyOfData(config) as Data | undefined;
   }
 
   get endpoints(): EndpointList | null {

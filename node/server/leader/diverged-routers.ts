@@ -19,7 +19,7 @@ type Reload = Pick<ReportedModel, 'id' | 'generation'> & { readonly lost: Histor
 const reloadTakesMs = 15_000;
 
 const remedies = {
-  'history-lost': `Copy the file from the router's data directory, and bring back what is missing with \`quorate import FILE\`. Then end this alarm: \`quorate routers adopt\`. Or restore a backup that contains them, which discards all later changes: \`quorate restore FILE\`. To see first what differs: \`quorate diff -f FILE\`. Routers with the scope \`own\` hold only their parts, so copy the file of each: \`quorate routers --json\` lists them.`,
+  'history-lost': `Routers keep running their lost configs, unless a restore or a recovery has come since. To take their data, copy the file from the router's data directory, and run \`quorate apply -f FILE --overwrite\`, or apply your own files again. Then end this alarm: \`quorate routers adopt\`. To discard their data, run only that command; all routers then load this cluster's configs at once. To see first what differs: \`quorate diff -f FILE\`. To add only the missing entities: \`quorate import FILE\`. Or restore a backup that contains the changes, which discards all later ones: \`quorate restore FILE\`. Routers with the scope \`own\` hold only their parts, so copy the file of each: \`quorate routers --json\` lists them.`,
   'router-differs':
     "The router may have changes that this cluster has lost. Copy the named file, or else model.json, from its data directory, and see what differs: `quorate diff -f FILE`. `quorate import FILE` adds what is missing. Then make all routers load this cluster's model, which ends this alarm: `quorate routers adopt`.",
   'routers-not-following': `If that data still exists, start its controllers, or replace the whole model of this cluster with its newest backup (\`quorate restore FILE\`). Otherwise the routers may hold the only copy, so first keep it: copy model.json from the data directory of a router, and run \`quorate import model.json\`. Only then make the routers discard their model and follow this cluster, which also ends this alarm: \`quorate routers adopt\`.`,
@@ -76,7 +76,7 @@ export class DivergedRouters {
     if (message === undefined) return alarms.clear('history-lost');
     alarms.raise('history-lost', {
       code: 'history-lost',
-      severity: 'warning',
+      severity: 'error',
       message,
       remedy: remedies['history-lost'],
       summary: 'routers had changes that this cluster does not have',

@@ -16,8 +16,8 @@ export const whatRoutersLose: Check = {
     const givenUp = adoption?.diverged && `${adoption.diverged}. The alarm ends, and kept files stay on the routers`;
     if (routers.length === 0 && givenUp)
       return warn(
-        `${givenUp}. All routers load the model again`,
-        'First copy those files: `quorate import FILE` brings their changes back, and `quorate diff -f FILE` shows what differs. An offline router with the scope `own` may hold further changes, and then raises the alarm again when it returns.',
+        `${givenUp}. All routers load the model again, and those that still run lost data go to this cluster's configs at once`,
+        'First copy those files: `quorate apply -f FILE --overwrite` brings their changes back, and `quorate diff -f FILE` shows what differs. An offline router with the scope `own` may hold further changes, and then raises the alarm again when it returns.',
       );
     if (routers.length === 0)
       return fail(

@@ -18,7 +18,8 @@ import { defineSessionCommand } from '../../framework/command.js';
 export const statusCommand = defineSessionCommand({
   path: ['status'],
   summary: 'Show the health of the cluster, the reasons for it, and the members',
-  description: 'Exit code 0: healthy, possibly with warnings. 1: something needs attention now, such as a lost quorum.',
+  description:
+    'Exit code 0: healthy, possibly with warnings. 1: something needs attention now, such as a lost quorum or lost changes.',
   settings: {
     ...clientSettings,
     watch: watchSetting,
@@ -45,7 +46,8 @@ export const statusCommand = defineSessionCommand({
     const view = await out.during('Asking the controllers', readWholeCluster({ client, connection }, given.cluster));
     const { json, lines } = shownStatus(context, view, await askLeader(client, view), given.verbose);
     out.result(json, () => lines);
-    return view.health.level === 'bad' ? 1 : 0;
+    const { level, reasons } = view.health;
+    return level === 'bad' || reasons.some(({ code }) => code === 'history-lost') ? 1 : 0;
   },
 });
 

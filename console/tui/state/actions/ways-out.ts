@@ -20,7 +20,7 @@ export function waysOutOf(state: State, { code, sentence, remedy }: Reason): Way
     return {
       sentence: 'Routers have kept changes that this cluster lacks.',
       lines: menu(
-        `Import a router's kept file (${hint('import')}), then ${hint('adopt')}.`,
+        `Apply your files again, or a router's kept file; then ${hint('adopt')}.`,
         `Restore a backup that has them (${hint('backups')}); later changes are lost.`,
         `Give the changes up: ${hint('adopt')}.`,
       ),

@@ -20,10 +20,13 @@ import { ConfigStore, type ConfigStoreOptions } from './config-store.js';
 import { ConfigVersions } from './config-versions.js';
 import { hashesByType } from './data-by-type.js';
 import type { ConfigTypes } from './effective-config.js';
+import type { HeldConfigs } from './held-configs.js';
+import { standingIn } from './holds.js';
 import { healthOfRules, namingRule } from './rule-health.js';
 
 export interface ConfigRunnerOptions extends ConfigStoreOptions {
   readonly model: ModelView;
+  readonly held: Pick<HeldConfigs, 'holdOf' | 'state'>;
   readonly clock: RouterClock;
   readonly log: RouterLog;
   /** Whether the saved model was ignored for its age, in which case the saved configs are too old as well. */
@@ -185,10 +188,9 @@ export class ConfigRunner {
   }
 
   #follow(position: Position | null, source?: RouterChange['source']): void {
-    const { model, router, isRefused } = this.#options;
+    const { model, router, held, isRefused } = this.#options;
     const phase = this.#options.phase();
-    const disabled = model.get('router', router)?.spec['disabled'];
-    const state = disabled === undefined ? 'absent' : disabled === true ? 'disabled' : 'enabled';
+    const state = held.state ?? standingIn(model, router);
     for (const [type, { guard, versions }] of this.#handled) {
       if (guard === undefined) continue;
       // A router that was away when it was disabled learns that only from the refusal of its hello.

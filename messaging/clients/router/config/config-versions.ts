@@ -7,18 +7,28 @@ import { nextOfConfig } from '../../../wire/kinds/config.js';
 import type { JsonMap } from '../../../wire/kinds/document.js';
 import type { Position } from '../../../wire/position.js';
 import type { Entity } from '../../../wire/schemas/model.js';
-import type { Applied, Rejection } from '../../../wire/schemas/rollout.js';
+import { type Applied, type Rejection, rejectionsReportedMax } from '../../../wire/schemas/rollout.js';
 import { type Subject, Verdicts } from '../apply/verdicts.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import type { ModelView, RouterChange } from '../model-view.js';
 import { type ConfigRecord, type Content, contentOf } from './config-store.js';
 import { dataOfType } from './data-by-type.js';
-import { type ConfigTypes, effectiveConfig, effectiveData } from './effective-config.js';
+import {
+  type ConfigTypes,
+  type EffectiveConfig,
+  effectiveConfig,
+  joinedData,
+  withDataFor,
+} from './effective-config.js';
+import type { HeldConfigs } from './held-configs.js';
+import { type Hold, isInForce } from './holds.js';
 import { hasSameData } from './variants.js';
 
 /** Null if the data is applied. Each failed attempt has its own object. */
 export type Outcome = Pick<Rejection, 'reason' | 'step' | 'reverted' | 'final' | 'unverified'> | null;
+
+const heldReason = 'keeps data that the cluster has lost, until an operator decides: see `quorate status`';
 
 /** The config of one type; without one, `entity` is the router. */
 interface Part {
@@ -41,6 +51,7 @@ export interface ConfigVersionsOptions {
   readonly types: ConfigTypes;
   readonly router: string;
   readonly model: ModelView;
+  readonly held: Pick<HeldConfigs, 'holdOf'>;
   readonly clock: RouterClock;
   readonly onProgress: () => void;
   readonly onRejected: (subject: Subject, reason: string) => void;
@@ -72,7 +83,7 @@ export class ConfigVersions {
     if (source === 'model') this.#verdicts.skippedUpTo(position);
     const newest = this.#open.at(-1) ?? this.#settled?.version;
     const parts = [types].flat().map((type, at): Part => {
-      const effective = effectiveConfig(model, router, type);
+      const effective = this.#effective(type);
       const entity = effective?.config ?? model.get('router', router);
       const data = effective?.data ?? null;
       const before = newest?.parts[at];
@@ -85,7 +96,7 @@ export class ConfigVersions {
       if (this.#open.length === 0) this.#reach(position);
       return newest.content;
     }
-    const content = contentOf(effectiveData(model, router, types));
+    const content = contentOf(joinedData(types, (type) => this.#effective(type)?.data ?? null));
     const isAfterApplied =
       this.#open.length === 0 && this.#settled?.outcome === null && newest?.content.key !== content.key;
     // The first version after a start is compared with what the previous process ran.
@@ -121,7 +132,37 @@ export class ConfigVersions {
   }
 
   report(): Applied {
-    return this.#verdicts.report();
+    const report = this.#verdicts.report();
+    const held = this.#heldRejections();
+    if (held.length === 0) return report;
+    const others = report.rejected.filter((each) => !held.some(({ kind, id }) => kind === each.kind && id === each.id));
+    const rejectedCount = report.rejectedCount - report.rejected.length + others.length + held.length;
+    return { ...report, rejected: [...held, ...others].slice(0, rejectionsReportedMax), rejectedCount };
+  }
+
+  #holdOf(type: string): Hold | undefined {
+    const { held, model, router } = this.#options;
+    const hold = held.holdOf(type);
+    return hold && isInForce(hold, model, router) ? hold : undefined;
+  }
+
+  #effective(type: string): EffectiveConfig | undefined {
+    const { model, router } = this.#options;
+    const hold = this.#holdOf(type);
+    return hold ? withDataFor(router, hold.config) : effectiveConfig(model, router, type);
+  }
+
+  /** A router that holds lost data does not run what the model asks for, and says so. */
+  #heldRejections(): readonly Rejection[] {
+    const { model, router, types } = this.#options;
+    const entities = [types]
+      .flat()
+      .filter((type) => this.#holdOf(type))
+      .map((type) => effectiveConfig(model, router, type)?.config ?? model.get('router', router));
+    return Array.from(new Set(entities), (entity) => {
+      const { kind, id, version } = entity ?? { kind: 'router', id: router, version: 1 };
+      return { kind, id, version, reason: heldReason, final: true };
+    });
   }
 
   #skip(count: number): void {

@@ -20,15 +20,21 @@ export function effectiveConfig(
 ): EffectiveConfig | undefined {
   const router = model.get('router', routerId);
   if (router?.spec['disabled'] === true) return undefined;
-  const config = configOf(model, router, type);
-  if (config === undefined) return undefined;
-  const data = dataOfConfig(config, routerId);
-  return isJsonMap(data) ? { config, data } : undefined;
+  return withDataFor(routerId, configOf(model, router, type));
+}
+
+export function withDataFor(routerId: string, config: Entity | null | undefined): EffectiveConfig | undefined {
+  const data = config && dataOfConfig(config, routerId);
+  return config && isJsonMap(data) ? { config, data } : undefined;
 }
 
 /** The data for a handler; null without a config. For a list, it maps each type that the router has to its data. */
 export function effectiveData(model: Pick<ModelView, 'get'>, routerId: string, types: ConfigTypes): JsonMap | null {
-  if (typeof types === 'string') return effectiveConfig(model, routerId, types)?.data ?? null;
-  const present = types.map((type) => [type, effectiveData(model, routerId, type)]).filter(([, data]) => data !== null);
+  return joinedData(types, (type) => effectiveConfig(model, routerId, type)?.data ?? null);
+}
+
+export function joinedData(types: ConfigTypes, dataOf: (type: string) => JsonMap | null): JsonMap | null {
+  if (typeof types === 'string') return dataOf(types);
+  const present = types.map((type) => [type, dataOf(type)]).filter(([, data]) => data !== null);
   return present.length === 0 ? null : Object.fromEntries(present);
 }

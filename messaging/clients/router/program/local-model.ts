@@ -1,3 +1,4 @@
+import type { HeldConfigs } from '../config/held-configs.js';
 import type { ModelSaver } from '../disk/model-saver.js';
 import type { RouterChange, RouterModel } from '../model-view.js';
 import type { RouterEffect } from '../sync/router-state.js';
@@ -18,6 +19,7 @@ export class LocalModel {
   constructor(
     readonly model: RouterModel,
     readonly saver: ModelSaver | null,
+    readonly held: HeldConfigs,
     readonly saveSoon: () => void,
     readonly tell: (change: RouterChange) => void,
   ) {}
@@ -50,7 +52,7 @@ export class LocalModel {
   }
 
   #passOn(changes: readonly RouterChange[]): void {
-    for (const change of changes) {
+    for (const change of [...changes, ...this.held.follow(changes)]) {
       this.saveSoon();
       this.tell(change);
     }

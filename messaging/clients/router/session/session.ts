@@ -193,6 +193,7 @@ export class Session {
   #giveUpModel(dispute: Dispute | null): void {
     if (dispute === null || this.#isClosing()) return;
     if (this.#local.saver?.keep(dispute.doubt) !== true && dispute.mustKeep) return;
+    if (dispute.doubt === 'lost') this.#local.held.noteLoss();
     if (dispute.doubt !== 'differs') this.dispatch({ input: 'start-over' });
     else this.dispatch({ input: 'direct', direct: { v: protocolVersion, what: 'reload' } });
   }

@@ -28,6 +28,7 @@ for (const [title, good, latest, named] of [
       types,
       router: 'edge',
       model,
+      held: { holdOf: () => undefined },
       clock: new ManualClock(),
       onProgress() {},
       onRejected() {},

@@ -1,0 +1,82 @@
+/** Keeps the holds of `holds.ts` in step with the model, and in a file. */
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { replaceFileSync } from '../../../files/atomic-file.js';
+import { parseOrUndefined, tryOr } from '../../../util/try-or.js';
+import { toQuorateError } from '../../../wire/errors.js';
+import { configOf } from '../../../wire/kinds/config.js';
+import type { NewAlarm } from '../alerts.js';
+import type { ModelView, RouterChange } from '../model-view.js';
+import { beginHolds, followHolds, type Hold, type Holds, holdsSchema, type Running, runningIn } from './holds.js';
+
+export const heldFileName = 'quorate-held.json';
+
+interface Options {
+  readonly router: string;
+  readonly directory: string;
+  readonly model: ModelView;
+  readonly raise: (alarm: NewAlarm) => void;
+}
+
+export class HeldConfigs {
+  readonly #options: Options;
+  readonly #path: string;
+  #holds: Holds | null;
+  /** Set from the proof of a loss until the cluster's model has arrived. */
+  #lost: Running | undefined;
+
+  constructor(options: Options) {
+    this.#options = options;
+    this.#path = join(options.directory, heldFileName);
+    const text = tryOr(() => readFileSync(this.#path, 'utf8'), '');
+    this.#holds = holdsSchema.safeParse(parseOrUndefined(text)).data ?? null;
+  }
+
+  get state(): Holds['state'] | undefined {
+    return this.#holds?.state;
+  }
+
+  holdOf(type: string): Hold | undefined {
+    return this.#holds?.holds.find((each) => each.type === type);
+  }
+
+  /** Call this when the cluster has proved that it lacks the last change of the model. */
+  noteLoss(): void {
+    const { model, router } = this.#options;
+    if (model.position !== null) this.#lost = runningIn(model, router, model.position, this.#holds);
+  }
+
+  /**
+   * Call this after each change of the model, before the program sees it.
+   * @returns a change for each config whose hold has ended although its entity is the same
+   */
+  follow(changes: readonly RouterChange[]): readonly RouterChange[] {
+    const { model, router } = this.#options;
+    const { position } = model;
+    const [before, lost] = [this.#holds, this.#lost];
+    if (position === null || (before === null && lost === undefined)) return [];
+    this.#lost = undefined;
+    this.#holds = lost
+      ? beginHolds(lost, model, router, position)
+      : before && followHolds(before, model, router, position);
+    if (this.#holds === before) return [];
+    this.#save();
+    const own = model.get('router', router);
+    const ended = before?.holds.filter(({ type }) => this.holdOf(type) === undefined) ?? [];
+    return [...new Set(ended.flatMap(({ type }) => configOf(model, own, type) ?? own ?? []))]
+      .filter((entity) => !changes.some((change) => change.entity === entity))
+      .map((entity) => ({ type: 'updated', entity, position, source: 'model' }));
+  }
+
+  /** The file is written before the model is, so that no crash leaves the cluster's model without its holds. */
+  #save(): void {
+    try {
+      if (this.#holds === null) rmSync(this.#path, { force: true });
+      else replaceFileSync(this.#path, `${JSON.stringify(this.#holds)}\n`);
+    } catch (error) {
+      const message = 'the configs that the router holds could not be written to disk';
+      const details = [toQuorateError(error).message];
+      this.#options.raise({ code: 'router.configs.unsaved', kind: '', severity: 'warning', message, details });
+    }
+  }
+}
