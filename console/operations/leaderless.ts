@@ -10,13 +10,12 @@ import { planChanged } from '../../messaging/rules/operations/confirmed-plan.js'
 import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
 import { impactOf } from '../../messaging/rules/operations/impact.js';
 import {
-  isMoreUpToDate,
   type RecoveryView,
+  recoveryRefusal,
   type Survivor,
   viewOfRecovery,
 } from '../../messaging/rules/operations/recovery.js';
 import { pollUntil } from '../../messaging/util/poll.js';
-import { shellOperands, shellOption } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type {
   Beginning,
@@ -60,7 +59,9 @@ export async function begin(
   if (present !== undefined && !(present.mayRun && isDeepStrictEqual(confirmed?.losses, present.losses)))
     throw planChanged(['other controllers answer, or they hold other data']);
   const options = { node: parameters.node, requestId, timeoutMs: recoveryMaxMs };
-  if (parameters.workflow === 'recover') await client.request('recovery.begin', { leaveBehind: [] }, options);
+  // The plan says so if the survivor was removed.
+  if (parameters.workflow === 'recover')
+    await client.request('recovery.begin', { leaveBehind: [], fromRemoved: true }, options);
   else await client.request('restore.begin', parameters, options);
   await untilItLeads(client, parameters.node, requestId);
   return client.request('operation.get', { id: requestId });
@@ -89,13 +90,14 @@ async function planRecovery(client: ApiClient, asked: Of<'recover'>): Promise<Be
   const statuses = await client.collectStatus(collectMs);
   const view = viewOfRecovery(statuses);
   const chosen = chooseSurvivor(view, asked.node);
-  if (view.obstacle === null) refuseOlderSurvivor(view, chosen, []);
+  const refusal = view.obstacle === null ? recoveryRefusal(view, chosen, []) : null;
+  if (refusal !== null) throw refusal;
   const { node } = chosen;
   const voters = view.survivors.filter(({ membership }) => membership === 'voter').length;
   const others = [
     ...view.missing,
     ...(view.missingLearners ?? []),
-    ...view.survivors.map((each) => each.node).filter((id) => id !== node),
+    ...view.survivors.flatMap((each) => (each === chosen || each.outOfService ? [] : each.node)),
   ];
   const lost = `Start ${listed(view.missing)} on the original data instead, if it exists: nothing is lost then.`;
   const findings = [
@@ -107,9 +109,6 @@ async function planRecovery(client: ApiClient, asked: Of<'recover'>): Promise<Be
           lost,
         )
       : fail('quorum-is-lost', view.obstacle.message, 'No recovery is needed, or one is running.'),
-    ...(chosen.removed
-      ? [fail('is-a-member', `${node} was removed`, `Run \`quorate recover ${node} --from-removed\` in a shell.`)]
-      : []),
     ...view.survivors.map((each) =>
       ok(
         'what-is-lost',
@@ -189,22 +188,6 @@ export function chooseSurvivor(view: RecoveryView, wanted: string | undefined): 
     });
   }
   return found;
-}
-
-export function recoveryLine({ node, removed }: Survivor, options = ''): string {
-  return `quorate recover ${shellOperands(node, `${removed ? ' --from-removed' : ''}${options}`)}`;
-}
-
-/** @throws QuorateError `better-survivor` if a survivor with a newer log is not named in `leaveBehind` */
-export function refuseOlderSurvivor(view: RecoveryView, chosen: Survivor, leaveBehind: readonly string[]): void {
-  const newer = view.survivors.filter((each) => isMoreUpToDate(each, chosen)).map(({ node }) => node);
-  const names = newer.filter((node) => !leaveBehind.includes(node));
-  if (names.length === 0) return;
-  throw new QuorateError(
-    'better-survivor',
-    `${listed(names)} ${names.length === 1 ? 'has' : 'have'} a newer log than ${chosen.node}`,
-    `Continue with the survivor that has the newest log: \`${recoveryLine(view.survivors[0] ?? chosen)}\`. To discard the newer entries: \`${recoveryLine(chosen, ` ${shellOption('leave-behind', newer.join(','))}`)}\`.`,
-  );
 }
 
 export async function untilItLeads(client: ApiClient, node: string, id: string): Promise<void> {

@@ -5,7 +5,14 @@
 
 import { randomUUID } from 'node:crypto';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { type RecoveryView, type Survivor, viewOfRecovery } from '../../messaging/rules/operations/recovery.js';
+import {
+  type RecoveryView,
+  recoveryLine,
+  recoveryRefusal,
+  type Survivor,
+  viewOfRecovery,
+} from '../../messaging/rules/operations/recovery.js';
+import { shellOption } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import { isKnown } from '../../messaging/wire/schemas/operations.js';
@@ -16,15 +23,7 @@ import { type CommandContext, followUp } from '../terminal/context.js';
 import { type Output, pending } from '../terminal/output.js';
 import { tableLines } from '../terminal/table.js';
 import { lookElsewhere, refuseBesideLeader } from './elsewhere.js';
-import {
-  chooseSurvivor,
-  collectMs,
-  lossesOf,
-  recoveryLine,
-  recoveryMaxMs,
-  refuseOlderSurvivor,
-  untilItLeads,
-} from './leaderless.js';
+import { chooseSurvivor, collectMs, lossesOf, recoveryMaxMs, untilItLeads } from './leaderless.js';
 
 export interface RecoverOptions extends ConfirmFlags {
   readonly node: string | undefined;
@@ -57,10 +56,14 @@ export async function recoverOnline(context: CommandContext, given: RecoverOptio
   if (earlier === null) showSurvivors(out, given, view, chosen, mayBeLost, elsewhere.warnings);
   if (earlier === null) refuseBesideLeader(elsewhere, 'quorum-present');
   if (earlier === null && view.obstacle !== null) throw new QuorateError(view.obstacle.code, view.obstacle.message);
-  refuseOlderSurvivor(view, chosen, leaveBehind);
+  const refusal = recoveryRefusal(view, chosen, leaveBehind);
+  if (refusal !== null) throw refusal;
   if (given.dryRun) {
     if (out.json) out.printJson(recoveryJson(chosen.node, view, losses));
-    else out.note(`Nothing was changed. To continue with ${chosen.node}: ${recoveryLine(chosen)}`);
+    else
+      out.note(
+        `Nothing was changed. To continue with ${chosen.node}: ${recoveryLine(chosen, leaveBehind.length > 0 ? ` ${shellOption('leave-behind', leaveBehind.join())}` : '')}`,
+      );
     return 0;
   }
   if (chosen.removed && !given.fromRemoved)
@@ -100,7 +103,6 @@ async function recoveredBy(client: ApiClient, requestId: string): Promise<string
   return parameters !== undefined && isKnown(parameters) && parameters.workflow === 'recover' ? parameters.node : null;
 }
 
-/** Returns the command line that recovers from this survivor, ready to be pasted. */
 function survivorLines(out: Output, view: RecoveryView, chosen: Survivor): readonly string[] {
   const dim = (title: string): string => out.style('dim', title);
   const table = tableLines(out, view.survivors, [
@@ -109,7 +111,10 @@ function survivorLines(out: Output, view: RecoveryView, chosen: Survivor): reado
       value: (each) => each.node,
       paint: (each, shown) => (each === chosen ? out.style('bold', shown) : shown),
     },
-    { title: 'ROLE', value: (each) => (each.removed ? 'removed' : each.membership) },
+    {
+      title: 'ROLE',
+      value: (each) => (each.outOfService ? 'out of service' : each.removed ? 'removed' : each.membership),
+    },
     { title: 'ENTITIES', value: (each) => String(each.entities ?? '-'), align: 'right' },
     { title: 'LAST CHANGE', value: (each) => timeOf(each.lastChangeAt) },
     { title: 'LACKS', value: (each) => String(each.lacks), align: 'right' },

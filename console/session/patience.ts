@@ -5,7 +5,7 @@
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { mayBeDone } from '../../messaging/clients/api/may-be-done.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
+import { asLasting, QuorateError } from '../../messaging/wire/errors.js';
 import { type ApiVerb, apiVerbs, takesLong } from '../../messaging/wire/schemas/api.js';
 
 /** How many times per timeout period to poll the status of the controller that is working on a request. */
@@ -101,8 +101,7 @@ function workerOf(verb: ApiVerb, node: string | undefined): string | undefined {
  * does not retry the request and wait again.
  */
 function noProgress(verb: ApiVerb, timeoutMs: number, lastFailure: QuorateError | undefined): QuorateError {
-  if (lastFailure !== undefined && lastFailure.code !== 'timeout')
-    return QuorateError.fromWire({ ...lastFailure.toWire(), details: { ...lastFailure.details, lasting: true } });
+  if (lastFailure !== undefined && lastFailure.code !== 'timeout') return asLasting(lastFailure);
   return new QuorateError('timeout', `the request ${verb} made no progress for ${timeoutMs / 1_000} s`, {
     remedy: 'Check the cluster with `quorate status`. If it is only slow, give a longer --timeout.',
     details: { lasting: true },

@@ -387,6 +387,11 @@ export function isRetryable(error: unknown): boolean {
   return errorTable[error.code].retry && error.details?.['lasting'] !== true;
 }
 
+/** The same error, which clients do not retry. */
+export function asLasting(error: QuorateError): QuorateError {
+  return QuorateError.fromWire({ ...error.toWire(), details: { ...error.details, lasting: true } });
+}
+
 /** Turns anything thrown into an error that can be shown. Errors of unknown origin become `internal`. */
 export function toQuorateError(error: unknown): QuorateError {
   if (error instanceof QuorateError) return error;

@@ -6,12 +6,17 @@
  * All remaining logs are compared: those of voters, learners, and removed members that still have one. The most
  * up-to-date log is recommended, by the rule of a Raft election (Ongaro, section 3.6.1): the later term of the last
  * entry wins, then the longer log. The rule is also valid for removed members, because the more up-to-date of two logs
- * contains every committed entry of the other.
+ * contains every committed entry of the other. A controller that is out of service cannot be recovered, but its model is
+ * compared too, so that no recovery discards its writes unasked.
  */
 
+import { shellOperands, shellOption } from '../../util/shell-word.js';
+import { listed } from '../../util/words.js';
+import { QuorateError } from '../../wire/errors.js';
 import { relateTimelines, type Timeline } from '../../wire/position.js';
 import type { Held, NodeStatus, SilentMember } from '../../wire/schemas/status.js';
-import { awaitedMembers, isRecovering } from '../health/judge/voters.js';
+import { saveFromDisk } from '../health/advise/copies.js';
+import { awaitedMembers, isFullBy, isRecovering, lacksSpace } from '../health/judge/voters.js';
 
 /** The state of one reachable controller. */
 export interface Survivor {
@@ -19,6 +24,10 @@ export interface Survivor {
   readonly membership: 'voter' | 'learner' | 'none';
   /** True for a controller that was removed from the cluster and still holds its log. */
   readonly removed: boolean;
+  /** Set for a controller that is out of service. The figures are then those of its model. */
+  readonly outOfService?: 'data-dir-lost' | 'damaged';
+  /** True if its disk has no room for a recovery. */
+  readonly isFull?: true;
   /** Term of the last log entry. */
   readonly lastTerm: number;
   readonly lastIndex: number;
@@ -66,11 +75,13 @@ export function viewOfRecovery(statuses: readonly NodeStatus[], clusterId?: stri
   const found = members.flatMap(survivorOf).sort(byUpToDate);
   const heard = new Set(found.map(({ node }) => node));
   const silent = silentOf(members, heard);
-  const survivors = found.map((each) => ({ ...each, lacks: lacking(each, [...found, ...silent]) }));
-  const halves = votersOf(members, survivors);
+  const holders = members.flatMap(holderOf).filter((each) => found.some((other) => isMoreUpToDate(each, other)));
+  const all = [...found, ...holders].sort(byUpToDate);
+  const survivors = all.map((each) => ({ ...each, lacks: lacking(each, [...all, ...silent]) }));
+  const halves = votersOf(members, found);
   const missing = [...new Set(halves.flat())].filter((id) => !heard.has(id)).sort((a, b) => (a < b ? -1 : 1));
-  const recommended = survivors.find(({ membership, removed }) => membership !== 'none' || removed)?.node ?? null;
-  const { learners = [] } = members.find(({ node }) => node === survivors[0]?.node)?.raft?.configuration ?? {};
+  const recommended = found.find(({ membership, removed }) => membership !== 'none' || removed)?.node ?? null;
+  const { learners = [] } = members.find(({ node }) => node === found[0]?.node)?.raft?.configuration ?? {};
   const missingLearners = learners.filter((id) => !heard.has(id));
   return {
     survivors,
@@ -78,7 +89,7 @@ export function viewOfRecovery(statuses: readonly NodeStatus[], clusterId?: stri
     ...(missingLearners.length > 0 && { missingLearners }),
     silent,
     recommended,
-    obstacle: obstacleOf(members, survivors, halves),
+    obstacle: obstacleOf(members, found, halves),
   };
 }
 
@@ -161,7 +172,56 @@ export function keptByRecovery(view: RecoveryView, chosen: Survivor): KeptByReco
   const voters = surviving.length + view.missing.length;
   const majority = Math.floor(voters / 2) + 1;
   const everything = behind.length === 0 && view.missing.length + damaged.length < majority;
-  return { everything, voters, majority, elsewhere: [...view.missing, ...behind], damaged };
+  return { everything, voters, majority, elsewhere: [...new Set([...view.missing, ...behind])], damaged };
+}
+
+export const newerThan = ({ survivors }: RecoveryView, chosen: Survivor): readonly Survivor[] =>
+  survivors.filter((each) => isMoreUpToDate(each, chosen));
+
+export function recoveryLine({ node, removed }: Survivor, options = ''): string {
+  return `quorate recover ${shellOperands(node, `${removed ? ' --from-removed' : ''}${options}`)}`;
+}
+
+/** A controller that has lost its files has its model only while it runs. A damaged one must be stopped first. */
+export const saveModelLine = ({ node, outOfService }: Survivor): string =>
+  outOfService === 'damaged'
+    ? `stop it, and on its host run ${saveFromDisk}`
+    : `\`quorate snapshot save FILE ${shellOption('node', node)}\``;
+
+/** Why this survivor must not be recovered, although the quorum may be lost. The client and the survivor both ask. */
+export function recoveryRefusal(
+  view: RecoveryView,
+  chosen: Survivor,
+  leaveBehind: readonly string[],
+): QuorateError | null {
+  const best = view.survivors.find(({ node }) => node === view.recommended) ?? chosen;
+  const newer = newerThan(view, chosen);
+  const leaving = (from: Survivor): string => {
+    const behind = newerThan(view, from).map(({ node }) => node);
+    return recoveryLine(from, behind.length === 0 ? '' : ` ${shellOption('leave-behind', behind.join())}`);
+  };
+  const viaFile = (holder: Survivor): string =>
+    `First save its model: ${saveModelLine(holder)}. Then run \`${leaving(best)}\`, and \`quorate restore FILE\`.`;
+  if (chosen.outOfService) return new QuorateError('not-a-member', `${chosen.node} is out of service`, viaFile(chosen));
+  const names = newer.flatMap(({ node }) => (leaveBehind.includes(node) ? [] : node));
+  const [newest] = newer;
+  if (names.length > 0)
+    return new QuorateError(
+      'better-survivor',
+      `${listed(names)} ${names.length === 1 ? 'has' : 'have'} a newer log than ${chosen.node}`,
+      {
+        remedy: newest?.outOfService
+          ? `${newest.node} is out of service. ${viaFile(newest)}`
+          : `Continue with the survivor that has the newest log: \`${recoveryLine(best)}\`. To discard the newer entries: \`${leaving(chosen)}\`.`,
+        details: { better: names },
+      },
+    );
+  if (!chosen.isFull) return null;
+  return new QuorateError(
+    'check-failed',
+    `the disk of ${chosen.node} is full, and a recovery writes two copies of the model`,
+    `Free space on the data disk of ${chosen.node}, and then repeat the command.`,
+  );
 }
 
 type LogEnd = Pick<Survivor, 'lastTerm' | 'lastIndex'>;
@@ -189,6 +249,7 @@ function byUpToDate(one: Survivor, other: Survivor): number {
   return (
     other.lastTerm - one.lastTerm ||
     other.lastIndex - one.lastIndex ||
+    Number(one.isFull === true) - Number(other.isFull === true) ||
     memberships.indexOf(one.membership) - memberships.indexOf(other.membership) ||
     other.commit - one.commit ||
     (one.node < other.node ? -1 : 1)
@@ -210,6 +271,7 @@ function survivorOf(status: NodeStatus): Survivor[] {
       commit,
       membership: membershipOf(node, raft),
       removed: isRemoved,
+      ...((isFullBy(status) || lacksSpace(status)) && { isFull: true as const }),
       applied: raft?.applied ?? position?.index ?? 0,
       timeline: position?.timeline ?? null,
       leader: raft?.leader ?? null,
@@ -219,6 +281,15 @@ function survivorOf(status: NodeStatus): Survivor[] {
       lacks: 0,
     },
   ];
+}
+
+function holderOf({ node, state, held, position, alarms }: NodeStatus): Survivor[] {
+  if (state !== 'damaged' || held === null) return [];
+  const { voters: _voters, ...figures } = held;
+  const outOfService = alarms.some(({ code }) => code === 'data-dir-lost') ? 'data-dir-lost' : 'damaged';
+  const timeline = position?.timeline ?? null;
+  const rest = { membership: 'none', removed: false, leader: null, logWhole: false, lacks: 0 } as const;
+  return [{ node, ...figures, ...rest, outOfService, applied: held.lastIndex, timeline }];
 }
 
 function membershipOf(node: string, raft: NodeStatus['raft']): Survivor['membership'] {

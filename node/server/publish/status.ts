@@ -40,7 +40,7 @@ export interface StatusSources {
   readonly log: RaftStatus | null | undefined;
   /** How much of the log this controller holds, and what silent members last reported. */
   readonly logExtents: {
-    own(raft: RaftStatus): NodeStatus['held'];
+    own(raft: RaftStatus | null): NodeStatus['held'];
     silent(own: Pick<NodeStatus, 'node' | 'clusterId' | 'logTimeline'>): NodeStatus['silent'];
   };
   readonly publishedIndex: number;
@@ -88,7 +88,7 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
     sequence,
     position: meta?.position ?? null,
     logTimeline,
-    held: isDamaged || log == null ? null : logExtents.own(log),
+    held: isDamaged ? logExtents.own(null) : log == null ? null : logExtents.own(log),
     ...(meta !== undefined && storage.raft.notes().copiedIn === meta.position.timeline.id && { copied: true }),
     ...(sources.state === 'blank' && { earlierCluster: storage.raft.notes().earlierCluster }),
     silent: logExtents.silent({ node: config.nodeId, clusterId, logTimeline }),

@@ -23,7 +23,7 @@ import * as z from 'zod';
 import { existingClusterRemedy } from '../../../messaging/rules/health/advise/two-clusters.js';
 import { knowsEarlierCluster } from '../../../messaging/rules/health/judge/members.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
-import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { asLasting, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Member } from '../../member/member.js';
 import { createTimeline } from '../../member/start/timeline.js';
@@ -170,7 +170,8 @@ export class Bootstrapper {
     } catch (error) {
       bootstrapLock.release();
       this.#beginsAlone = false;
-      throw error;
+      // A client would repeat the request in silence, although only an operator can free space.
+      throw error instanceof QuorateError && error.code === 'storage-full' ? asLasting(error) : error;
     }
     storage.discardRestore();
     replica.member?.campaign();

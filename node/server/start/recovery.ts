@@ -14,8 +14,8 @@
  * meantime.
  */
 
-import { isMoreUpToDate, viewOfRecovery } from '../../../messaging/rules/operations/recovery.js';
-import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { recoveryRefusal, viewOfRecovery } from '../../../messaging/rules/operations/recovery.js';
+import { asLasting, isRetryable, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { createTimelineUnasked } from '../../member/start/timeline.js';
@@ -74,7 +74,7 @@ export class Recovery {
     this.#take(nodeId);
     try {
       const { view, timelines } = await this.#judge(leaveBehind, fromRemoved);
-      const others = view.survivors.map(({ node }) => node).filter((node) => node !== nodeId);
+      const others = view.survivors.flatMap(({ node, outOfService }) => (node === nodeId || outOfService ? [] : node));
       await this.#askForPromises(others);
       // A leader may have been elected meanwhile.
       if (this.#deps.report.status().raft?.leader != null) throw new QuorateError('quorum-present');
@@ -131,15 +131,8 @@ export class Recovery {
     if (self === undefined)
       throw new QuorateError('not-a-member', `${nodeId} is ${own.state}: it has no log to recover`);
     if (view.obstacle !== null) throw new QuorateError(view.obstacle.code, view.obstacle.message);
-    const better = view.survivors.filter((each) => isMoreUpToDate(each, self) && !leaveBehind.includes(each.node));
-    const [best] = better;
-    if (best !== undefined) {
-      throw new QuorateError(
-        'better-survivor',
-        `${best.node} has the log up to ${best.lastIndex} (term ${best.lastTerm}), ${nodeId} up to ${self.lastIndex} (term ${self.lastTerm})`,
-        { details: { better: better.map(({ node }) => node) } },
-      );
-    }
+    const refusal = recoveryRefusal(view, self, leaveBehind);
+    if (refusal !== null) throw refusal;
     const timelines = heard
       .filter((each) => each.clusterId === own.clusterId)
       .flatMap((each) => [each.position?.timeline ?? null, each.logTimeline])
@@ -192,14 +185,17 @@ export class Recovery {
       // After the commit, only reopening the storage at the next start can finish the recovery.
       if (committed) onFatal(error);
       else resume('as-before');
-      log.error(
-        'recovery-failed',
-        committed ? 'the recovery was interrupted' : 'the recovery failed; nothing was changed',
-        {
-          error: toQuorateError(error).message,
-        },
-      );
-      throw error;
+      const outcome = committed ? 'the recovery was interrupted' : 'the recovery failed; nothing was changed';
+      const { code, message } = toQuorateError(error);
+      log.error('recovery-failed', outcome, { error: message });
+      if (!isRetryable(error)) throw error;
+      // A client would repeat the request in silence, although the cause needs an operator.
+      const cure =
+        code === 'storage-full' ? `Free space on the data disk of ${nodeId}` : `Remove that cause on ${nodeId}`;
+      const remedy = committed
+        ? `${cure}, and restart it, which completes the recovery.`
+        : `${cure}, and then repeat the command.`;
+      throw asLasting(QuorateError.fromWire({ code, message: `${outcome}: ${message}`, remedy }));
     }
   }
 }

@@ -34,11 +34,8 @@ export class DataDirectoryWatch {
   /** Reports that the controller is out of service because its files are gone. */
   reportLoss(found: string): void {
     const { nodeId, dataDirectory, alarms, storage } = this.#context;
-    const next = storage.raft.standalone()
-      ? 'Then put the directory back, and restart the controller. If the directory is lost, stop the controller'
-      : 'Then put the directory back, or restart the controller, so that it receives the data from a healthy majority. If no majority has its data, stop all controllers';
     const message = `${nodeId} is out of service, because ${found}`;
-    const remedy = `Do not stop it yet: first save its model with \`quorate snapshot create ${shellOption('node', nodeId)}\`. ${next} and begin from the newest saved file: \`quorate restore --from FILE ${shellOption('id', nodeId)} --data-dir ${shellWord(dataDirectory)}\`.`;
+    const remedy = lostFilesRemedy(nodeId, dataDirectory, Boolean(storage.raft.standalone()));
     const code = 'data-dir-lost';
     const summary = 'the data directory is gone: out of service';
     alarms.raise(code, { code, severity: 'error', message, remedy, summary, fields: { found } });
@@ -87,6 +84,13 @@ export class DataDirectoryWatch {
     const summary = 'new files cannot be opened';
     alarms.raise(code, { code, severity: 'warning', message, remedy, summary, fields: { found } });
   }
+}
+
+export function lostFilesRemedy(nodeId: string, dataDirectory: string, isStandalone: boolean): string {
+  const next = isStandalone
+    ? 'Then put the directory back, and restart the controller. If the directory is lost, stop the controller'
+    : 'Then put the directory back, or restart the controller, so that it receives the data from a healthy majority. If no majority has its data, stop all controllers';
+  return `Do not stop it yet: first save its model with \`quorate snapshot save FILE ${shellOption('node', nodeId)}\`. ${next} and begin from the newest saved file: \`quorate restore --from FILE ${shellOption('id', nodeId)} --data-dir ${shellWord(dataDirectory)}\`.`;
 }
 
 function examine(directory: string): { readonly problem?: QuorateError; readonly isFull: boolean } {

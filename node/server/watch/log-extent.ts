@@ -27,11 +27,20 @@ export class LogExtents {
     this.#deps = deps;
   }
 
-  /** Returns the extent of this controller's log. `raft` is the status of the Raft core that uses the log. */
-  own(raft: RaftStatus): Held | null {
+  /**
+   * Returns the extent of this controller's log. `raft` is the status of the Raft core that uses the log. Without it, the
+   * controller is out of service, and only its model counts.
+   */
+  own(raft: RaftStatus | null): Held | null {
     const { raft: log, model } = this.#context.storage;
     const meta = model.meta();
     if (meta === undefined || meta.position.indexType !== 'raft') return null;
+    const entities = Object.values(model.countsByKind()).reduce((sum, count) => sum + count, 0);
+    const voters = [...meta.configuration.voters];
+    const { index } = meta.position;
+    // Do not read the journal of a damaged model.
+    if (raft === null)
+      return { lastTerm: meta.term, lastIndex: index, commit: index, entities, lastChangeAt: null, voters };
     // Count only stored entries. When the disk is full, the core has entries in memory that a restart would lose.
     const lastIndex = Math.max(log.lastIndex(), meta.position.index);
     const lastTerm = lastIndex === raft.lastIndex ? raft.lastTerm : (log.term(lastIndex) ?? meta.term);
@@ -39,9 +48,9 @@ export class LogExtents {
       lastTerm,
       lastIndex,
       commit: Math.min(raft.commit, lastIndex),
-      entities: Object.values(model.countsByKind()).reduce((sum, count) => sum + count, 0),
+      entities,
       lastChangeAt: this.#lastChangeAt(meta.lastChangeIndex),
-      voters: [...meta.configuration.voters],
+      voters,
     };
   }
 

@@ -1,16 +1,18 @@
 /** Reads the advice of a state as an operator does, from its words, and lets the workflows' real checks judge it. */
 
+import { quickFixCommands, quickFixesOf } from '../../../console/tui/state/actions/quick-fixes.js';
 import { withRepairAdvice } from '../../../messaging/rules/health/advise/workflow-advice.js';
 import { type WorkflowStep, wordsOfStep } from '../../../messaging/rules/health/advise/workflow-step.js';
 import { judgeHealth } from '../../../messaging/rules/health/judge/judge.js';
 import { shellCommands } from '../../../messaging/rules/health/word/commands.js';
 import { planFrom } from '../../../node/workflows/engine/plan.js';
-import { afterStep, cured, type State, titleOf, withRole } from './states.js';
+import { answerOf, freshState, startAt, stateAfter, tick } from '../../ui/console/fixtures.js';
+import { afterStep, cured, runningStepOf, type State, titleOf, withRole } from './states.js';
 import { parametersOf, Views } from './views.js';
 
 const stepsMax = 4;
 
-function stepsIn(remedy: string): readonly WorkflowStep[] {
+export function stepsIn(remedy: string): readonly WorkflowStep[] {
   return [...remedy.matchAll(/quorate members (join|promote|remove|replace) (\w+)(?: ([vls]\d))?/g)].map(
     ([, kind, node = '', spare]) => ({ kind, node, ...(spare && { spare }) }) as WorkflowStep,
   );
@@ -65,7 +67,7 @@ function actionOf(state: State, { remedy, node }: { remedy: string; node: string
   if (named !== undefined) return { cures: named };
   const [cutOff] = having('cut off');
   if (/route/.test(remedy) && cutOff !== undefined) return { cures: cutOff.id };
-  if (/quorate reset/.test(remedy) && node !== null) return { cures: node };
+  if (/quorate reset|put the directory back/.test(remedy) && node !== null) return { cures: node };
   const [step] = stepsIn(remedy);
   return step && { step };
 }
@@ -79,10 +81,11 @@ function adviceOf(state: State, views: Views): Action | undefined {
   return followed.flatMap((reason) => actionOf(state, reason) ?? [])[0];
 }
 
-/** A running operation ends, and the leader calls a wiped member back, without an operator. */
+/** A running operation ends, and the leader calls a wiped member back, without an operator. A stuck join is cancelled. */
 function settled(state: State): State {
   const wiped = state.controllers.filter(({ fault }) => fault === 'wiped');
   const called = wiped.reduce((sofar, { id }) => cured(sofar, id), state);
+  if (state.operation?.state === 'stuck') return afterStep(called, { kind: 'remove', node: state.operation.step.node });
   return state.operation?.state === 'running' ? afterStep(called, state.operation.step) : called;
 }
 
@@ -102,7 +105,7 @@ function* problemsOfOverview(state: State, views: Views): Generator<string> {
       yield 'a model is imported that may hold nothing lost';
     if (code === 'nats-route-lost' && state.controllers.every(({ fault }) => fault !== 'cut off'))
       yield 'a route is blamed';
-    const busy = state.operation?.state === 'running' ? Object.values(state.operation.step).slice(1) : [];
+    const busy = Object.values(runningStepOf(state) ?? {}).slice(1);
     if (first && Object.values(first).some((id) => busy.includes(id)))
       yield `${wordsOfStep(first)} competes with the operation`;
   }
@@ -134,6 +137,22 @@ function* problemsOfDialogs(state: State, views: Views): Generator<string> {
   }
 }
 
+/** The fix to which the console points beside each reason. */
+function* problemsOfConsole(views: Views): Generator<string> {
+  const operations = views.running === null ? [] : [views.running];
+  const state = stateAfter(
+    freshState(),
+    tick(startAt),
+    ...views.statuses.map((status) => ({ type: 'status', status }) as const),
+    answerOf('operation.list', { verb: 'operation.list', params: {} }, { operations }),
+  );
+  const online = { ...state, connection: { ...state.connection, up: true } };
+  const menu = quickFixCommands(online);
+  for (const { number } of quickFixesOf(online))
+    for (const step of stepsIn(`quorate members ${menu[(number ?? 0) - 1]}`))
+      if (!dialogOf(views, step).mayRun) yield `the console's fix ${wordsOfStep(step)} is refused`;
+}
+
 function* problemsOfRepair(first: State): Generator<string> {
   const start = settled(first);
   const voters = withRole(start, 'voter').length;
@@ -158,6 +177,7 @@ export function problemsOf(state: State): readonly string[] {
   const problems = [
     ...problemsOfOverview(state, views),
     ...problemsOfDialogs(state, views),
+    ...problemsOfConsole(views),
     ...problemsOfRepair(state),
   ];
   return [...new Set(problems)].map((problem) => `${titleOf(state)}: ${problem}`);

@@ -1,7 +1,7 @@
 /** Lists every small state of a cluster that has a leader, and says what a workflow or a repair makes of it. */
 import type { WorkflowStep } from '../../../messaging/rules/health/advise/workflow-step.js';
 
-const faults = ['dead', 'wiped', 'full', 'older', 'cut off', 'foreign', 'left behind'] as const;
+const faults = ['dead', 'wiped', 'full', 'older', 'cut off', 'foreign', 'left behind', 'lost files'] as const;
 export type Fault = (typeof faults)[number];
 
 export interface Controller {
@@ -13,14 +13,16 @@ export interface Controller {
 export interface State {
   /** The first one leads. */
   readonly controllers: readonly Controller[];
-  /** A running operation stands before its first effect. A failed one was undone, and has used up the id of its spare. */
-  readonly operation?: { readonly step: WorkflowStep; readonly state: 'running' | 'failed' } | undefined;
+  /** A running operation stands before its first effect. A failed one was undone, and has used up the id of its spare. A stuck one is a join whose learner has died. */
+  readonly operation?: { readonly step: WorkflowStep; readonly state: 'running' | 'failed' | 'stuck' } | undefined;
 }
 
 const faultsMax = 2;
-/** Only a member can be wiped, and a controller that a recovery has left behind is none. */
+/** Only a member can be wiped or lose its files, and a controller that a recovery has left behind is none. */
 const mayHave = ({ id, role }: Controller, fault: Fault): boolean =>
-  id === 'v1' ? fault === 'full' || fault === 'older' : fault !== (role === 'spare' ? 'wiped' : 'left behind');
+  id === 'v1'
+    ? fault === 'full' || fault === 'older'
+    : !(role === 'spare' ? ['wiped', 'lost files'] : ['left behind']).includes(fault);
 
 export const withRole = ({ controllers }: State, role: Controller['role']) =>
   controllers.filter((each) => each.role === role);
@@ -46,9 +48,13 @@ function faulted(controllers: readonly Controller[], count: number): readonly (r
 function operationsOf(controllers: readonly Controller[]): readonly State['operation'][] {
   const spare = controllers.find(({ role, fault }) => role === 'spare' && fault === undefined)?.id;
   const node = controllers.find(({ role, fault }) => role !== 'spare' && fault === 'dead')?.id;
-  if (spare === undefined || controllers.filter(({ fault }) => fault).length === faultsMax) return [undefined];
+  const stuck = controllers.flatMap(({ id, role, fault }) =>
+    role === 'learner' && fault === 'dead' ? ({ step: { kind: 'join', node: id }, state: 'stuck' } as const) : [],
+  );
+  if (spare === undefined || controllers.filter(({ fault }) => fault).length === faultsMax)
+    return [undefined, ...stuck];
   const step: WorkflowStep = node === undefined ? { kind: 'join', node: spare } : { kind: 'replace', node, spare };
-  return [undefined, { step, state: 'running' }, { step, state: 'failed' }];
+  return [undefined, { step, state: 'running' }, { step, state: 'failed' }, ...stuck];
 }
 
 export const titleOf = ({ controllers, operation }: State): string =>
@@ -84,6 +90,9 @@ export function afterStep({ controllers, operation }: State, step: WorkflowStep)
   });
   return { controllers: next, operation: operation?.state === 'failed' ? operation : undefined };
 }
+
+export const runningStepOf = ({ operation }: State): WorkflowStep | undefined =>
+  operation?.state === 'failed' ? undefined : operation?.step;
 
 export const cured = (state: State, id: string): State => ({
   ...state,

@@ -8,20 +8,38 @@ import { supportedVersions } from '../../../messaging/wire/protocol.js';
 import type { Operation, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
+import { lostFilesRemedy } from '../../../node/server/watch/data-directory.js';
 import type { Facts, Probe } from '../../../node/workflows/index.js';
 import { healthy, join } from '../../core/workflows/check-cases.js';
 import { healthyProbe } from '../../core/workflows/world.js';
 import { blankStatus, progressOf, runningJoin, statusOf } from '../../ui/console/fixtures.js';
-import { type Controller, isReached, type State, withRole } from './states.js';
+import { type Controller, isReached, runningStepOf, type State, withRole } from './states.js';
 
 const base = healthy(join);
 const sample = statusOf('n1');
-const fullDisk = { code: 'no-free-space', severity: 'warning', message: 'the disk is full', since: 0 } as const;
 const idsOf = (controllers: readonly Controller[]) => controllers.map(({ id }) => id);
 const releaseOf = ({ fault }: Controller) =>
   fault === 'older'
     ? { version: '0.11.0', protocol: { min: 1, max: 13 } }
     : { version: '0.12.0', protocol: supportedVersions };
+
+export function alarmOf(id: string, fault: 'full' | 'lost files'): NodeStatus['alarms'][number] {
+  return fault === 'full'
+    ? {
+        code: 'no-free-space',
+        severity: 'warning',
+        message: 'the disk is full',
+        since: 0,
+        remedy: `Free space on the data disk of ${id}.`,
+      }
+    : {
+        code: 'data-dir-lost',
+        severity: 'error',
+        message: `${id} is out of service`,
+        since: 0,
+        remedy: lostFilesRemedy(id, 'DIR', false),
+      };
+}
 
 export function parametersOf(step: WorkflowStep): WorkflowParameters {
   if (step.kind === 'replace') return { workflow: 'replace', node: step.node, with: step.spare, role: 'voter' };
@@ -32,10 +50,10 @@ export function parametersOf(step: WorkflowStep): WorkflowParameters {
 
 export class Views {
   readonly cluster: ClusterFacts;
+  readonly statuses: readonly NodeStatus[];
   readonly #state: State;
   readonly #members: readonly Controller[];
   readonly #configuration: Facts['configuration'];
-  readonly #statuses: readonly NodeStatus[];
 
   constructor(state: State) {
     const { controllers, operation } = state;
@@ -47,18 +65,19 @@ export class Views {
       learners: idsOf(withRole(state, 'learner')),
       removed: idsOf(withRole(state, 'spare')).filter((id) => id === joiner),
     };
-    this.#statuses = controllers.flatMap((each) => (each.fault === 'dead' ? [] : this.#statusOf(each)));
-    this.cluster = factsOf(this.#statuses, 'demo');
+    this.statuses = controllers.flatMap((each) => (each.fault === 'dead' ? [] : this.#statusOf(each)));
+    this.cluster = factsOf(this.statuses, 'demo');
+  }
+
+  get running(): Operation | null {
+    const step = runningStepOf(this.#state);
+    return step === undefined ? null : { ...runningJoin, parameters: parametersOf(step) };
   }
 
   factsFor(step: WorkflowStep): Facts {
-    const [leader = sample] = this.#statuses;
-    const { controllers, operation } = this.#state;
-    const heard = this.#statuses.filter(({ node }) => controllers.find(({ id }) => id === node)?.fault !== 'cut off');
-    const running: Operation | null =
-      operation?.state === 'running'
-        ? { ...(runningJoin as Operation), parameters: parametersOf(operation.step) }
-        : null;
+    const [leader = sample] = this.statuses;
+    const { controllers } = this.#state;
+    const heard = this.statuses.filter(({ node }) => controllers.find(({ id }) => id === node)?.fault !== 'cut off');
     return {
       ...base,
       cluster: 'demo',
@@ -71,14 +90,14 @@ export class Views {
       ),
       progress: leader.raft?.progress ?? [],
       heard: heard.map((status) => ({ status, ageMs: 0, twice: false })),
-      running,
+      running: this.running,
       probe: probeOf(heard.find(({ node }) => node === (step.kind === 'replace' ? step.spare : step.node))),
     };
   }
 
   #statusOf(controller: Controller): NodeStatus {
     const { id, role, fault } = controller;
-    const alarms = fault === 'full' ? [{ ...fullDisk, remedy: `Free space on the data disk of ${id}.` }] : [];
+    const alarms = fault === 'full' || fault === 'lost files' ? [alarmOf(id, fault)] : [];
     const common = { ...releaseOf(controller), alarms, nats: { server: id, name: id, servers: 3 } };
     if (fault === 'foreign') {
       const configuration = {
@@ -111,16 +130,17 @@ export class Views {
     }
     if (fault === 'left behind')
       return statusOf(id, { ...common, state: 'removed', raft: null, logTimeline: { id: 'recovered', epoch: 1_001 } });
+    if (fault === 'lost files') return statusOf(id, { ...common, state: 'damaged', raft: null });
     if (role === 'spare' || fault === 'wiped') return { ...blankStatus(id), ...common };
     return this.#statusOfMember(controller, common);
   }
 
   #statusOfMember({ id, fault }: Controller, common: Partial<NodeStatus>): NodeStatus {
-    const { controllers, operation } = this.#state;
+    const { controllers } = this.#state;
     const leads = id === controllers[0]?.id;
     const others = this.#members.filter((each) => each.id !== id);
     const protocol = Math.min(...this.#members.map((each) => releaseOf(each).protocol.max));
-    const isRunning = leads && operation?.state === 'running';
+    const running = leads ? this.running : null;
     const { voters, learners, removed } = this.#configuration;
     const away = { active: false, lastContactMs: 60_000 };
     return statusOf(id, {
@@ -142,15 +162,15 @@ export class Views {
       peers: others.map((each) => ({
         node: each.id,
         server: each.id,
-        heard: fault !== 'cut off' && (isReached(each) || each.fault === 'wiped'),
+        heard: fault !== 'cut off' && (isReached(each) || each.fault === 'wiped' || each.fault === 'lost files'),
       })),
       natsServers: controllers.flatMap((each) =>
         leads && each.role === 'spare' && each.fault === 'cut off'
           ? { name: each.id, address: `${each.id}:4222`, state: 'isolated' as const }
           : [],
       ),
-      operation: isRunning ? 'running' : null,
-      operationNodes: isRunning ? membersChangedBy(parametersOf(operation.step)) : undefined,
+      operation: running?.id ?? null,
+      operationNodes: running ? membersChangedBy(running.parameters) : undefined,
     });
   }
 

@@ -286,6 +286,10 @@ export const recoverSchema = z.object({
       membership: z.enum(['voter', 'learner', 'none']),
       /** Whether the controller was removed from the cluster and still holds its log. */
       removed: z.boolean(),
+      /** Set for a controller that is out of service, and cannot be recovered. The figures are those of its model. */
+      outOfService: z.enum(['data-dir-lost', 'damaged']).optional(),
+      /** True if its disk has no room for a recovery. */
+      isFull: z.literal(true).optional(),
       lastTerm: z.int(),
       lastIndex: z.int(),
       commit: z.int(),

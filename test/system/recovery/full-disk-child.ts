@@ -414,6 +414,40 @@ async function fullAtTheSwitch(all: OnSmallDisks): Promise<void> {
   assert.equal(cluster.statuses().get(leader)?.position?.timeline.epoch, 3);
 }
 
+/** A recovery needs room for two copies of the model. It fails at once without it, and succeeds with it. */
+async function survivorIsFull({ cluster, disks }: OnSmallDisks): Promise<void> {
+  for (let number = 0; number < 50; number += 1) await write(cluster, `kept-${number}`, timeoutMs, 40_000);
+  await cluster.agrees();
+  await Promise.all(['n2', 'n3'].map((id) => cluster.kill(id)));
+  const recover = (...args: readonly string[]) =>
+    callQuorate(['recover', ...args, '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs });
+  const confirmed = ['n1', '--yes', '--i-understand', 'n1'];
+  const disk = disks.get('n1');
+  disk?.fill();
+  await untilHealth(cluster, 'the advice', (health) =>
+    /free space on the data disk of n1/.test(JSON.stringify(health)),
+  );
+  const isRefused = async () => /error: the disk of n1 is full/.test((await recover('--dry-run')).stderr);
+  await eventually(isRefused, { what: 'the refusal of the dry run', timeoutMs });
+
+  // This much space ends the alarm, but does not hold the copies.
+  disk?.resize(diskBytes + (1 << 20));
+  await eventually(async () => (await recover('--dry-run')).code === 0, { what: 'the dry run to pass', timeoutMs });
+  const failed = await recover(...confirmed);
+  assert.match(failed.stderr, /nothing was changed.*Free space on the data disk of n1/s);
+  assert.equal(
+    cluster
+      .node('n1')
+      .logs()
+      .match(/the recovery failed/g)?.length,
+    1,
+  );
+  disk?.free();
+  disk?.resize(roomyBytes);
+  await eventually(async () => (await recover(...confirmed)).code === 0, { what: 'the recovery', timeoutMs });
+  assert.equal((await cluster.modelOf('n1')).length, 50);
+}
+
 const faultyMachine = new URL('../membership/faulty-machine.js', import.meta.url).href;
 /** The parts of a scenario run in turn on one cluster. */
 const scenarios = {
@@ -431,6 +465,7 @@ const scenarios = {
     firstBytes: roomyBytes,
     parts: [fullAtTheSwitch],
   },
+  recovery: { options: {}, firstBytes: roomyBytes, parts: [survivorIsFull] },
   idle: { options: {}, firstBytes: roomyBytes, parts: [idleMemberIsFull] },
   standalone: { options: { standalone: true }, firstBytes: roomyBytes, parts: [standaloneIsFull] },
 } as const;

@@ -12,6 +12,7 @@ const titles = {
   all: 'if most disks are full, writes are refused at once with storage-full, and reads are served even when all disks are full',
   restore:
     'a member without space for the restored model exits with the reason, and continues the restore when restarted with free space',
+  recovery: 'a recovery on a full disk is refused by its dry run, and one that runs out of space fails at once',
   idle: 'a full disk is reported before any write has failed',
   standalone:
     'a standalone controller with a full disk refuses writes with storage-full, serves reads, and accepts writes again when space is freed',

@@ -1,6 +1,6 @@
 /** Maps each reason that needs attention to the command that repairs it, or shows more about it. */
 
-import { mayStart, repairPlan } from '../../../../messaging/rules/health/advise/repair-plan.js';
+import { mayStartNow, repairPlan, runsOperation } from '../../../../messaging/rules/health/advise/repair-plan.js';
 import { wordsOfStep } from '../../../../messaging/rules/health/advise/workflow-step.js';
 import { worstFirst } from '../../../../messaging/rules/health/judge/judge.js';
 import type { Reason } from '../../../../messaging/rules/health/word/reasons.js';
@@ -90,7 +90,8 @@ const commandOfStep = ({ step }: Reason): string | undefined => step && wordsOfS
 function commandsFor(state: State, reason: Reason): readonly string[] {
   const advised = [...new Set([commandOfStep(reason) ?? [], advisedIn(state, reason.remedy)].flat())];
   const mayLead = (id: string) =>
-    directCodes.includes(reason.code) || harmlessVerbs.some((verb) => id.startsWith(verb));
+    !(id.startsWith('join') && runsOperation(state)) &&
+    (directCodes.includes(reason.code) || harmlessVerbs.some((verb) => id.startsWith(verb)));
   const first = processCommandFor(state, reason) ?? advised.slice(0, 1).find(mayLead) ?? commandFor(state, reason);
   return first === null ? [] : [...new Set([first, ...advised])];
 }
@@ -107,7 +108,7 @@ function processCommandFor({ processes }: State, { code, node, shellOnly }: Reas
 
 /** The blank controllers that no lost member needs. */
 const joinable = (state: State) =>
-  repairPlan(state).flatMap((step) => (step.kind === 'join' && mayStart(state, step) ? step.node : []));
+  repairPlan(state).flatMap((step) => (step.kind === 'join' && mayStartNow(state, step) ? step.node : []));
 
 function commandFor(state: State, { code, node, operation, resumable, change, shellOnly }: Reason): string | null {
   switch (code) {

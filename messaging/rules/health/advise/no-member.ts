@@ -12,7 +12,9 @@ import { forPod } from '../word/pods.js';
 import type { Reason } from '../word/reasons.js';
 import { callBackAdvice } from './call-back.js';
 import { howToStart } from './causes.js';
-import { survivingCopiesAdvice } from './copies.js';
+import { saveFromDisk, survivingCopiesAdvice } from './copies.js';
+import { recoveryAdvice } from './recovery.js';
+import { beginFromLeftBehind } from './removed.js';
 
 /** For an observer that does not know the ids of the members. */
 const startMembers = 'Start the controllers that hold its data, or fix their network.';
@@ -48,7 +50,7 @@ export function noMemberReason(facts: ClusterFacts, commands: RemedyCommands): R
     return {
       ...reason,
       sentence: `No member is reachable, but the cluster ${facts.cluster} has existed${evidence}.`,
-      remedy: `${start || startMembers} ${restoreIfLost}`,
+      remedy: `${start || startMembers} ${besideRemoved(running, commands) ?? restoreIfLost}`,
     };
   }
   const expected = Math.max(...blank.map(({ bootstrapExpect }) => bootstrapExpect ?? 0), 0);
@@ -67,4 +69,13 @@ export function noMemberReason(facts: ClusterFacts, commands: RemedyCommands): R
     sentence: `${waiting} of ${plural(expected, 'controller')} ${waiting === 1 ? 'is' : 'are'} ready to form the cluster.`,
     remedy: `${ifNew} ${host === undefined ? `start ${more} more with --bootstrap-expect ${expected}` : `install ${plural(more, 'more host')}`}.`,
   };
+}
+
+/** No new cluster begins while a removed controller runs. One that still has its log can be recovered instead. */
+function besideRemoved(running: readonly NodeStatus[], commands: RemedyCommands): string | undefined {
+  const { ifLost } = recoveryAdvice(running, commands);
+  if (ifLost !== undefined)
+    return `If none can start, continue from the log of a removed member, without the changes made since: ${ifLost} Then restore any newer disk (${saveFromDisk}) or backup: \`quorate restore FILE\`.`;
+  const leftBehind = running.find(({ state }) => state === 'removed');
+  return leftBehind && beginFromLeftBehind(leftBehind.node);
 }

@@ -121,12 +121,18 @@ export function nextWorkflowOf(facts: ClusterFacts): WorkflowStep | undefined {
 }
 
 /** Whether the step is a workflow that no full disk and no fault of its spare holds up. */
-export function mayStart(facts: ClusterFacts, step: RepairStep): step is WorkflowStep {
+function mayStart(facts: ClusterFacts, step: RepairStep): step is WorkflowStep {
   if (!['replace', 'remove', 'join', 'promote'].includes(step.kind) || fullVotersInTheWay(facts).length > 0)
     return false;
   const spare = step.kind === 'replace' ? step.spare : step.kind === 'join' ? step.node : undefined;
   return spare === undefined || obstacleOf(facts, spare) === undefined;
 }
+
+export const runsOperation = (facts: ClusterFacts): boolean => leaderOf(facts)?.record.status.operation != null;
+
+/** Like {@link mayStart}, and no running operation holds the step up either. */
+export const mayStartNow = (facts: ClusterFacts, step: RepairStep): step is WorkflowStep =>
+  !runsOperation(facts) && mayStart(facts, step);
 
 const inabilityAt = ({ progress, record, silent, leads }: MemberRow) =>
   inabilityForChange({ progress, status: silent ? null : record?.status, leads });

@@ -5,6 +5,7 @@ import { formatDuration, inOrder, plural } from '../../../util/words.js';
 import type { ConfigurationView } from '../../../wire/schemas/status.js';
 import { callBackAdvice } from '../advise/call-back.js';
 import { howToStart } from '../advise/causes.js';
+import { recoveryAdvice } from '../advise/recovery.js';
 import type { RemedyCommands } from '../word/commands.js';
 import type { Reason } from '../word/reasons.js';
 import {
@@ -65,18 +66,16 @@ export function withoutLeader(
   const running = rows.flatMap(({ silent, record }) => (silent ? [] : (record?.status ?? [])));
   const callBack = (ids: readonly string[]) =>
     callBackAdvice(ids, running, (stopped) => howToStart(facts, stopped, commands));
+  const recovery = () => recoveryAdvice(running, commands);
   if (spareVoters(configuration, (id) => heard.has(id)) < 0) {
+    const { first, ifLost = `run ${commands.recover}.` } = recovery();
     const isRemoved = (id: string) => facts.nodes.get(id)?.status.state === 'removed';
     const away = voters.filter((id) => !heard.has(id) && !isRemoved(id));
     const reason: Reason = {
       code: 'no-quorum',
       level: 'bad',
       sentence: 'No writes until a majority of the voters is back.',
-      remedy: adviceForAbsent(
-        facts,
-        away,
-        `${callBack(away)} If they are permanently lost, run ${commands.recover}.`.trim(),
-      ),
+      remedy: adviceForAbsent(facts, away, `${first}${callBack(away)} If they are permanently lost, ${ifLost}`.trim()),
       node: away[0] ?? null,
     };
     return result(
@@ -93,16 +92,13 @@ export function withoutLeader(
   );
   const mayVote = (id: string): boolean => heard.has(id) && !isRecovering(facts.nodes.get(id)?.status);
   if (awaited.length > 0 && spareVoters(configuration, mayVote) < 0) {
+    const { first, ifLost = `run ${commands.recover}.` } = recovery();
     const recovering = voters.filter((id) => heard.has(id) && !mayVote(id));
     const reason: Reason = {
       code: 'no-quorum',
       level: 'bad',
       sentence: `${inOrder(recovering)} may lack log entries, and must not vote without an answer from ${inOrder(awaited)}.`,
-      remedy: adviceForAbsent(
-        facts,
-        awaited,
-        `${callBack(awaited)} If that is permanently lost, run ${commands.recover}.`,
-      ),
+      remedy: adviceForAbsent(facts, awaited, `${first}${callBack(awaited)} If that is permanently lost, ${ifLost}`),
       node: awaited[0] ?? null,
     };
     const count = `${voters.filter(mayVote).length} of ${voters.length} voters may vote`;

@@ -13,7 +13,7 @@ import type { ConfigurationView, NodeStatus } from '../../../wire/schemas/status
 import { keepDamaged, prerequisiteOf, remedyFor } from '../advise/causes.js';
 import { beginFromLeftBehind, isLeftBehind, leftBehindRemedy } from '../advise/removed.js';
 import {
-  mayStart,
+  mayStartNow,
   nextWorkflowOf,
   obstacleOf,
   type RepairStep,
@@ -103,7 +103,7 @@ export function memberReasons(
       row.membership === 'none'
         ? outsiderReasons(facts, row, rows, leader, commands, step)
         : insiderReasons(facts, row, leader, commands);
-    if (step === undefined || !mayStart(facts, step)) return found;
+    if (step === undefined || !mayStartNow(facts, step)) return found;
     return found.map((reason) =>
       codesWithStep.includes(reason.code) && !reason.shellOnly ? { ...reason, step } : reason,
     );
