@@ -26,6 +26,10 @@ const fileBytesMax = 4 * 1024 * 1024;
 
 const isPrivateMode = (mode: number): boolean => (mode & 0o004) === 0;
 
+/** A template's words explain an error. But operators cannot read a site's files, so a password stays one in a readable file. */
+const withoutPasswords = (text: string): string =>
+  /\s/.test(text.trim()) ? withMasks(text).replaceAll(/\w{8,}/g, (word) => (/\d/.test(word) ? '' : word)) : '';
+
 /** Follows the paths that the output, the commands and the files name, as a script or an `include` does. */
 export function knownTexts(said: string, sources: Sources): KnownTexts {
   const { data, rendered, paths, commands, directory, ownFolder } = sources;
@@ -43,7 +47,7 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
   // A file that `render` wrote may have a secret from a private file, so it never makes a text open.
   const add = (mode: number, text: string, isWritten: boolean): void => {
     if (isPrivateMode(mode)) hidden.push(text);
-    else if (!isWritten) open.push(text);
+    else if (!isWritten) open.push(withoutPasswords(text));
     if (!text.includes('\0')) follow(text);
   };
   const read = (path: string): void => {

@@ -1,6 +1,6 @@
 /** No command prints a secret of the data or of a site, except those that read the model exactly. A real controller and agent. */
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
-import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import * as fc from 'fast-check';
@@ -149,8 +149,9 @@ test.serial('a new file with a private key is private, unless its rule names a m
 test.serial('a reason names the typing error, and no text that only a private file has', async (t) => {
   const { at, apply, startAgent } = await start(t);
   mkdirSync(at('etc'));
-  const setSecret = (secret: string): void => {
+  const setSecret = (secret: string, mode = 0o600): void => {
     for (const name of ['password', 'etc/included.conf']) writeFileSync(at(name), secret, { mode: 0o600 });
+    chmodSync(at('password'), mode);
   };
   setSecret('first');
   await apply({ word: 'fine', quote: 'cat' });
@@ -168,8 +169,10 @@ test.serial('a reason names the typing error, and no text that only a private fi
   const reasons = fc.asyncProperty(
     quotes,
     fc.stringMatching(/^[A-Za-z\d]{3}[\w!#%+,./:=@^~-]{6,20}[A-Za-z\d]{3}$/),
-    async (quote, secret) => {
-      setSecret(secret);
+    // The password's own file may be readable on the site, although the file that it goes into is private.
+    fc.constantFrom(0o600, 0o644),
+    async (quote, secret, mode) => {
+      setSecret(secret, mode);
       const word = `typo-${++round}`;
       const { code, stdout, stderr } = await apply({ word, quote: quote.replace('typo-X', word) });
       const [, reason = ''] = /check failed \(exit code 1\): (.*)/.exec(stdout + stderr) ?? [];
