@@ -124,7 +124,7 @@ test.serial(
     // Two of four voters cannot elect a leader, so n5 stays behind.
     await cluster.restart('n5');
     await leaderless(cluster, 'n5');
-    await t.throwsAsync(begin('n5'), { code: 'better-survivor', message: /n4 has the log up to/ });
+    await t.throwsAsync(begin('n5'), { code: 'better-survivor', message: /n4 has a newer log/ });
     // Pause n3, because its promise would block the second attempt for two minutes if both recoveries were refused.
     cluster.pause('n3');
     const outcomes = await Promise.allSettled([begin('n4'), begin('n5', ['n4'])]);
