@@ -157,7 +157,7 @@ test.serial('a reason names the typing error, and no text that only a private fi
   await apply({ word: 'fine', quote: 'cat' });
   // Each way to quote stands for a program: the whole line, a part of it, a file that it includes, or a traced script.
   const check = `grep -q typo "$QUORATE_FILE" || exit 0; sh -c "$(head -1 "$QUORATE_FILE")" sh "$QUORATE_FILE" >&2; exit 1`;
-  const render = `node -p 'const data = JSON.parse(fs.readFileSync(0)); data.quote + "\\n" + data.word + " auth=" + fs.readFileSync("password")'`;
+  const render = `node -p 'const data = JSON.parse(fs.readFileSync(0)); data.quote + "\\n" + data.word + " auth=" + fs.readFileSync("./password")'`;
   await startAgent({ file: 'etc/app.conf', mode: '0600', render: render.replace('node', process.execPath), check });
   const quotes = fc.constantFrom(
     'echo "line 2: \'$(tail -1 "$1")\'"',

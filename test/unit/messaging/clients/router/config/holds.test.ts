@@ -46,3 +46,16 @@ test('the deletion of a router ends its holds, although the cluster has no confi
   t.not(holds, null);
   t.is(holds && followHolds(holds, modelWith('old', null), 'edge', at(1)), null);
 });
+
+for (const [title, more, next, isHeld] of [
+  ['new data', {}, undefined, false],
+  ['a new tag', { tags: { note: 'x' } }, undefined, true],
+  ['a new name', { name: 'renamed' }, undefined, true],
+  ['a stage for other routers', {}, { data: { text: 'staged' }, routers: ['other'] }, true],
+] as const)
+  test(`a router that was away ${isHeld ? 'holds' : 'does not hold'} a config that has had ${title} since`, (t) => {
+    const spec = { type: 'web.v1', data: { text: 'old' }, ...(next && { next }) };
+    const config = { ...entity('config', 'web', spec, 3), ...more };
+    const model = { get: (kind: string, id: string) => (kind === 'config' ? config : modelWith('old').get(kind, id)) };
+    t.is(beginHolds(lost, model, 'edge', at(1)) !== null, isHeld);
+  });
