@@ -136,7 +136,11 @@ const forms: readonly ((text: string) => readonly Range[])[] = [
   encodedKeys,
   textOfOpenSsl,
   // WireGuard, also as netplan writes it
-  (text) => groupsOf(text, /(?:private|preshared)[-_ ]?key[\s\\"':=]{1,32}((?:[a-z\d+]|\\{0,4}\/){43}=)/dgi),
+  (text) =>
+    groupsOf(
+      text,
+      /(?:(?:private|preshared)[-_ ]?key|\bwg(?:key|psk))[\s\\"':=]{1,32}((?:[a-z\d+]|\\{0,4}\/){43}=)/dgi,
+    ),
   (text) =>
     /mode[\s\\"':]{1,32}wireguard/.test(text)
       ? groupsOf(text, /(?:(?<![\w-])|\\n)(?:key|private|shared)[\s\\"':]{1,32}([a-z\d+/]{43}=)/dgi)

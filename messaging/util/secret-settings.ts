@@ -7,7 +7,7 @@ import { groupsOf, type Range } from './key-forms.js';
 const isNoSecret = (value: string): boolean => /^(?:true|false|yes|no|on|off|0|1|null|none|[\W_]{0,2})$/i.test(value);
 
 /** The tags of Quorate hold only public keys. */
-const isSecretName = (name: string): boolean =>
+export const isSecretName = (name: string): boolean =>
   /(?:password|secret|token)$/i.test(name) && !/(?:^|\.)quorate\./.test(name);
 
 /** The secret in the value of a map's entry. It may be a file, whose line break stays. */
@@ -49,8 +49,17 @@ const patterns: readonly RegExp[] = [
   // A block of YAML, a variable of Kubernetes, XML, and the login in a URL
   pattern(String.raw`${name}:[ \t]*[|>][-+]?[ \t]*\r?\n[ \t]+(\S+)${lineEnd}`),
   pattern(String.raw`name: [^\s]{0,200}?${name}\s{1,64}value: ["']?([^\s"']+)["']?${lineEnd}`),
-  pattern(String.raw`(?:password|secret|token)>([^\s<>]+)</`),
-  pattern(String.raw`://[^\s/:@"']{0,200}:([^\s/@"']${valueMax})@`),
+  pattern(String.raw`(?:password|secret|token)>\s{0,256}(?:<!\[CDATA\[([^\s<>]+)\]\]>)\s{0,256}</`),
+  pattern(String.raw`(?:password|secret|token)>\s{0,256}([^\s<>]+)\s{0,256}</`),
+  // The user and the password may have an @, and the password a slash. A port and a path are no password.
+  pattern(String.raw`://[^\s/:"'\[]{0,200}:(?!\d{1,5}[/?,;]|[$%{][^\s/@]{0,64}/)((?:(?!://)[^\s"']){1,512})@`),
+  // In YAML, a value on the next line, or after an anchor or a tag
+  pattern(String.raw`${name}:[ \t]*\r?\n[ \t]+["']?(?![-#\[{])([^\s"']{0,4096}[^\s"':])["']?${lineEnd}`),
+  pattern(String.raw`${name}:(?:[ \t]+[&!]\S{1,64}){1,2}[ \t]+["']?([^\s"']${valueMax})["']?${lineEnd}`),
+  // A long string of TOML, a list of arguments, and a network device's `secret 0 x`
+  pattern(String.raw`${name}${assigned}(?:"""|''')\s{0,2}([^\s"']${valueMax})\s{0,2}(?:"""|''')`),
+  pattern(String.raw`-[\w-]{0,64}?${name}(?:,\s{0,64}|\s{1,64}- )\\{0,4}["']?(?!-)([^\s"'\\,\]]${valueMax})`),
+  pattern(String.raw`(?:password|secret)[ \t]+\d[ \t]+(\S${valueMax})${lineEnd}`),
 ];
 
 /** The ranges may overlap. */

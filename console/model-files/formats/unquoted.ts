@@ -3,6 +3,7 @@
  * YAML parsers read them as booleans or numbers. `apply/booleans.ts` decides the words, and the rest gets a warning.
  */
 
+import { isSecretName } from '../../../messaging/util/secret-settings.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { EntityRules } from '../../entity-rules.js';
 import { valueAt, withValues } from './data-paths.js';
@@ -50,6 +51,8 @@ export function uncheckedTexts(
     }
     const isLarge = typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER;
     const other = isLarge ? '' : `, or write ${typeof value === 'boolean' ? value : 'the number as in JSON'}`;
+    if (isSecretName(String(path.at(-1))))
+      return `${place}: ${['data', ...path].join('.')} is read as a text, which the schema does not ask for; quote it`;
     return `${place}: ${['data', ...path].join('.')} is read as the text "${text}", which the schema does not ask for; quote it${other}`;
   });
 }

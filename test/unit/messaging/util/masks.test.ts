@@ -125,6 +125,16 @@ const settings = [
   '<password>§</password>',
   '<user name="app" password="§"/>',
   'postgres://app:§@db/shop',
+  'smtp://me@example.org:§@smtp.example.org:587',
+  'password:\n  §',
+  'password: &shared §',
+  'password: !!str "§"',
+  '<password>\n  §\n</password>',
+  '<password><![CDATA[§]]></password>',
+  'password = """§"""',
+  'args: ["--password","§"]',
+  '- --db-password\n- §',
+  'enable secret 0 §',
 ];
 
 test('of a drawn setting, only the value is hidden, and a new value shows as a change', async (t) => {
@@ -145,6 +155,12 @@ test('of a drawn setting, only the value is hidden, and a new value shows as a c
     },
   );
   await fc.assert(texts, drawn(1_000));
+});
+
+test('a password in a URL may have an @ or a slash', (t) => {
+  for (const password of ['p@ss1', 'a/b+c=']) t.is(withMasks(`amqp://u:${password}@db/x`), 'amqp://u:[secret 1]@db/x');
+  for (const text of ['https://host:8443/@team', 'http://[::1]:80/a@b', 'password:\n  file: x', 'secret:\n  - a'])
+    t.is(withMasks(text), text);
 });
 
 test('the value of an entry is hidden by its name', (t) => {
