@@ -79,8 +79,8 @@ async function diffOf(
   { folder, env }: PreviewContext,
 ): Promise<string> {
   if (before?.sha256 === after.sha256) return 'Only the mode or the owner differs.';
-  if ([before, after].some((version) => version !== null && (version.mode & 0o044) === 0))
-    return 'The contents are not shown, because only the owner may read the file.';
+  if ([before, after].some((version) => version !== null && (version.mode & 0o004) === 0))
+    return 'The contents are not shown, because other users may not read the file.';
   const textOf = (version: FileVersion | null): string => version?.bytes?.toString('latin1') ?? '';
   const texts = withMasks({ field: basename(path), before: textOf(before), after: textOf(after) });
   await promises.writeFile(join(folder, 'present'), texts.before, 'latin1');

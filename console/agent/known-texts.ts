@@ -1,6 +1,6 @@
 /** Reads the texts that the output of a rule's command could quote, and sorts them by who may read them. */
-import { readFileSync, statSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { withMasks } from '../../messaging/util/masks.js';
 import { mapTexts } from '../../messaging/util/private-keys.js';
 import { tryOr } from '../../messaging/util/try-or.js';
@@ -24,7 +24,13 @@ export interface Sources {
 const namedFilesMax = 200;
 const fileBytesMax = 4 * 1024 * 1024;
 
-const isPrivateMode = (mode: number): boolean => (mode & 0o004) === 0;
+/** Whether other users cannot read a file with this mode at this path. */
+function isPrivateFile(path: string, mode: number): boolean {
+  const isClosed = (folder: string): boolean =>
+    (tryOr(() => statSync(folder).mode, 0o001) & 0o001) === 0 ||
+    (dirname(folder) !== folder && isClosed(dirname(folder)));
+  return (mode & 0o004) === 0 || isClosed(dirname(tryOr(() => realpathSync(path), resolve(path))));
+}
 
 /** A template's words explain an error. But operators cannot read a site's files, so a password stays one in a readable file. */
 const withoutPasswords = (text: string): string =>
@@ -45,17 +51,17 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
     }
   };
   // A file that `render` wrote may have a secret from a private file, so it never makes a text open.
-  const add = (mode: number, text: string, isWritten: boolean): void => {
-    if (isPrivateMode(mode)) hidden.push(text);
-    else if (!isWritten) open.push(withoutPasswords(text));
+  const add = (path: string, mode: number, text: string): void => {
+    if (isPrivateFile(path, mode)) hidden.push(text);
+    else if (!written.has(path)) open.push(withoutPasswords(text));
     if (!text.includes('\0')) follow(text);
   };
   const read = (path: string): void => {
-    if (isReadable(path))
-      tryOr(() => add(statSync(path).mode, readFileSync(path, 'utf8'), written.has(path)), undefined);
+    if (isReadable(path)) tryOr(() => add(path, statSync(path).mode, readFileSync(path, 'utf8')), undefined);
   };
   for (const text of [said, ...commands]) follow(text);
-  for (const version of Object.values(rendered)) if (version) add(version.mode, String(version.bytes ?? ''), true);
+  for (const [path, version] of Object.entries(rendered))
+    if (version) add(path, version.mode, String(version.bytes ?? ''));
   for (const path of written) read(path);
   for (const path of named) read(path);
   return { open: [...open, ...written, ...named, ownFolder].join('\n'), hidden: hidden.join('\n') };

@@ -151,7 +151,8 @@ test.serial('a reason names the typing error, and no text that only a private fi
   mkdirSync(at('etc'));
   const setSecret = (secret: string, mode = 0o600): void => {
     for (const name of ['password', 'etc/included.conf']) writeFileSync(at(name), secret, { mode: 0o600 });
-    chmodSync(at('password'), mode);
+    // The folder of the test is private, so it protects a file with any mode.
+    for (const name of ['password', 'etc/included.conf']) chmodSync(at(name), mode);
   };
   setSecret('first');
   await apply({ word: 'fine', quote: 'cat' });
@@ -169,7 +170,6 @@ test.serial('a reason names the typing error, and no text that only a private fi
   const reasons = fc.asyncProperty(
     quotes,
     fc.stringMatching(/^[A-Za-z\d]{3}[\w!#%+,./:=@^~-]{6,20}[A-Za-z\d]{3}$/),
-    // The password's own file may be readable on the site, although the file that it goes into is private.
     fc.constantFrom(0o600, 0o644),
     async (quote, secret, mode) => {
       setSecret(secret, mode);

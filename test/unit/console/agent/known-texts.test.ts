@@ -1,0 +1,34 @@
+/** Which words of a site's files a reason may quote. With real files, in a folder that every user can enter. */
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { knownTexts } from '../../../../console/agent/known-texts.js';
+import { withoutPrivateText } from '../../../../console/agent/private-text.js';
+
+for (const [title, folderMode, fileMode, text, shown] of [
+  ['a template', 0o755, 0o644, 'listen frontend', 'frontend'],
+  ['a private file', 0o755, 0o640, 'listen frontend', '[hidden]'],
+  ['a file in a private folder', 0o750, 0o644, 'listen frontend', '[hidden]'],
+  ['a readable file of one word', 0o755, 0o644, 'frontend\n', '[hidden]'],
+  ['a password in a readable file', 0o755, 0o644, 'user = a\npassword = frontend', '[hidden]'],
+] as const)
+  test(`a private file has a word from ${title}, which a reason shows as ${shown}`, (t) => {
+    const directory = mkdtempSync('/tmp/quorate-texts-');
+    t.teardown(() => rmSync(directory, { recursive: true }));
+    const [folder, file] = [join(directory, 'site'), join(directory, 'app.conf')];
+    mkdirSync(folder);
+    writeFileSync(join(folder, 'source'), text);
+    writeFileSync(file, text, { mode: 0o600 });
+    chmodSync(join(folder, 'source'), fileMode);
+    chmodSync(folder, folderMode);
+    chmodSync(directory, 0o755);
+    const sources = {
+      data: {},
+      rendered: {},
+      paths: [file],
+      commands: ['cat site/source'],
+      directory,
+      ownFolder: '/none',
+    };
+    t.is(withoutPrivateText('bad frontend', knownTexts('', sources)), `bad ${shown}`);
+  });
