@@ -1,9 +1,9 @@
-/** Keeps the secrets of a key folder out of git. The folder may also hold its owner's files, so the patterns are narrow. */
+/** Keeps the secrets of a key folder, or of a router's directory, out of git. The folder may also hold its owner's files, so the patterns are narrow. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { syncFolder } from '../../messaging/files/atomic-file.js';
 
-const secrets = [
+const ofKeyFolder = [
   'ca.key',
   'bundles/*.bundle',
   'creds/*.creds',
@@ -20,14 +20,15 @@ const secrets = [
 ];
 
 /** Each secret may also have an earlier version that was kept aside, and a temporary file of a killed command. */
-const patterns = secrets.flatMap((each) => [`/${each}`, `/${each}.kept-*`, `/${each.replace(/[^/]+$/, '.$&.*.new')}`]);
+const patternsOf = (secrets: readonly string[]) =>
+  secrets.flatMap((each) => [`/${each}`, `/${each}.kept-*`, `/${each.replace(/[^/]+$/, '.$&.*.new')}`]);
 
 /** Adds the patterns that the folder's `.gitignore` lacks, and leaves its other lines as they are. */
-export function ignoreSecrets(directory: string): void {
+export function ignoreSecrets(directory: string, secrets: readonly string[] = ofKeyFolder): void {
   const path = join(directory, '.gitignore');
   const held = existsSync(path) ? readFileSync(path, 'utf8') : '';
   const lines = new Set(held.split(/\r?\n/));
-  const missing = patterns.filter((each) => !lines.has(each));
+  const missing = patternsOf(secrets).filter((each) => !lines.has(each));
   if (missing.length === 0) return;
   const text = `${/[^\n]$/.test(held) ? '\n' : ''}# Private keys of Quorate\n${missing.join('\n')}\n`;
   appendFileSync(path, text, { flush: true });

@@ -278,6 +278,7 @@ test.serial(
     const done = await run('router', 'enrol', '--token', token, '--data-dir', directory);
     t.is(done.code, 0, done.stderr);
     t.notRegex(done.stdout + done.stderr + registrar.logs(), seedPattern);
+    t.regex(readFileSync(path.join(directory, '.gitignore'), 'utf8'), /^\/router\.seed\*$/m);
     t.is(
       (await run('router', 'enrol', '--token', token, '--data-dir', directory)).code,
       0,

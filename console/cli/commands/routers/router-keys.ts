@@ -9,6 +9,7 @@ import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { toIdentifier } from '../../../../messaging/wire/identifiers.js';
 import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { enrol } from '../../../auth/enrol.js';
+import { ignoreSecrets } from '../../../auth/gitignore.js';
 import { obtainCreds, overRouterLink } from '../../../auth/key-request.js';
 import { currentServers } from '../../../auth/router-config.js';
 import { path } from '../../../presentation/value-schemas.js';
@@ -39,7 +40,9 @@ export const routerEnrolCommand = defineCommand({
   },
   async run({ out }, given) {
     const token = await givenToken(given);
-    const done = await out.during('Submitting the key', enrol(token, resolve(given.dataDirectory), Date.now()));
+    const directory = resolve(given.dataDirectory);
+    const done = await out.during('Submitting the key', enrol(token, directory, Date.now()));
+    ignoreSecrets(directory, ['router.creds*', 'router.seed*']);
     out.result(
       done,
       () =>
