@@ -69,7 +69,7 @@ async function prepareApply(
       staging,
       retry: given.retry,
       guardsServices: true,
-      isCopy: manifests.wholeModel !== undefined,
+      isCopy: manifests.isCopy,
     },
     preview: (writePlan) =>
       showOnly(

@@ -62,7 +62,7 @@ export async function diffFiles(
     const written = view.plan.steps.flatMap(({ type, before, entity }) =>
       type === 'deleted' ? [] : { before, after: entity },
     );
-    for (const found of privateKeyFindings(written, manifests.wholeModel !== undefined))
+    for (const found of privateKeyFindings(written, manifests.isCopy))
       context.out.warn(
         clean(typeof found === 'string' ? found : `\`apply\` will refuse this: ${found.message}. ${found.remedy}`),
       );

@@ -29,7 +29,7 @@ export interface Input extends ClientSettings {
   readonly prune: boolean;
   readonly allowEmpty: boolean;
 }
-export type Manifests = Pick<GivenFiles, 'notes' | 'gaps' | 'wholeModel'> & {
+export type Manifests = Pick<GivenFiles, 'notes' | 'gaps' | 'wholeModel' | 'isCopy'> & {
   readonly entities: readonly Manifest[];
 };
 

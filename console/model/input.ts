@@ -3,11 +3,18 @@
 import { Lexer } from 'yaml';
 import * as z from 'zod';
 import { nameOfGiven } from '../../messaging/files/given-file.js';
+import { withMasks } from '../../messaging/util/masks.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { documentFields } from '../../messaging/wire/schemas/model.js';
 import { emptyFolderRemedy } from '../model-files/apply/broken-checkout.js';
-import { type EntityFile, filesAt, fromSnapshot, readEntityFile } from '../model-files/apply/entity-files.js';
+import {
+  type EntityFile,
+  filesAt,
+  fromSnapshot,
+  readEntityFile,
+  withoutOlderCopies,
+} from '../model-files/apply/entity-files.js';
 import { ValueFiles, withoutValueFiles } from '../model-files/apply/value-files.js';
 import { readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
 import { specValue, typeOfField } from '../model-files/formats/spec-values.js';
@@ -20,6 +27,8 @@ import { clearsAt, type DataShape } from './empty-document.js';
 export interface GivenFiles extends EntityFile {
   /** The places where entities may be missing by accident, so that nothing may be deleted for its absence. */
   readonly gaps: readonly Gap[];
+  /** Whether the files are copies of a model, such as an export or the saved models of routers. */
+  readonly isCopy: boolean;
 }
 
 interface Gap {
@@ -81,8 +90,8 @@ export async function readFiles(
   for (const [path, { length }] of found)
     if (length === 0 && !values.hasReadIn(path))
       refuseEmpty(`the folder ${path} has no file that ends in .yaml, .yml, .json, .csv or .tsv`);
-  const documents = read.flatMap((file) =>
-    file.documents.map((each) => (file.wholeModel ? { ...each, isExported: true } : each)),
+  const documents = withoutOlderCopies(
+    read.flatMap((file) => file.documents.map((each) => (file.wholeModel ? { ...each, isExported: true } : each))),
   );
   if (documents.length === 0) refuseEmpty(empty.join('; '));
   const wholeModel = read.find((each) => each.wholeModel !== undefined)?.wholeModel;
@@ -99,6 +108,8 @@ export async function readFiles(
   return {
     documents,
     wholeModel,
+    isCopy:
+      wholeModel !== undefined || (documents.length > 0 && documents.every((each) => each.savedChange !== undefined)),
     notes: [...read.flatMap(({ notes }) => notes), ...values.warnings, ...gaps.map(({ sentence }) => sentence)],
     gaps,
   };
@@ -223,11 +234,11 @@ function parseAsYaml(value: string, given: string, within: string | undefined): 
         'To store the text of a file, write `key: !file PATH` in the YAML of the config, and use `quorate apply -f FILE`.',
       );
     if (within !== undefined && error instanceof YamlProblem && !error.isSyntax)
-      throw usageError(`--set: in "${given}", ${error.message}`, error.remedy);
+      throw usageError(`--set: in "${withMasks(given)}", ${error.message}`, error.remedy);
     const remedy = value.trimStart().startsWith('[')
       ? 'Quote each item: --set \'key=["one", "two"]\'.'
       : 'Quote it as text: --set \'key="value"\'.';
-    throw usageError(`--set: the value of "${given}" is not valid YAML`, remedy);
+    throw usageError(`--set: the value of "${withMasks(given)}" is not valid YAML`, remedy);
   }
 }
 

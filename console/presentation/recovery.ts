@@ -117,7 +117,7 @@ function ofRouters(routers: readonly RouterView[] | null, chosen: Survivor): str
     ahead.slice(0, 3).map(({ id }) => id),
     ahead.length,
   );
-  return `At least ${committed(leadOf(furthest, chosen))} ${leadOf(furthest, chosen) === 1 ? 'is' : 'are'} lost, as ${plural(ahead.length, 'router')} (${names}) can show. First copy model.json from the data directory of ${furthest.id}: \`quorate import FILE\` can bring those changes back afterwards.`;
+  return `At least ${committed(leadOf(furthest, chosen))} ${leadOf(furthest, chosen) === 1 ? 'is' : 'are'} lost, as ${plural(ahead.length, 'router')} (${names}) can show. First copy model.json from the data directory of ${furthest.id}: \`quorate apply -f FILE --overwrite\` brings those changes back afterwards. Until then, routers run the older data.`;
 }
 
 type Log = Pick<Survivor, 'node' | 'lastTerm' | 'lastIndex'>;

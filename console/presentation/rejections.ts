@@ -7,6 +7,7 @@ import { namesText, type RouterReason, reasonsText } from '../../messaging/rules
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import type { Rejections } from '../../messaging/wire/schemas/rollout.js';
+import { heldReason } from '../../messaging/wire/schemas/rollout.js';
 import type { RolloutSummary } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { plural } from './format.js';
@@ -150,6 +151,8 @@ function rejectionReason(entity: Rejections['entities'][number], commands: Route
   const { kind, name, routers, undo } = entity;
   const sentence = `${who(routers, 'rejects', 'reject')} ${kind} ${name} (${causesOf({ routers: [entity], count: 1 }, commands)})`;
   const about = { code: 'change-rejected', level: 'warn', node: null, sentence } as const;
+  if (entity.reason === heldReason)
+    return { ...about, remedy: 'Take or discard the lost data, as the alarm history-lost says.' };
   const retry =
     entity.final === true
       ? `If the cause is gone, try again with ${retryText(commands, routers, entity.router)}. `

@@ -22,6 +22,8 @@ export type PlacedDocument = EntityDocument & {
   readonly placeOf: (field?: string) => string;
   /** Set in an export or a snapshot, where a router lists all its configs. */
   readonly isExported?: boolean | undefined;
+  /** Set in the saved model of a router: the time of the entity's last change. */
+  readonly savedChange?: number | undefined;
   /** The suspect files among those that the data takes with tags; absent if there are none. */
   readonly suspects?: readonly SuspectValue[] | undefined;
 };
@@ -120,6 +122,15 @@ export function fromSnapshot({ entities }: ExportFile, where: string): EntityFil
   return { documents, notes: [], wholeModel: 'snapshot' };
 }
 
+/** The saved models of several routers share entities, and a router that was offline has an older copy. */
+export function withoutOlderCopies(documents: readonly PlacedDocument[]): readonly PlacedDocument[] {
+  const newest = new Map<string, PlacedDocument>();
+  const keyOf = ({ kind, id }: PlacedDocument): string => `${kind}/${id}`;
+  for (const each of documents)
+    if ((each.savedChange ?? -1) > (newest.get(keyOf(each))?.savedChange ?? -1)) newest.set(keyOf(each), each);
+  return documents.filter((each) => each.savedChange === undefined || (newest.get(keyOf(each)) ?? each) === each);
+}
+
 function fromTable(text: string, where: string, given: string | undefined): EntityFile {
   const { wanted, warnings } = readTable(text, where, given);
   return {
@@ -133,11 +144,27 @@ function fromTable(text: string, where: string, given: string | undefined): Enti
 function fromDocuments(text: string, where: string, tags: TagOptions): EntityFile {
   const notes: string[] = [];
   let wholeModel: EntityFile['wholeModel'];
+  let isSaved = false;
+  const updatedAt: number[] = [];
   const documentsOf = (document: YamlDocument): readonly PlacedDocument[] => {
     const { value } = document;
-    if (isJsonMap(value) && value['format'] === exportFormat && value['scope'] !== 'own') wholeModel = 'export';
-    return entitiesIn(document, where, notes).map((each) => placed(each, where));
+    if (isJsonMap(value) && value['format'] === exportFormat) {
+      if (value['scope'] !== 'own') wholeModel = 'export';
+      isSaved = 'router' in value;
+    }
+    return entitiesIn(document, where, notes).map((each) => {
+      updatedAt.push(Number(Object(each.value).updatedAt));
+      return placed(each, where);
+    });
   };
+  // The header of a streamed export is complete only after its entities.
+  const fileOf = (documents: readonly PlacedDocument[]): EntityFile => ({
+    documents: isSaved
+      ? documents.map((each, at) => ({ ...each, savedChange: updatedAt.at(at - documents.length) }))
+      : documents,
+    notes,
+    wholeModel,
+  });
   const streamed: PlacedDocument[] = [];
   // Stream a JSON export, because the YAML parser would need minutes for a large one.
   const isStreamed =
@@ -146,13 +173,13 @@ function fromDocuments(text: string, where: string, tags: TagOptions): EntityFil
       streamed.push(...documentsOf({ value, lineOf: () => line }));
       return true;
     });
-  if (isStreamed) return { documents: streamed, notes, wholeModel };
+  if (isStreamed) return fileOf(streamed);
   try {
     const documents = Array.from(yamlDocuments(text, { hasRoles: true, ...tags }), (document) => {
       for (const { line, message } of document.warnings ?? []) notes.push(`${where}:${line}: ${message}`);
       return documentsOf(document);
     });
-    return { documents: documents.flat(), notes, wholeModel };
+    return fileOf(documents.flat());
   } catch (error) {
     throw yamlError(error, text, where);
   }

@@ -134,6 +134,7 @@ class NatsRouterClient implements RouterClient {
 
   config<Data>(type: string, service?: string): Data | undefined {
     const kind = service === undefined ? 'router' : 'service';
+    if (service === undefined) this.#local.held.release([type]);
     const hold = service === undefined ? this.#local.held.holdOf(type) : undefined;
     const config = hold
       ? (hold.config ?? undefined)

@@ -309,3 +309,6 @@ export const retryResultSchema = z.object({
   /** The routers to which the request was sent: those that are online and reject a change. */
   asked: z.array(z.string()),
 });
+
+/** The reason of a router that holds a config which the cluster has lost. */
+export const heldReason = 'keeps data that the cluster has lost, until an operator decides: see `quorate status`';

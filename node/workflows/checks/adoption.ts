@@ -17,7 +17,7 @@ export const whatRoutersLose: Check = {
     if (routers.length === 0 && givenUp)
       return warn(
         `${givenUp}. All routers load the model again, and those that still run lost data go to this cluster's configs at once`,
-        'First copy those files: `quorate apply -f FILE --overwrite` brings their changes back, and `quorate diff -f FILE` shows what differs. An offline router with the scope `own` may hold further changes, and then raises the alarm again when it returns.',
+        'First copy those files: `quorate apply -f FILE --overwrite` brings their changes back, and `quorate diff -f FILE` shows what differs. An offline router with the scope `own` may hold further changes. When it returns, it loads the configs of this cluster, and raises the alarm again.',
       );
     if (routers.length === 0)
       return fail(

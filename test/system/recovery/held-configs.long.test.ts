@@ -34,8 +34,10 @@ async function start(t: ExecutionContext, copied: readonly string[]) {
       await clients.get(id)?.close();
       const router = await site.router(id, { scope });
       clients.set(id, router);
-      const apply = (data: { text: string } | undefined): void =>
-        void loads.set(id, [...(loads.get(id) ?? []), data?.text ?? 'none']);
+      const apply = (data: { text: string } | undefined): void => {
+        if (data?.text === 'refused') throw new Error('refused');
+        loads.set(id, [...(loads.get(id) ?? []), data?.text ?? 'none']);
+      };
       router.onConfig('web.v1', { apply, probationMs: 0 });
       router.onConfig('dns.v1', { apply: () => undefined, probationMs: 0 });
       await router.whenLive(timeoutMs);
@@ -169,4 +171,34 @@ test('a restore is a decision, and a program that reads its config is told of it
   await site.confirm('restore', `${site.folder}/older.snapshot`);
   await site.runs(allRun('old'));
   t.deepEqual(read, [{ text: 'old' }]);
+});
+
+test('the undo of refused data returns to the held data, and of several kept files the newest counts', async (t) => {
+  const site = await start(t, [configOf('web', 'old'), ...shops.map((id) => routerOf(id, 'web'))]);
+  await site.apply(configOf('web', 'earlier'));
+  for (const id of shops) await site.startRouter(id);
+  await site.runs(allRun('earlier'));
+  await site.clients.get('shop-2')?.close();
+  await site.apply(configOf('web', 'latest'));
+  const held = new Map([...allRun('latest'), ['shop-2', 'earlier']]);
+  await site.runs(held);
+  await site.startFromCopy();
+  await site.startRouter('shop-2');
+  await site.areHolding(shops);
+
+  const refused = await site.quorate(`apply -f ${fileOf(configOf('web', 'refused'))} --stages none`);
+  const [undo] = /model undo \S+@\d+/.exec(refused.stderr) ?? [];
+  await site.startRouter('shop-1');
+  t.like(await site.quorate(`${undo} --yes --no-wait`), { code: 0 });
+  await site.areHolding(shops);
+  await site.runs(held);
+
+  const files = shops.slice(0, 2).flatMap(site.lostFiles);
+  const { code, stderr } = await site.quorate(`apply -f ${files.join(' -f ')} --overwrite --stages none`);
+  t.is(code, 0, stderr);
+  await site.runs(allRun('latest'));
+  t.false([...site.loads.values()].flat().includes('old'));
+  // The holds have ended, so the same data is now an ordinary change.
+  await site.apply(configOf('web', 'old'));
+  await site.runs(allRun('old'));
 });

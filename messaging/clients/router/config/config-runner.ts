@@ -26,7 +26,7 @@ import { healthOfRules, namingRule } from './rule-health.js';
 
 export interface ConfigRunnerOptions extends ConfigStoreOptions {
   readonly model: ModelView;
-  readonly held: Pick<HeldConfigs, 'holdOf' | 'state'>;
+  readonly held: Pick<HeldConfigs, 'holdOf' | 'release' | 'state'>;
   readonly clock: RouterClock;
   readonly log: RouterLog;
   /** Whether the saved model was ignored for its age, in which case the saved configs are too old as well. */

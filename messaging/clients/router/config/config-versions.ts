@@ -7,7 +7,7 @@ import { nextOfConfig } from '../../../wire/kinds/config.js';
 import type { JsonMap } from '../../../wire/kinds/document.js';
 import type { Position } from '../../../wire/position.js';
 import type { Entity } from '../../../wire/schemas/model.js';
-import { type Applied, type Rejection, rejectionsReportedMax } from '../../../wire/schemas/rollout.js';
+import { type Applied, heldReason, type Rejection, rejectionsReportedMax } from '../../../wire/schemas/rollout.js';
 import { type Subject, Verdicts } from '../apply/verdicts.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
@@ -27,8 +27,6 @@ import { hasSameData } from './variants.js';
 
 /** Null if the data is applied. Each failed attempt has its own object. */
 export type Outcome = Pick<Rejection, 'reason' | 'step' | 'reverted' | 'final' | 'unverified'> | null;
-
-const heldReason = 'keeps data that the cluster has lost, until an operator decides: see `quorate status`';
 
 /** The config of one type; without one, `entity` is the router. */
 interface Part {
@@ -51,7 +49,7 @@ export interface ConfigVersionsOptions {
   readonly types: ConfigTypes;
   readonly router: string;
   readonly model: ModelView;
-  readonly held: Pick<HeldConfigs, 'holdOf'>;
+  readonly held: Pick<HeldConfigs, 'holdOf' | 'release'>;
   readonly clock: RouterClock;
   readonly onProgress: () => void;
   readonly onRejected: (subject: Subject, reason: string) => void;
@@ -128,6 +126,7 @@ export class ConfigVersions {
       if (outcome === null) this.#verdicts.accepted(subject);
       else if (this.#verdicts.rejected(subject, outcome)) this.#options.onRejected(subject, outcome.reason);
     }
+    if (outcome === null && this.#open.length === 0) this.#options.held.release([this.#options.types].flat());
     this.#reach(version.until);
   }
 

@@ -7,7 +7,16 @@ import { toQuorateError } from '../../../wire/errors.js';
 import { configOf } from '../../../wire/kinds/config.js';
 import type { NewAlarm } from '../alerts.js';
 import type { ModelView, RouterChange } from '../model-view.js';
-import { beginHolds, followHolds, type Hold, type Holds, holdsSchema, type Running, runningIn } from './holds.js';
+import {
+  beginHolds,
+  followHolds,
+  type Hold,
+  type Holds,
+  holdsSchema,
+  isSuperseded,
+  type Running,
+  runningIn,
+} from './holds.js';
 
 export const heldFileName = 'quorate-held.json';
 
@@ -33,11 +42,24 @@ export class HeldConfigs {
   }
 
   get state(): Holds['state'] | undefined {
-    return this.#holds?.state;
+    return this.#holds?.holds.some((each) => !this.#isSuperseded(each)) ? this.#holds.state : undefined;
+  }
+
+  /** Call this when the program has taken the model's data of these types. */
+  release(types: readonly string[]): void {
+    const before = this.#holds;
+    const holds = before?.holds.filter((each) => !types.includes(each.type) || !this.#isSuperseded(each));
+    if (before === null || holds === undefined || holds.length === before.holds.length) return;
+    this.#holds = holds.length === 0 ? null : { ...before, holds };
+    this.#save();
+  }
+
+  #isSuperseded(hold: Hold): boolean {
+    return isSuperseded(hold, this.#options.model, this.#options.router);
   }
 
   holdOf(type: string): Hold | undefined {
-    return this.#holds?.holds.find((each) => each.type === type);
+    return this.#holds?.holds.find((each) => each.type === type && !this.#isSuperseded(each));
   }
 
   /** Call this when the cluster has proved that it lacks the last change of the model. */

@@ -59,12 +59,17 @@ const configsIn = (model: Model, router: string): readonly Entity[] =>
 
 /** @param earlier the holds of an earlier loss */
 export function runningIn(model: Model, router: string, position: Position, earlier: Holds | null): Running {
-  const holds = earlier?.holds ?? [];
+  const holds = earlier?.holds.filter((hold) => !isSuperseded(hold, model, router)) ?? [];
   const own = standingIn(model, router) === 'enabled' ? configsIn(model, router) : [];
   const free = own.filter((config) => !holds.some(({ type }) => type === typeOfConfig(config)));
   const configs = [...free, ...holds.flatMap(({ config }) => config ?? [])];
   const changedAt = Math.max(model.get('router', router)?.updatedAt ?? 0, ...configs.map(({ updatedAt }) => updatedAt));
-  return { position, state: earlier?.state ?? standingIn(model, router), configs, changedAt };
+  return {
+    position,
+    state: (holds.length > 0 ? earlier?.state : undefined) ?? standingIn(model, router),
+    configs,
+    changedAt,
+  };
 }
 
 const hashOf = (data: unknown): string => (data == null ? 'none' : dataHashOf(data));
@@ -107,14 +112,15 @@ export function followHolds(given: Holds, model: Model, router: string, position
   const standing = standingIn(model, router);
   const isStopped = standing === 'disabled' || (standing === 'absent' && given.wasListed);
   if (isStopped || isDecision(given.position, position)) return null;
-  const holds = given.holds.filter(({ type, insteadOf }) => insteadOf.includes(stableHashIn(model, router, type)));
-  if (holds.length === 0) return null;
+  if (given.holds.length === 0) return null;
   const wasListed = standing !== 'absent';
-  const isSame =
-    holds.length === given.holds.length &&
-    wasListed === given.wasListed &&
-    position.timeline.id === given.position.timeline.id;
-  return isSame ? given : { ...given, position, wasListed, holds };
+  const isSame = wasListed === given.wasListed && position.timeline.id === given.position.timeline.id;
+  return isSame ? given : { ...given, position, wasListed };
+}
+
+/** Whether the cluster has newer data. The hold ends only when the program takes it, so that an undo returns to the held data. */
+export function isSuperseded({ type, insteadOf }: Hold, model: Model, router: string): boolean {
+  return !insteadOf.includes(stableHashIn(model, router, type));
 }
 
 /** An adoption, a restore and a recovery each begin a timeline. So does a migration, which says nothing about the data. */

@@ -28,7 +28,7 @@ for (const [title, good, latest, named] of [
       types,
       router: 'edge',
       model,
-      held: { holdOf: () => undefined },
+      held: { holdOf: () => undefined, release: () => undefined },
       clock: new ManualClock(),
       onProgress() {},
       onRejected() {},
