@@ -41,7 +41,7 @@ for (const line of [
     const run = (folder: string) => callQuorate([...line.split(' '), '--dir', folder]);
     const clean = folderWith([]);
     await run(clean);
-    const names = filesIn(clean).filter((name) => !['auth.json', 'plan.json'].includes(name));
+    const names = filesIn(clean).filter((name) => !['auth.json', 'plan.json', '.gitignore'].includes(name));
     const folder = folderWith(names);
     const { code, stderr } = await run(folder);
     t.is(code, 0, stderr);
