@@ -37,6 +37,7 @@ export class RolloutTrial {
   readonly #bakeMs: number;
   /** Callbacks that kill the running commands. */
   readonly #commands = new Set<() => void>();
+  readonly #offered = new Set<EdgeRouter>();
   #id = '';
   #stages: readonly (readonly string[])[] = [];
   /** The newest stage that has begun. */
@@ -203,7 +204,12 @@ export class RolloutTrial {
 
   #checkOffer(router: EdgeRouter, { revision }: EdgeData): void {
     this.#noteStage();
-    if (revision === 'new' && !this.#isInStages(router))
+    if (revision !== 'new') return;
+    this.#offered.add(router);
+    // The leader replaces a canary that was lost before it got the change, with one router for each.
+    const planned = this.routers.filter((each) => this.#isInStages(each));
+    const isSubstitute = this.excuses.has('router lost') && this.#offered.size <= planned.length;
+    if (!planned.includes(router) && !isSubstitute)
       this.#fleet.site.violate('change outside the stages', `${router.id} got the change in stage ${this.#stage}`);
   }
 
