@@ -24,6 +24,8 @@ const bare = String.raw`(?:(?![;&,][\w-]+=|\\n)\S)`;
 const closers = String.raw`(?:\\{0,4}["']|[,;}]){0,8}`;
 const lineEnd = String.raw`(?=[ \t]*(?:$|\\n)|[ \t]+(?:#|;|//))`;
 const valueMax = '{1,4096}';
+/** Before a space, the end of a path is no name. And an address, a path or a variable after it is part of a directive. */
+const spacedName = String.raw`(?=password|secret|token)(?<!/[\w.-]{0,64})${name}[ \t]+(?!(?:[a-z]+://\S*|[\w.-]+:\d{1,5}|/[a-z/_.-]*|\$[a-z_]+|publickey|keyboard-interactive)(?![^\s;]))`;
 const pattern = (source: string): RegExp => new RegExp(source, 'dgim');
 
 const patterns: readonly RegExp[] = [
@@ -41,10 +43,10 @@ const patterns: readonly RegExp[] = [
     String.raw`${name}(?!=[^\s>])${assigned}(?![\s"'>|=]|\\{1,4}")(${bare}${valueMax}?)(?:${closers}${lineEnd}|(?=[,;}][ \t]|[ \t]+\}))`,
   ),
   // password x, as the last word of a line or a statement
-  pattern(String.raw`${name}[ \t]+(?![#:="'{]|\\{1,4}")((?:(?!\\n)[^\s;])${valueMax})(?:${lineEnd}|(?=;))`),
+  pattern(String.raw`${spacedName}(?![#:="'{]|\\{1,4}")((?:(?!\\n)[^\s;])${valueMax})(?:${lineEnd}|(?=;))`),
   // user alice password x1 groups staff. A value of letters alone could be prose, and a line of PAM begins with the name.
   pattern(
-    String.raw`\S[ \t]{1,32}[\w-]{0,64}?${name}[ \t]+(?![#:="'{(\[]|\\{1,4}"|[a-z]+[.,:]?\s)((?:(?!\\n)[^\s;])${valueMax})`,
+    String.raw`\S[ \t]{1,32}[\w-]{0,64}?${spacedName}(?![#:="'{(\[]|\\{1,4}"|[a-z_]+[.,:]?\s)((?:(?!\\n)[^\s;])${valueMax})`,
   ),
   // A block of YAML, a variable of Kubernetes, XML, and the login in a URL
   pattern(String.raw`${name}:[ \t]*[|>][-+]?[ \t]*\r?\n[ \t]+(\S+)${lineEnd}`),
