@@ -21,6 +21,8 @@ export interface Sources {
   readonly ownFolder: string;
 }
 
+const barePaths = /[\w@+.-]{0,255}[/.][\w@+./-]{1,4096}/g;
+const quotedPaths = /(?<=["'])[^"'\n/]{0,255}\/[^"'\n]{1,4096}(?=["'])/g;
 const namedFilesMax = 200;
 const fileBytesMax = 4 * 1024 * 1024;
 
@@ -44,7 +46,7 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
   const written = new Set([...Object.keys(rendered), ...paths]);
   const named = new Set<string>();
   const follow = (text: string): void => {
-    for (const [name] of text.matchAll(/[\w@+.-]{0,255}[/.][\w@+./-]{1,4096}/g)) {
+    for (const [name] of [...text.matchAll(barePaths), ...text.matchAll(quotedPaths)]) {
       if (named.size >= namedFilesMax) return;
       for (const path of [resolve(directory, name), resolve(name)])
         if (!written.has(path) && !named.has(path) && !isBelow(ownFolder, path) && isReadable(path)) named.add(path);
@@ -64,8 +66,12 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
     if (version) add(path, version.mode, String(version.bytes ?? ''));
   for (const path of written) read(path);
   for (const path of named) read(path);
-  return { open: [...open, ...written, ...named, ownFolder].join('\n'), hidden: hidden.join('\n') };
+  return { open: inBothCases([...open, ...written, ...named, ownFolder]), hidden: inBothCases(hidden) };
 }
+
+/** nginx, for one, quotes a name in lower case. */
+const inBothCases = (texts: readonly string[]): string =>
+  texts.flatMap((text) => [text, text.toLowerCase()]).join('\n');
 
 /** The files of /proc and /sys have no size, and reading one may block. */
 function isReadable(path: string): boolean {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { knownTexts } from '../../../../console/agent/known-texts.js';
 import { withoutPrivateText } from '../../../../console/agent/private-text.js';
+import { temporaryDirectory } from '../../../support/temporary-directory.js';
 
 for (const [title, folderMode, fileMode, text, shown] of [
   ['a template', 0o755, 0o644, 'listen frontend', 'frontend'],
@@ -32,3 +33,11 @@ for (const [title, folderMode, fileMode, text, shown] of [
     };
     t.is(withoutPrivateText('bad frontend', knownTexts('', sources)), `bad ${shown}`);
   });
+
+test('a secret stays hidden in lower case, and if the path of its file has a space', (t) => {
+  const directory = temporaryDirectory('site');
+  writeFileSync(join(directory, 'my keys'), 'set $pw "Tr0ub$PRIVdor777";', { mode: 0o600 });
+  const commands = [`check "${join(directory, 'my keys')}"`];
+  const known = knownTexts('', { data: {}, rendered: {}, paths: [], commands, directory, ownFolder: '/none' });
+  t.is(withoutPrivateText('unknown "privdor777" variable', known), 'unknown "[hidden]" variable');
+});
