@@ -1,4 +1,6 @@
 /** A controller starts on an older copy of its disk, and its routers keep their configs. Real controller and router clients. */
+import { globSync } from 'node:fs';
+import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import * as fc from 'fast-check';
 import type { RouterClient } from '../../../messaging/index.js';
@@ -30,7 +32,7 @@ async function start(t: ExecutionContext, copied: readonly string[]) {
     async apply(...documents: readonly string[]) {
       t.like(await quorate(`apply -f ${fileOf(...documents)} --stages none --no-wait`), { code: 0 });
     },
-    async startRouter(id: string, scope: 'own' | 'whole' = 'own') {
+    async startRouter(id: string, scope: 'own' | 'whole' = 'own', probationMs = 0) {
       await clients.get(id)?.close();
       const router = await site.router(id, { scope });
       clients.set(id, router);
@@ -38,7 +40,7 @@ async function start(t: ExecutionContext, copied: readonly string[]) {
         if (data?.text === 'refused') throw new Error('refused');
         loads.set(id, [...(loads.get(id) ?? []), data?.text ?? 'none']);
       };
-      router.onConfig('web.v1', { apply, probationMs: 0 });
+      router.onConfig('web.v1', { apply, probationMs });
       router.onConfig('dns.v1', { apply: () => undefined, probationMs: 0 });
       await router.whenLive(timeoutMs);
     },
@@ -193,11 +195,23 @@ test('the undo of refused data returns to the held data, and of several kept fil
   await site.areHolding(shops);
   await site.runs(held);
 
+  // Data that is still on probation has not ended the hold.
+  for (const id of shops) await site.startRouter(id, 'own', 600_000);
+  const tried = await site.quorate(`apply -f ${fileOf(configOf('web', 'tried'))} --stages none`);
+  await site.runs(allRun('tried'));
+  t.like(await site.quorate(`${/model undo \S+@\d+/.exec(tried.stdout)} --yes --no-wait`), { code: 0 });
+  await site.runs(held);
+  for (const id of shops) await site.startRouter(id);
+
   const files = shops.slice(0, 2).flatMap(site.lostFiles);
   const { code, stderr } = await site.quorate(`apply -f ${files.join(' -f ')} --overwrite --stages none`);
   t.is(code, 0, stderr);
   await site.runs(allRun('latest'));
   t.false([...site.loads.values()].flat().includes('old'));
+  await eventually(() => globSync(join(site.folder, '*', 'quorate-held.json')).length === 0, {
+    what: 'no holds',
+    timeoutMs,
+  });
   // The holds have ended, so the same data is now an ordinary change.
   await site.apply(configOf('web', 'old'));
   await site.runs(allRun('old'));

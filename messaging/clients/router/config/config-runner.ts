@@ -222,8 +222,9 @@ export class ConfigRunner {
     let nextAtMs: number;
     do {
       nextAtMs = Infinity;
-      for (const { guard, calls } of this.#handled.values()) {
+      for (const [type, { guard, calls, versions }] of this.#handled) {
         const work = guard?.next();
+        if (guard) versions.releaseHolds(this.#store.recordOf(type));
         nextAtMs = Math.min(nextAtMs, work?.atMs ?? Infinity);
         if (work === undefined || work.atMs > clock.now()) continue;
         const ran = guard?.ran?.key;

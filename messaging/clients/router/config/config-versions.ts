@@ -126,8 +126,13 @@ export class ConfigVersions {
       if (outcome === null) this.#verdicts.accepted(subject);
       else if (this.#verdicts.rejected(subject, outcome)) this.#options.onRejected(subject, outcome.reason);
     }
-    if (outcome === null && this.#open.length === 0) this.#options.held.release([this.#options.types].flat());
     this.#reach(version.until);
+  }
+
+  /** Ends superseded holds once the data that the model asks for has passed its probation. */
+  releaseHolds({ good }: Pick<ConfigRecord, 'good'>): void {
+    const { content } = this.#open.at(-1) ?? this.#settled?.version ?? {};
+    if (content && hasSameData(good, content)) this.#options.held.release([this.#options.types].flat());
   }
 
   report(): Applied {
