@@ -48,8 +48,9 @@ export const routerLogCodes = {
   },
   'router.configs.ignored': {
     meaning:
-      'The file with the last good configs is damaged, or belongs to another router. The router has no config to go back to.',
-    remedy: 'Check the disk and the data directory of the router. The file is kept as `quorate-configs.ignored.json`.',
+      'The file with the last good configs, or the one with the held configs, is damaged or belongs to another router. The router cannot go back to those configs.',
+    remedy:
+      'Check the disk and the data directory of the router. The last good configs are kept as `quorate-configs.ignored.json`. Delete a damaged `quorate-held.json`.',
   },
   'router.configs.unsaved': {
     meaning:

@@ -1,5 +1,5 @@
 /** A controller starts on an older copy of its disk, and its routers keep their configs. Real controller and router clients. */
-import { globSync } from 'node:fs';
+import { globSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import * as fc from 'fast-check';
@@ -152,7 +152,12 @@ async function startAfterLoss(t: ExecutionContext) {
 
 test('an aborted rollout returns to the held data, and taking the data of the routers reloads none', async (t) => {
   const site = await startAfterLoss(t);
-  t.like(await site.quorate(`apply -f ${fileOf(configOf('web', 'old'))}`), { code: 1 }, 'no site runs these files');
+  for (const line of [`apply -f ${fileOf(configOf('web', 'old'))}`, 'routers retry', 'routers retry shop-1']) {
+    const { code, stderr } = await site.quorate(line);
+    t.is(code, 1, line);
+    t.regex(stderr, /change-rejected.*Take or discard/s, line);
+    t.notRegex(stderr, /routers retry/, line);
+  }
   t.like(await site.quorate(`apply -f ${fileOf(configOf('web', 'trial'))} --bake 50ms --until-stage 1`), { code: 0 });
   await site.quorate('rollout abort --yes');
   await site.runs(allRun('lost'));
@@ -162,6 +167,23 @@ test('an aborted rollout returns to the held data, and taking the data of the ro
   await site.areHolding([]);
   await site.confirm('routers', 'adopt');
   t.deepEqual([...site.loads.values()].map(String).sort(byText), ['lost', 'lost', 'lost,trial,lost']);
+});
+
+test('a hold outlasts the loss of the saved model, and a damaged file of holds raises an alarm', async (t) => {
+  const site = await startAfterLoss(t);
+  for (const id of shops) await site.clients.get(id)?.close();
+  rmSync(join(site.folder, 'shop-1', 'model.json'));
+  const router = await site.router('shop-1', { scope: 'own' });
+  t.is(router.config('web.v1'), undefined);
+  await router.whenLive(timeoutMs);
+  t.deepEqual(router.config('web.v1'), { text: 'lost' });
+
+  writeFileSync(join(site.folder, 'shop-2', 'quorate-held.json'), '{"holds":');
+  const alarms: string[] = [];
+  const damaged = await site.router('shop-2', { scope: 'own' });
+  damaged.on('alarm', ({ code }) => alarms.push(code));
+  await damaged.whenLive(timeoutMs);
+  t.true(alarms.includes('router.configs.ignored'));
 });
 
 test('a restore is a decision, and a program that reads its config is told of it', async (t) => {

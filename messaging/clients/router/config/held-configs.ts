@@ -1,8 +1,8 @@
 /** Keeps the holds of `holds.ts` in step with the model, and in a file. */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { replaceFileSync } from '../../../files/atomic-file.js';
-import { parseOrUndefined, tryOr } from '../../../util/try-or.js';
+import { isNotFound, replaceFileSync } from '../../../files/atomic-file.js';
+import { parseOrUndefined } from '../../../util/try-or.js';
 import { toQuorateError } from '../../../wire/errors.js';
 import { configOf } from '../../../wire/kinds/config.js';
 import type { NewAlarm } from '../alerts.js';
@@ -18,7 +18,7 @@ import {
   runningIn,
 } from './holds.js';
 
-export const heldFileName = 'quorate-held.json';
+const heldFileName = 'quorate-held.json';
 
 interface Options {
   readonly router: string;
@@ -30,15 +30,23 @@ interface Options {
 export class HeldConfigs {
   readonly #options: Options;
   readonly #path: string;
-  #holds: Holds | null;
+  #holds: Holds | null = null;
   /** Set from the proof of a loss until the cluster's model has arrived. */
   #lost: Running | undefined;
 
   constructor(options: Options) {
     this.#options = options;
     this.#path = join(options.directory, heldFileName);
-    const text = tryOr(() => readFileSync(this.#path, 'utf8'), '');
-    this.#holds = holdsSchema.safeParse(parseOrUndefined(text)).data ?? null;
+    try {
+      this.#holds = holdsSchema.safeParse(parseOrUndefined(readFileSync(this.#path, 'utf8'))).data ?? null;
+      if (this.#holds === null) throw new Error('the file is damaged');
+    } catch (error) {
+      // The application can add listeners only after it has received the client.
+      if (!isNotFound(error))
+        setImmediate(() =>
+          this.#raise('router.configs.ignored', `the held configs in ${this.#path} are ignored`, error),
+        );
+    }
   }
 
   get state(): Holds['state'] | undefined {
@@ -54,11 +62,15 @@ export class HeldConfigs {
     this.#save();
   }
 
+  /** Without a model, it is unknown what the cluster has. */
   #isSuperseded(hold: Hold): boolean {
-    return isSuperseded(hold, this.#options.model, this.#options.router);
+    const { model, router } = this.#options;
+    return model.position !== null && isSuperseded(hold, model, router);
   }
 
+  /** A router without a model serves nothing, because its saved model may have been too old. */
   holdOf(type: string): Hold | undefined {
+    if (this.#options.model.position === null) return undefined;
     return this.#holds?.holds.find((each) => each.type === type && !this.#isSuperseded(each));
   }
 
@@ -96,9 +108,11 @@ export class HeldConfigs {
       if (this.#holds === null) rmSync(this.#path, { force: true });
       else replaceFileSync(this.#path, `${JSON.stringify(this.#holds)}\n`);
     } catch (error) {
-      const message = 'the configs that the router holds could not be written to disk';
-      const details = [toQuorateError(error).message];
-      this.#options.raise({ code: 'router.configs.unsaved', kind: '', severity: 'warning', message, details });
+      this.#raise('router.configs.unsaved', 'the configs that the router holds could not be written to disk', error);
     }
+  }
+
+  #raise(code: NewAlarm['code'], message: string, error: unknown): void {
+    this.#options.raise({ code, kind: '', severity: 'warning', message, details: [toQuorateError(error).message] });
   }
 }
