@@ -5,6 +5,8 @@ import { judgeCommand } from '../../messaging/rules/rollout/command-verdict.js';
 import { reportOf } from '../../messaging/rules/rollout/programs.js';
 import {
   healthReasonOf,
+  heldRemedy,
+  isHeld,
   isUnhealthyAgent,
   namesText,
   needsRetry,
@@ -45,7 +47,10 @@ export async function retryRouters(
 ): Promise<void> {
   const timeoutMs = given.waitTimeoutMs ?? waitDefaultMs;
 
-  const before = routersToRetry(await allRouters(client), given.id);
+  const named = namedRouters(await allRouters(client), given.id);
+  const before = named.filter(
+    (view) => needsRetry(reportOf(view)) || (given.id !== undefined && isUnhealthyAgent(reportOf(view))),
+  );
   for (const line of editLines(before)) out.warn(line);
   await ask(client, before);
   const outcome = await out.during(
@@ -60,6 +65,7 @@ export async function retryRouters(
     ),
   );
   refuseFailure(outcome, timeoutMs);
+  refuseHolds(named);
   const { applied, unhealthy } = outcome;
   for (const { router, reason } of unhealthy) out.warn(clean(`${router} is still unhealthy: ${reason}`));
   const edits = editsOf(before);
@@ -87,11 +93,21 @@ function editLines(routers: readonly RouterView[]): readonly string[] {
   });
 }
 
-function routersToRetry(routers: readonly RouterView[], id: string | undefined): readonly RouterView[] {
+function namedRouters(routers: readonly RouterView[], id: string | undefined): readonly RouterView[] {
   const named = routers.filter((each) => each.online && (id === undefined || each.id === id));
   if (id !== undefined && named.length === 0)
     throw new QuorateError('not-found', `no router with the id ${id} is online`, { remedy: 'See `quorate routers`.' });
-  return named.filter((view) => needsRetry(reportOf(view)) || (id !== undefined && isUnhealthyAgent(reportOf(view))));
+  return named;
+}
+
+function refuseHolds(routers: readonly RouterView[]): void {
+  const ids = routers.filter((view) => reportOf(view)?.rejected.some(isHeld)).map(({ id }) => id);
+  if (ids.length > 0)
+    throw new QuorateError(
+      'change-rejected',
+      `a retry does not replace the data that the cluster has lost, which stays on ${namesText(ids, ids.length)}`,
+      heldRemedy,
+    );
 }
 
 async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<void> {

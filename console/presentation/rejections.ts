@@ -3,11 +3,16 @@
 import { worstFirst } from '../../messaging/rules/health/judge/judge.js';
 import { type ClusterFacts, isFresh, leaderOf } from '../../messaging/rules/health/judge/members.js';
 import type { Reason } from '../../messaging/rules/health/word/reasons.js';
-import { namesText, type RouterReason, reasonsText } from '../../messaging/rules/rollout/reports.js';
+import {
+  heldRemedy,
+  isHeld,
+  namesText,
+  type RouterReason,
+  reasonsText,
+} from '../../messaging/rules/rollout/reports.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import type { Rejections } from '../../messaging/wire/schemas/rollout.js';
-import { heldReason } from '../../messaging/wire/schemas/rollout.js';
 import type { RolloutSummary } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { plural } from './format.js';
@@ -151,8 +156,7 @@ function rejectionReason(entity: Rejections['entities'][number], commands: Route
   const { kind, name, routers, undo } = entity;
   const sentence = `${who(routers, 'rejects', 'reject')} ${kind} ${name} (${causesOf({ routers: [entity], count: 1 }, commands)})`;
   const about = { code: 'change-rejected', level: 'warn', node: null, sentence } as const;
-  if (entity.reason === heldReason)
-    return { ...about, remedy: 'Take or discard the lost data, as the alarm history-lost says.' };
+  if (isHeld(entity)) return { ...about, remedy: heldRemedy };
   const retry =
     entity.final === true
       ? `If the cause is gone, try again with ${retryText(commands, routers, entity.router)}. `

@@ -5,7 +5,7 @@ import {
   faultCauses,
   type RouterConfig,
 } from '../../../messaging/rules/rollout/command-verdict.js';
-import { namesText, reasonsText } from '../../../messaging/rules/rollout/reports.js';
+import { heldRemedy, isHeld, namesText, reasonsText } from '../../../messaging/rules/rollout/reports.js';
 import { byText, exactDuration, plural } from '../../../messaging/util/words.js';
 import type { Position } from '../../../messaging/wire/position.js';
 import { runningName, shortfallText } from '../../presentation/running-configs.js';
@@ -95,7 +95,9 @@ function remedyOf(
   const retry = followUp(context, 'routers retry', ...(others.length === 0 ? [first] : []));
   switch (cause) {
     case 'rejected':
-      return `Correct the change. Or remove the cause, and ask for another attempt: ${retry}`;
+      return faults.every(isHeld)
+        ? heldRemedy
+        : `Correct the change. Or remove the cause, and ask for another attempt: ${retry}`;
     case 'unverified':
       return `It counts as applied as soon as the health check passes. To load it again${others.length > 0 ? ', one router at a time' : ''}: ${followUp(context, 'routers retry', first)}`;
     case 'unhealthy':

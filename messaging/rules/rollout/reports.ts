@@ -7,7 +7,7 @@ import { formatCount, listed, someNames } from '../../util/words.js';
 import { canonicalJson } from '../../wire/model/entity-hash.js';
 import { comparable, type Position } from '../../wire/position.js';
 import type { Content } from '../../wire/schemas/changes.js';
-import type { LostRouter, ReportSummary, UnhealthyRouters } from '../../wire/schemas/rollout.js';
+import { heldReason, type LostRouter, type ReportSummary, type UnhealthyRouters } from '../../wire/schemas/rollout.js';
 import type { RouterView } from '../../wire/schemas/router.js';
 import { type AppliedReport, activePrograms, type ProgramReport, programOf } from './programs.js';
 
@@ -62,9 +62,15 @@ export function unhealthyOf(
   return all.length === 0 ? undefined : { count: all.length, routers };
 }
 
+/** Whether a router holds lost data, which no retry changes. A leader of 0.12.0 would pass on no other sign than the reason. */
+export const isHeld = ({ reason }: { readonly reason?: string | undefined }): boolean => reason === heldReason;
+export const heldRemedy = 'Take or discard the lost data, as the alarm history-lost in `quorate status` says.';
+
 /** Whether the report shows something that a `retry` message can resolve: a rejection, or drift. */
 export function needsRetry(report: AppliedReport | undefined): boolean {
-  return Boolean(report?.rejectedCount || report?.drift);
+  return (
+    report !== undefined && (report.rejectedCount > report.rejected.filter(isHeld).length || Boolean(report.drift))
+  );
 }
 
 export function isTroubled(report: AppliedReport | undefined): boolean {

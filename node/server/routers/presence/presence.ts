@@ -9,7 +9,6 @@
  */
 
 import { type AppliedReport, lostTypesOf } from '../../../../messaging/rules/rollout/programs.js';
-import { needsRetry } from '../../../../messaging/rules/rollout/reports.js';
 import { isInService } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';
 import type { Position } from '../../../../messaging/wire/position.js';
@@ -477,7 +476,7 @@ export class Presence {
     seen.unhealthySinceMs = applied?.health?.healthy === false ? (seen.unhealthySinceMs ?? seen.heardAt) : undefined;
     const isTroubled =
       sessions.isPending ||
-      needsRetry(applied) ||
+      Boolean(applied?.rejectedCount || applied?.drift) ||
       lostTypesOf(applied).length > 0 ||
       applied?.health?.healthy === false;
     if ((online && isTroubled) || seen.stall.cause !== undefined) this.#troubled.add(seen);
