@@ -13,7 +13,12 @@ import { lackSentence, lacksOf } from '../../messaging/nats/credentials/security
 import { ownFirst } from '../../messaging/nats/dial/server-order.js';
 import { denialOf, exceededLimitOf } from '../../messaging/nats/failure.js';
 import { limitRemedies } from '../../messaging/nats/needs.js';
-import { isOpenToNetwork, openServerRemedy, openServerText } from '../../messaging/nats/probes/open-server.js';
+import {
+  isOpenToNetwork,
+  openServerRemedy,
+  openServerText,
+  untestedServerText,
+} from '../../messaging/nats/probes/open-server.js';
 import { LogOutput } from '../../messaging/util/log-output.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
@@ -241,8 +246,10 @@ function warnOfInsecurity(log: Log, because: string): void {
 /** Returns whether the server is open to the network. @throws QuorateError `insecure` unless the settings allow that */
 async function checkServer(config: ControllerConfig, log: Log, connections: Connections): Promise<boolean> {
   const { service } = connections;
-  // If the connection is lost meanwhile, the controller waits for it as after any other loss.
-  if (!(await isOpenToNetwork(service, connectionOptions(config, 'probe')).catch(() => false))) return false;
+  const isOpen = await isOpenToNetwork(service, connectionOptions(config, 'probe'));
+  // A server that restarts or is at a limit must not keep a controller from starting.
+  if (isOpen === 'unknown') log.warn('nats-login-untested', untestedServerText(service.getServer()));
+  if (isOpen !== true) return false;
   const found = openServerText(service.getServer());
   if (config.insecure === true) {
     warnOfInsecurity(log, found);

@@ -43,7 +43,7 @@ export interface ServerFacts {
         /** Subjects that were not tested, because another client listens there. */
         readonly notTried: readonly string[];
         /** True if anyone in the network can use the server without a login. */
-        readonly isOpen?: boolean;
+        readonly isOpen?: boolean | 'unknown';
         readonly openTwins?: OpenTwins | undefined;
         /** JetStream streams that record the requests of the role. */
         readonly streams?: readonly string[];

@@ -10,7 +10,7 @@ import {
   natsRoundTripFailMs,
   natsRoundTripWarnMs,
 } from '../../../messaging/nats/needs.js';
-import { openServerRemedy, openServerText } from '../../../messaging/nats/probes/open-server.js';
+import { openServerRemedy, openServerText, untestedServerText } from '../../../messaging/nats/probes/open-server.js';
 import type { ServerProbe } from '../../../messaging/nats/probes/server-probe.js';
 import { dateOf } from '../../../messaging/rules/health/judge/certificates.js';
 import { certificateWarnDays } from '../../../messaging/rules/health/judge/limits.js';
@@ -269,7 +269,10 @@ function roundTripFinding({ url, connection }: ServerFacts, { role }: NatsFacts)
 }
 
 function loginFinding({ url, connection }: ServerFacts): readonly Finding[] {
-  return connection?.ok && connection.isOpen ? [fail('nats-login', openServerText(url), openServerRemedy)] : [];
+  if (!connection?.ok || !connection.isOpen) return [];
+  return connection.isOpen === 'unknown'
+    ? [warn('nats-login', untestedServerText(url), 'Check the limits of connections, and `no_auth_user`.')]
+    : [fail('nats-login', openServerText(url), openServerRemedy)];
 }
 
 function tlsFinding({ url, probe, isLoopback }: ServerFacts, { now }: NatsFacts): readonly Finding[] {

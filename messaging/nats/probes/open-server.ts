@@ -3,13 +3,18 @@ import { randomUUID } from 'node:crypto';
 import { urlOf } from '../address.js';
 import { type ConnectionOptions, connect, type NatsConnection, toNatsOptions } from '../connection.js';
 import { hasLogin, isLoopback } from '../credentials/security.js';
+import { natsFailureOf } from '../failure.js';
 
 /**
  * A server that asks for no login may still keep anonymous clients in another account. So if this client has a login, an
  * anonymous one tries to send it a message.
  * @param options those of the connection
+ * @returns `unknown` if that client has failed for another reason than a refusal
  */
-export async function isOpenToNetwork(connection: NatsConnection, options: ConnectionOptions): Promise<boolean> {
+export async function isOpenToNetwork(
+  connection: NatsConnection,
+  options: ConnectionOptions,
+): Promise<boolean | 'unknown'> {
   const { info } = connection;
   if (info === undefined || info.auth_required || info.tls_verify || isLoopback(info.host)) return false;
   if (!hasLogin(options)) return true;
@@ -20,22 +25,26 @@ export async function isOpenToNetwork(connection: NatsConnection, options: Conne
     await sendAnonymously(subject, connection.getServer(), options);
     await connection.flush();
     return subscription.getReceived() > 0;
+  } catch (error) {
+    return natsFailureOf(error) === 'unknown-credentials' ? false : 'unknown';
   } finally {
     subscription.unsubscribe();
   }
 }
 
-/** A refusal is the safe case, and no error. */
 async function sendAnonymously(subject: string, server: string, options: ConnectionOptions): Promise<void> {
   const { name, connectTimeoutMs, tls } = options;
   const given = toNatsOptions({ name, connectTimeoutMs, tls, servers: [urlOf(server, options.servers)] });
-  const anonymous = await connect({ ...given, reconnect: false, ignoreClusterUpdates: true }).catch(() => null);
-  anonymous?.publish(subject);
-  await anonymous?.drain().catch(() => undefined);
+  const anonymous = await connect({ ...given, reconnect: false, ignoreClusterUpdates: true });
+  anonymous.publish(subject);
+  await anonymous.flush().finally(() => anonymous.close());
 }
 
 export const openServerText = (server: string): string =>
   `the NATS server ${server} listens beyond loopback and needs no login, so anyone who reaches it can read and change everything`;
+
+export const untestedServerText = (server: string): string =>
+  `the NATS server ${server} asks for no login, and a client without one could not test what it may do there`;
 
 export const openServerRemedy =
   'Bind it to loopback, as `nats-server -a 127.0.0.1` does, or give it keys with `quorate auth init`.';

@@ -49,6 +49,11 @@ export const logCodes = {
       'The controller was started with --insecure, and connects to a remote NATS server without authentication or without TLS.',
     remedy: 'Create keys and a configuration with `quorate auth init`, and start the controller without --insecure.',
   },
+  'nats-login-untested': {
+    meaning:
+      'The NATS server asks for no login, and it is unknown whether clients without one can reach the controller.',
+    remedy: 'Run `quorate check nats`.',
+  },
   'http-no-port': {
     meaning: 'Health and metrics are not served, because none of the default ports is free.',
     remedy: 'Give an address with `--http HOST:PORT`, or use `--http off`.',

@@ -64,3 +64,11 @@ for (const [title, config, env] of [
     t.notRegex((await check()).stdout, /needs no login/);
     t.notRegex(await statusWith(), /INSECURE/);
   });
+
+test.serial('a server that has no room for the anonymous client is not called safe', async (t) => {
+  const config = `authorization {users: [${users}, ${guest}]}\nno_auth_user: guest\nmax_connections: 1`;
+  const { check } = await startServer(t, config, login);
+  // The check's earlier connection may still count.
+  await eventually(async () => /could\s+not\s+test\s+what/.test((await check()).stdout), { what: 'the finding' });
+  t.pass();
+});
