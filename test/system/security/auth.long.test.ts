@@ -278,7 +278,9 @@ test.serial(
     const done = await run('router', 'enrol', '--token', token, '--data-dir', directory);
     t.is(done.code, 0, done.stderr);
     t.notRegex(done.stdout + done.stderr + registrar.logs(), seedPattern);
-    t.regex(readFileSync(path.join(directory, '.gitignore'), 'utf8'), /^\/router\.seed\*$/m);
+    // An enrolment that fails has made a key too.
+    for (const each of [directory, path.join(directory, 'late')])
+      t.regex(readFileSync(path.join(each, '.gitignore'), 'utf8'), /^\/router\.seed\*$/m);
     t.is(
       (await run('router', 'enrol', '--token', token, '--data-dir', directory)).code,
       0,

@@ -1,6 +1,7 @@
 /** `quorate router enrol` and `rotate`: a router obtains or replaces its own key. */
 
 import { dirname, resolve } from 'node:path';
+import { makeDirectory } from '../../../../messaging/files/make-directory.js';
 import { openConnection } from '../../../../messaging/nats/connection.js';
 import { readCreds } from '../../../../messaging/nats/credentials/credential-files.js';
 import { parseCreds, userClaimsOf } from '../../../../messaging/nats/credentials/creds.js';
@@ -41,8 +42,9 @@ export const routerEnrolCommand = defineCommand({
   async run({ out }, given) {
     const token = await givenToken(given);
     const directory = resolve(given.dataDirectory);
-    const done = await out.during('Submitting the key', enrol(token, directory, Date.now()));
+    makeDirectory(directory, 0o700);
     ignoreSecrets(directory, ['router.creds*', 'router.seed*']);
+    const done = await out.during('Submitting the key', enrol(token, directory, Date.now()));
     out.result(
       done,
       () =>
