@@ -3,7 +3,6 @@
 import { Lexer } from 'yaml';
 import * as z from 'zod';
 import { nameOfGiven } from '../../messaging/files/given-file.js';
-import { withMasks } from '../../messaging/util/masks.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { documentFields } from '../../messaging/wire/schemas/model.js';
@@ -19,6 +18,7 @@ import { ValueFiles, withoutValueFiles } from '../model-files/apply/value-files.
 import { readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
 import { specValue, typeOfField } from '../model-files/formats/spec-values.js';
 import { lookalikesIn, type UnquotedText } from '../model-files/formats/unquoted.js';
+import { misreadSecret, quoteSecret, quotesSecret } from '../model-files/yaml/quoted-secrets.js';
 import { parseYaml, singleYaml } from '../model-files/yaml/typed-yaml.js';
 import { YamlProblem } from '../model-files/yaml/yaml-checks.js';
 import { usageError } from '../terminal/context.js';
@@ -218,8 +218,9 @@ function parseValue(value: string, given: string, within?: string): unknown {
   // from a file, which may have real comments.
   const comment = value.includes('\n') ? undefined : [...new Lexer().lex(value)].find((token) => token.startsWith('#'));
   if (comment === undefined) return parsed;
-  throw usageError(
-    `--set: in "${given}", YAML reads ${comment} as a comment, not as a value`,
+  throw valueError(
+    given,
+    `in "${given}", YAML reads ${comment} as a comment, not as a value`,
     'Quote the text that contains it: --set \'key="red #1"\' or --set \'key=["#web", "#db"]\'.',
   );
 }
@@ -229,17 +230,23 @@ function parseAsYaml(value: string, given: string, within: string | undefined): 
     return parseYaml(value, { hasRoles: true, within });
   } catch (error) {
     if (within === 'data' && error instanceof YamlProblem && value.trim().includes('\n'))
-      throw usageError(
-        `--set: line ${error.line} of the value of ${keyAndValue(given, '--set')[0]}: ${error.message}`,
+      throw valueError(
+        given,
+        `line ${error.line} of the value of ${keyAndValue(given, '--set')[0]}: ${error.message}`,
         'To store the text of a file, write `key: !file PATH` in the YAML of the config, and use `quorate apply -f FILE`.',
       );
     if (within !== undefined && error instanceof YamlProblem && !error.isSyntax)
-      throw usageError(`--set: in "${withMasks(given)}", ${error.message}`, error.remedy);
+      throw valueError(given, `in "${given}", ${error.message}`, error.remedy);
     const remedy = value.trimStart().startsWith('[')
       ? 'Quote each item: --set \'key=["one", "two"]\'.'
       : 'Quote it as text: --set \'key="value"\'.';
-    throw usageError(`--set: the value of "${withMasks(given)}" is not valid YAML`, remedy);
+    throw valueError(given, `the value of "${given}" is not valid YAML`, remedy);
   }
+}
+
+function valueError(given: string, message: string, remedy: string): QuorateError {
+  if (!quotesSecret(message, given)) return usageError(`--set: ${message}`, remedy);
+  return usageError(`--set: in the value of ${keyAndValue(given, '--set')[0]}, ${misreadSecret}`, quoteSecret);
 }
 
 function putIn(target: Record<string, unknown>, [key = '', ...rest]: readonly string[], value: unknown): void {

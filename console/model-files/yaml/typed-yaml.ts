@@ -19,6 +19,7 @@ import {
 } from 'yaml';
 import { type ErrorCode, QuorateError } from '../../../messaging/wire/errors.js';
 import { type FileReader, fileTags, mayHaveFileTags, resolveFileTags } from './file-tag.js';
+import { misreadSecret, quoteSecret, quotesSecret } from './quoted-secrets.js';
 import { checkDocument, quoteRoles, YamlProblem, type YamlWarning } from './yaml-checks.js';
 import { readDataScalars } from './yaml-data.js';
 import { YamlSource } from './yaml-source.js';
@@ -102,6 +103,12 @@ export function* yamlDocuments(
   const reviver = texts ? numbersAsText : undefined;
   const mayHaveData = /data|schema/.test(text);
   const mayHaveFiles = mayHaveFileTags(text);
+  const leaks = ({ line, message }: YamlWarning): boolean => {
+    const [before = 0, from = 0, to = text.length, after] = [-2, -1, 0, 1].map((by) => lines.lineStarts[line + by]);
+    return quotesSecret(message, text.slice(before, after), from - before, to - before);
+  };
+  const withoutSecret = (each: YamlWarning): YamlWarning =>
+    leaks(each) ? { ...each, message: `${misreadSecret}; put it between straight quotes` } : each;
   let offset = 0;
   try {
     for (const document of tree?.documents ?? compose(text, lines)) {
@@ -117,9 +124,15 @@ export function* yamlDocuments(
       const source = new YamlSource(document.contents, aliased, suspects);
       // The library limits how often an anchor is used. `checkDocument` has limited the size of the result instead.
       const value: unknown = document.toJS({ reviver, maxAliasCount: -1 });
-      yield { value, lineOf: (path = []) => lineAt(source.offsetOf(path)), source, warnings };
+      yield {
+        value,
+        lineOf: (path = []) => lineAt(source.offsetOf(path)),
+        source,
+        warnings: warnings.map(withoutSecret),
+      };
     }
   } catch (error) {
+    if (error instanceof YamlProblem && leaks(error)) throw new YamlProblem(error.line, misreadSecret, quoteSecret);
     if (error instanceof YamlProblem || !(error instanceof Error)) throw error;
     const reason = error instanceof RangeError ? nestedTooDeeply : error.message;
     throw new YamlProblem(lineAt(offset), `the document that begins here cannot be read: ${reason}`);

@@ -13,7 +13,6 @@ import {
   type Scalar,
   visit,
 } from 'yaml';
-import { isSecretName } from '../../../messaging/util/secret-settings.js';
 import { roleInComment } from './yaml-roles.js';
 
 /** Maximum number of aliases in a document. It is limited because the library searches all anchors for each alias. */
@@ -79,19 +78,11 @@ export function checkDocument(
   const aliases = new Aliases();
   const anchored: Scalar[] = [];
   const warnings: YamlWarning[] = [];
-  const secrets = new Set<unknown>();
   const problem = (node: Node, message: string, remedy?: string): YamlProblem =>
-    secrets.has(node)
-      ? new YamlProblem(lineAt(node.range?.[0]), misreadSecret, 'Put it between straight quotes.')
-      : new YamlProblem(lineAt(node.range?.[0]), message, remedy);
-  const warn = (node: Node, message: string): void =>
-    void warnings.push({
-      line: lineAt(node.range?.[0]),
-      message: secrets.has(node) ? `${misreadSecret}; put it between straight quotes` : message,
-    });
+    new YamlProblem(lineAt(node.range?.[0]), message, remedy);
+  const warn = (node: Node, message: string): void => void warnings.push({ line: lineAt(node.range?.[0]), message });
   visit(document, {
     Pair(_key, pair) {
-      if (isSecretName(String(pair.key))) secrets.add(pair.value);
       const lost = hasRoles ? roleInComment(pair, text) : undefined;
       if (lost !== undefined) throw new YamlProblem(lineAt(lost.offset), readAsComment(lost.role), quoteRoles);
     },
@@ -125,9 +116,6 @@ export function checkDocument(
     warn(node, `${readAsAnchor(node.anchor ?? '')}, so the value is "${node.source}"; quote a text that begins with &`);
   return { aliased: aliases.targets, warnings };
 }
-
-/** Errors and warnings reach a pipeline's log, so they do not quote the value. */
-const misreadSecret = 'YAML may not read this secret as it is meant';
 
 interface Mistake {
   readonly message: string;

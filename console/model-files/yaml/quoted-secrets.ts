@@ -1,0 +1,18 @@
+/** Errors and warnings reach a pipeline's log, so they must not quote the value of a secret setting. Pure. */
+
+export const misreadSecret = 'YAML may not read this secret as it is meant';
+export const quoteSecret = 'Put it between straight quotes.';
+
+/** The value may stand in the next line, unless a map begins there. The path of a `!file` is no secret. */
+const settings = /(?:password|secret|token)["']?[:=](?:[ \t]*|\s+(?![\w-]+:\s))(?!!file\s)(\S+(?: #\S+)?)/gi;
+
+/**
+ * YAML may split a value anywhere, so a part of it counts too.
+ * @param from with `to`, the part of the source that the message is about
+ */
+export function quotesSecret(message: string, source: string, from = 0, to = source.length): boolean {
+  return [...source.matchAll(settings)]
+    .filter(({ index, 0: setting }) => index < to && index + setting.length > from)
+    .flatMap(([, value = '']) => value.match(/[\p{L}\d]{3,}/gu) ?? value)
+    .some((part) => message.includes(part));
+}
