@@ -70,7 +70,13 @@ function replaceInData(value: unknown, masks: Masks, name: string): unknown {
   if (typeof value !== 'object' || value === null) return value;
   const isList = Array.isArray(value);
   const entries = replaceAcrossEntries(Object.entries(value), isList, masks.key);
-  if (isList) return entries.map(([, each]) => replaceInData(each, masks, name));
+  // In a list of arguments, a flag names the item after it.
+  const isFlag = (each: unknown): each is string => typeof each === 'string' && /^-[\w-]+$/.test(each);
+  if (isList)
+    return entries.map(([, each], at) => {
+      const before = entries[at - 1]?.[1];
+      return replaceInData(each, masks, isFlag(before) && !isFlag(each) ? before : name);
+    });
   // The change of a field, and a variable of Kubernetes, have their name beside their values.
   const { field, name: variable }: { field?: unknown; name?: unknown } = value;
   const nameOf = (key: string): string =>

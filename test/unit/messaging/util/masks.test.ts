@@ -181,6 +181,11 @@ test('the value of an entry is hidden by its name', (t) => {
   t.notDeepEqual(withMasks({ password: '[secret 1]' }), withMasks({ password: 'hunter2' }));
 });
 
+test('in a list of arguments, the item after the flag of a secret is hidden', (t) => {
+  const withValue = (value: string) => ['app', '--db-password', value, '--ask-password', '--port', '80'];
+  t.deepEqual(withMasks(withValue('hunter2')), withValue('[secret 1]'));
+});
+
 test('switches, paths and directives stay visible', (t) => {
   for (const data of [
     'PasswordAuthentication yes',
