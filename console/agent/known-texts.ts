@@ -2,7 +2,7 @@
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { withMasks } from '../../messaging/util/masks.js';
-import { mapTexts } from '../../messaging/util/private-keys.js';
+import { textsIn } from '../../messaging/util/private-keys.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { FileSet } from './file-version.js';
 import { isBelow } from './folder.js';
@@ -79,8 +79,4 @@ function isReadable(path: string): boolean {
   return found?.isFile() === true && found.size > 0 && found.size <= fileBytesMax && !path.startsWith('/sys/');
 }
 
-function textsOf(data: unknown): string {
-  const texts = [JSON.stringify(data) ?? ''];
-  mapTexts(data, (text) => String(texts.push(text)));
-  return texts.join('\n');
-}
+const textsOf = (data: unknown): string => [JSON.stringify(data), ...textsIn(data)].join('\n');

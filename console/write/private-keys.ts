@@ -2,7 +2,7 @@
 import { isSetIn } from '../../messaging/rules/model/labels.js';
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { keysIn } from '../../messaging/util/masks.js';
-import { hasLiveLines, mapTexts } from '../../messaging/util/private-keys.js';
+import { hasLiveLines, textsIn } from '../../messaging/util/private-keys.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 
@@ -28,14 +28,13 @@ export const holdsKey = (content: Content): boolean => keysOf(content).size > 0;
  * @param isReturn whether the writes only bring back what was stored
  */
 export function privateKeyFindings(writes: readonly KeyWrite[], isReturn = false): readonly (string | QuorateError)[] {
-  const holders = writes.filter(({ after }) => holdsKey(after));
-  const isNew = ({ before, after }: KeyWrite): boolean => {
-    const known = keysOf(before ?? {});
-    return !isReturn && [...keysOf(after)].some((key) => !known.has(key));
-  };
+  const holders = writes.map((each) => ({ ...each, keys: keysOf(each.after) })).filter(({ keys }) => keys.size > 0);
   const { added = [], held = [] } = Object.groupBy(
     holders.filter(({ after }) => !isSetIn(after.tags, allowingTag)),
-    (each) => (isNew(each) ? 'added' : 'held'),
+    ({ before, keys }) => {
+      const known = keysOf(before ?? {});
+      return isReturn || [...keys].every((key) => known.has(key)) ? 'held' : 'added';
+    },
   );
   return [
     added.length > 0 &&
@@ -45,7 +44,7 @@ export function privateKeyFindings(writes: readonly KeyWrite[], isReturn = false
         `Nothing was changed. Encrypt the key for its sites: see ${guide}. To store it as it is, add the tag \`${allowingTag}: "true"\` in the same change.`,
       ),
     held.length > 0 && `every operator and every backup has the private key in ${subjectOf(held)}. See ${guide}`,
-    holders.some(({ after }) => hasLiveKeyLines(after.spec)) &&
+    holders.some(({ after }) => textsIn(after.spec).some(hasLiveLines)) &&
       'a private key that is commented out has lines that are not. They are not masked, because the program that reads the text obeys them. Check these lines',
   ].filter((finding) => finding !== false);
 }
@@ -53,13 +52,4 @@ export function privateKeyFindings(writes: readonly KeyWrite[], isReturn = false
 function subjectOf(writes: readonly KeyWrite[]): string {
   const names = writes.map(({ after: { kind, name } }) => `the ${kind} ${name}`);
   return namesText(names, names.length);
-}
-
-function hasLiveKeyLines(data: unknown): boolean {
-  let isFound = false;
-  mapTexts(data, (text) => {
-    isFound ||= hasLiveLines(text);
-    return text;
-  });
-  return isFound;
 }

@@ -98,3 +98,9 @@ export function mapTexts<Value>(value: Value, replace: (text: string) => string)
   };
   return mapped(value) as Value;
 }
+
+/** The texts and keys in JSON data. */
+export function textsIn(value: unknown): readonly string[] {
+  if (typeof value !== 'object' || value === null) return typeof value === 'string' ? [value] : [];
+  return (Array.isArray(value) ? value : Object.entries(value)).flatMap(textsIn);
+}
