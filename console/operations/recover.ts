@@ -12,7 +12,6 @@ import {
   type Survivor,
   viewOfRecovery,
 } from '../../messaging/rules/operations/recovery.js';
-import { shellOption } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import { isKnown } from '../../messaging/wire/schemas/operations.js';
@@ -60,10 +59,7 @@ export async function recoverOnline(context: CommandContext, given: RecoverOptio
   if (refusal !== null) throw refusal;
   if (given.dryRun) {
     if (out.json) out.printJson(recoveryJson(chosen.node, view, losses));
-    else
-      out.note(
-        `Nothing was changed. To continue with ${chosen.node}: ${recoveryLine(chosen, leaveBehind.length > 0 ? ` ${shellOption('leave-behind', leaveBehind.join())}` : '')}`,
-      );
+    else out.note(`Nothing was changed. To continue with ${chosen.node}: ${recoveryLine(chosen, leaveBehind)}`);
     return 0;
   }
   if (chosen.removed && !given.fromRemoved)

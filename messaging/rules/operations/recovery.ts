@@ -178,8 +178,9 @@ export function keptByRecovery(view: RecoveryView, chosen: Survivor): KeptByReco
 export const newerThan = ({ survivors }: RecoveryView, chosen: Survivor): readonly Survivor[] =>
   survivors.filter((each) => isMoreUpToDate(each, chosen));
 
-export function recoveryLine({ node, removed }: Survivor, options = ''): string {
-  return `quorate recover ${shellOperands(node, `${removed ? ' --from-removed' : ''}${options}`)}`;
+export function recoveryLine({ node, removed }: Survivor, leftBehind: readonly string[] = []): string {
+  const leaving = leftBehind.length === 0 ? '' : ` ${shellOption('leave-behind', leftBehind.join())}`;
+  return `quorate recover ${shellOperands(node, `${removed ? ' --from-removed' : ''}${leaving}`)}`;
 }
 
 /** A controller that has lost its files has its model only while it runs. A damaged one must be stopped first. */
@@ -196,10 +197,11 @@ export function recoveryRefusal(
 ): QuorateError | null {
   const best = view.survivors.find(({ node }) => node === view.recommended) ?? chosen;
   const newer = newerThan(view, chosen);
-  const leaving = (from: Survivor): string => {
-    const behind = newerThan(view, from).map(({ node }) => node);
-    return recoveryLine(from, behind.length === 0 ? '' : ` ${shellOption('leave-behind', behind.join())}`);
-  };
+  const leaving = (from: Survivor): string =>
+    recoveryLine(
+      from,
+      newerThan(view, from).map(({ node }) => node),
+    );
   const viaFile = (holder: Survivor): string =>
     `First save its model: ${saveModelLine(holder)}. Then run \`${leaving(best)}\`, and \`quorate restore FILE\`.`;
   if (chosen.outOfService) return new QuorateError('not-a-member', `${chosen.node} is out of service`, viaFile(chosen));

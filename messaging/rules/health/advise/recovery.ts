@@ -1,5 +1,3 @@
-/** The advice for a lost quorum. It words only a recovery that `recoveryRefusal` accepts, or what must happen before one. Pure. */
-import { shellOption } from '../../../util/shell-word.js';
 import type { NodeStatus } from '../../../wire/schemas/status.js';
 import { newerThan, recoveryLine, saveModelLine, viewOfRecovery } from '../../operations/recovery.js';
 import type { RemedyCommands } from '../word/commands.js';
@@ -20,7 +18,7 @@ export function recoveryAdvice(running: readonly NodeStatus[], commands: RemedyC
   const first =
     holder &&
     `${holder.node} holds writes that ${chosen.node} lacks, so first save its model: ${saveModelLine(holder)}. `;
-  const leaving = holder ? ` ${shellOption('leave-behind', newer.map(({ node }) => node).join())}` : '';
+  const leaving = newer.map(({ node }) => node);
   const recover = holder || chosen.removed ? `\`${recoveryLine(chosen, leaving)}\`` : commands.recover;
   const steps = [
     chosen.isFull ? `free space on the data disk of ${chosen.node}, and then ` : '',
