@@ -101,6 +101,7 @@ class NatsRouterClient implements RouterClient {
       ...disk,
       held,
       log,
+      saveModel: async () => saver?.flush(),
       isTooOld: saved?.found === 'too-old',
       phase: () => this.phase,
       isRefused: () => refusedAsDisabled(this.#session.state),

@@ -17,6 +17,7 @@ import { relapseOf } from './withdrawn.js';
 export interface ConfigGuardOptions {
   readonly record: ConfigRecord;
   readonly store: Pick<ConfigStore, 'disabled' | 'save'>;
+  readonly saveModel?: () => Promise<void>;
   readonly calls: HandlerCalls;
   readonly clock: RouterClock;
   /** If true, the saved data is too old to run until a model is known. */
@@ -203,14 +204,19 @@ export class ConfigGuard {
     const previousData = this.#options.calls.rendering ? passedContents(this.#state).at(-1)?.data : undefined;
     const call = { reason, revision: revisionOf(key), key, passed, previousData, mayHaveHarmed };
     const returnsOriginals = data === null && this.#state.record.withdrawn && this.#context().hasOriginals;
-    const failure = await this.#options.calls.apply(data, call, () => {
-      this.#enter({ ...this.#state, isOverwritten: true });
-      this.#options.onChange();
-    });
+    const { calls, saveModel } = this.#options;
+    const [failure] = await Promise.all([
+      calls.apply(data, call, () => {
+        this.#enter({ ...this.#state, isOverwritten: true });
+        this.#options.onChange();
+      }),
+      // After a crash, only the saved model can prove that the cluster has lost a change which the router has confirmed.
+      saveModel && calls.within(limits.configSaveWaitMs, saveModel()),
+    ]);
     // No config is not tested, unless an automatic undo has brought hand-written files back.
     const isUndoAutomatic = returnsOriginals ? await this.#askAboutUndo() : undefined;
     if (failure !== null || (data === null && !isUndoAutomatic)) return { failure };
-    return { health: await this.#options.calls.health(true, call.revision), isUndoAutomatic };
+    return { health: await calls.health(true, call.revision), isUndoAutomatic };
   }
 
   async #askAboutUndo(): Promise<boolean | undefined> {

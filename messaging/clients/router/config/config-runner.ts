@@ -31,6 +31,7 @@ export interface ConfigRunnerOptions extends ConfigStoreOptions {
   readonly log: RouterLog;
   /** Whether the saved model was ignored for its age, in which case the saved configs are too old as well. */
   readonly isTooOld: boolean;
+  readonly saveModel: () => Promise<void>;
   readonly phase: () => RouterPhase;
   /** Whether the controllers refuse the router as disabled; undefined unless it is refused for that reason, or live. */
   readonly isRefused: () => boolean | undefined;
@@ -169,10 +170,11 @@ export class ConfigRunner {
   #begin(type: ConfigTypes, handled: Handled): void {
     const { calls, versions } = handled;
     if (calls.isStopped) return;
-    const { clock, probe, isTooOld, onProgress } = this.#options;
+    const { clock, probe, saveModel, isTooOld, onProgress } = this.#options;
     handled.guard = new ConfigGuard({
       record: this.#store.recordOf(type),
       store: this.#store,
+      saveModel,
       calls,
       clock,
       needsModel: isTooOld,

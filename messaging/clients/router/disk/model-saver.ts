@@ -87,6 +87,14 @@ export class ModelSaver {
     });
   }
 
+  /** Makes a scheduled save now. */
+  async flush(): Promise<void> {
+    if (this.#cancelSave === null) return this.#writes.drained();
+    this.#cancelSave();
+    this.#cancelSave = null;
+    await this.#save();
+  }
+
   /** The next reload brings a model of this scope. */
   changeScope(scope: Owner['scope']): void {
     this.#formerScope = this.#options.scope;
