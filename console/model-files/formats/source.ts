@@ -49,6 +49,8 @@ export interface Source<Entities extends Iterable<Wanted> = readonly Wanted[]> {
   readonly isPart?: boolean;
   /** Whether the file holds a whole model, so that the absence of an entity has a meaning. */
   readonly isWholeModel?: boolean;
+  /** For the saved models of routers: the id of the timeline that they follow. */
+  readonly routersTimeline?: string | undefined;
   readonly leftOut: readonly Remark[];
   /** Entities that are imported with changes. */
   readonly changed: readonly Remark[];

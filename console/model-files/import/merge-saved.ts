@@ -70,6 +70,7 @@ export function mergeSaved(given: readonly SavedModel[]): Source {
     notes: notesOn(files, newest, [...copies.values()]),
     isWholeModel: files.some(({ part }) => part === null),
     isPart: files.some(({ part }) => part !== null),
+    routersTimeline: newest.head.router && newest.head.position.timeline.id,
     entitiesSha256: entitiesSha256(entities),
   };
 }

@@ -142,6 +142,7 @@ function sourceOfExport(head: ExportHead, wanted: Iterable<Wanted>, form = 'an e
     ],
     isWholeModel: scope !== 'own',
     isPart: scope === 'own',
+    routersTimeline: router && position.timeline.id,
     entitiesSha256,
   };
 }

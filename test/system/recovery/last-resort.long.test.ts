@@ -3,7 +3,7 @@ import { copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { connectRouter } from '../../../messaging/index.js';
-import { callWorkflow, outputOf, quorateOn } from '../../support/cli.js';
+import { callWorkflow, outputOf, productDefaults, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { hasAlarm } from '../../support/foreign-router.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -17,7 +17,7 @@ test("after all controller disks and backups are lost, the model is recovered fr
   t.teardown(() => cluster.end());
   const { api } = cluster;
   const quorate = (...words: readonly string[]) =>
-    outputOf(quorateOn(cluster, { call: callWorkflow, timeoutMs: slowMs })(...words));
+    outputOf(quorateOn(cluster, { call: callWorkflow, env: productDefaults, timeoutMs: slowMs })(...words));
   const hash = async () => (await api.request('model.hash', {}, { node: 'leader' })).entitiesSha256 ?? '';
   await api.request('model.create', { kind: 'router', id: 'r1', name: 'r1' });
   await api.request('model.create', { kind: 'service', id: 'web', name: 'Tür 東', tags: { zip: '01067' } });
