@@ -1,5 +1,5 @@
 /** Reads the texts that the output of a rule's command could quote, and sorts them by who may read them. */
-import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { globSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { withMasks } from '../../messaging/util/masks.js';
 import { textsIn } from '../../messaging/util/private-keys.js';
@@ -21,9 +21,10 @@ export interface Sources {
   readonly ownFolder: string;
 }
 
-const barePaths = /[\w@+.-]{0,255}[/.][\w@+./-]{1,4096}/g;
+const barePaths = /[\w@+.*-]{0,255}[/.][\w@+./*-]{1,4096}/g;
 const quotedPaths = /(?<=["'])[^"'\n/]{0,255}\/[^"'\n]{1,4096}(?=["'])/g;
 const namedFilesMax = 200;
+const foldersMax = 16;
 const fileBytesMax = 4 * 1024 * 1024;
 
 /** Whether other users cannot read a file with this mode at this path. */
@@ -45,12 +46,16 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
   const hidden = [textsOf(data)];
   const written = new Set([...Object.keys(rendered), ...paths]);
   const named = new Set<string>();
+  const isOther = (path: string): boolean => !written.has(path) && !named.has(path) && !isBelow(ownFolder, path);
   const follow = (text: string): void => {
-    for (const [name] of [...text.matchAll(barePaths), ...text.matchAll(quotedPaths)]) {
-      if (named.size >= namedFilesMax) return;
-      for (const path of [resolve(directory, name), resolve(name)])
-        if (!written.has(path) && !named.has(path) && !isBelow(ownFolder, path) && isReadable(path)) named.add(path);
-    }
+    const names = new Set([...text.matchAll(barePaths), ...text.matchAll(quotedPaths)].map(([name]) => name));
+    // A relative path may begin at a folder that the same text names, as after `cd`.
+    const folders = [directory, '.', ...[...names].filter(isFolder).slice(0, foldersMax)];
+    for (const name of names)
+      for (const path of [...new Set(folders.map((folder) => resolve(folder, name)))].flatMap(matching)) {
+        if (named.size >= namedFilesMax) return;
+        if (isOther(path) && isReadable(path)) named.add(path);
+      }
   };
   // A file that `render` wrote may have a secret from a private file, so it never makes a text open.
   const add = (path: string, mode: number, text: string): void => {
@@ -72,6 +77,14 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
 /** nginx, for one, quotes a name in lower case. */
 const inBothCases = (texts: readonly string[]): string =>
   texts.flatMap((text) => [text, text.toLowerCase()]).join('\n');
+
+const isFolder = (name: string): boolean => /^\/\w/.test(name) && tryOr(() => statSync(name).isDirectory(), false);
+
+/** Expands the pattern of an `include`. One that could search a whole disk is left out. */
+function matching(path: string): readonly string[] {
+  const isPattern = /^\/[^*]+\/([^*]*\*(?!\*)){1,2}[^*]*$/.test(path) && !/^\/(proc|sys)\//.test(path);
+  return isPattern ? tryOr(() => globSync(path), []) : [path];
+}
 
 /** The files of /proc and /sys have no size, and reading one may block. */
 function isReadable(path: string): boolean {

@@ -41,3 +41,14 @@ test('a secret stays hidden in lower case, and if the path of its file has a spa
   const known = knownTexts('', { data: {}, rendered: {}, paths: [], commands, directory, ownFolder: '/none' });
   t.is(withoutPrivateText('unknown "privdor777" variable', known), 'unknown "[hidden]" variable');
 });
+
+for (const line of ['include FOLDER/*.conf;', 'include "FOLDER/*";', 'include ../*/a.conf;', 'cd FOLDER; . ./a.conf'])
+  test(`a secret stays hidden if a delivered file reaches it with: ${line}`, (t) => {
+    const [directory, folder] = [temporaryDirectory('program'), join(temporaryDirectory('site'), 'keys')];
+    const text = line.replace('FOLDER', folder).replace('..', join(folder, '..'));
+    mkdirSync(folder);
+    writeFileSync(`${folder}/a.conf`, 'token hunter22', { mode: 0o600 });
+    const rendered = { '/main.conf': { sha256: '', bytes: Buffer.from(text), mode: 0o644, uid: -1, gid: -1 } };
+    const sources = { data: {}, rendered, paths: [], commands: [], directory, ownFolder: '/none' };
+    t.is(withoutPrivateText('bad hunter22', knownTexts('', sources)), 'bad [hidden]');
+  });
