@@ -18,14 +18,14 @@ export function secretOfEntry(name: string, value: string): Range | undefined {
 
 /** A name, which may be in quotes. Those may be escaped, because a text may hold JSON. */
 const name = String.raw`(?:password|secret|token)(?:\\{0,4}["']\]?)?`;
-const assigned = String.raw`[ \t]*(?:=>|:=|[:=])[ \t]*`;
+const assigned = String.raw`[ \t]*(?:=>|[:?+]=|[:=])[ \t]*`;
 /** A character of a value without quotes. In a connection string or a URL, the next setting ends the value. */
 const bare = String.raw`(?:(?![;&,][\w-]+=|\\n)\S)`;
 const closers = String.raw`(?:\\{0,4}["']|[,;}]){0,8}`;
 const lineEnd = String.raw`(?=[ \t]*(?:$|\\n)|[ \t]+(?:#|;|//))`;
 const valueMax = '{1,4096}';
-/** Before a space, the end of a path is no name. And an address, a path or a variable after it is part of a directive. */
-const spacedName = String.raw`(?=password|secret|token)(?<!/[\w.-]{0,64})${name}[ \t]+(?!(?:[a-z]+://\S*|[\w.-]+:\d{1,5}|/[a-z/_.-]*|\$[a-z_]+|publickey|keyboard-interactive)(?![^\s;]))`;
+/** Before a space, the end of a path is no name, and neither is a condition of HAProxy. And an address, a path or a variable after it is part of a directive. */
+const spacedName = String.raw`(?=password|secret|token)(?<!/[\w.-]{0,64}|\bacl[ \t]{1,32}[\w.-]{0,64}|[ \t](?:if|unless)[ \t][\w \t!|.-]{0,200})${name}[ \t]+(?!(?:[a-z]+://\S*|[\w.-]+:\d{1,5}|/[a-z/_.-]*|\$[a-z_]+|publickey|keyboard-interactive)(?![^\s;]))`;
 const pattern = (source: string): RegExp => new RegExp(source, 'dgim');
 
 const patterns: readonly RegExp[] = [
@@ -48,6 +48,12 @@ const patterns: readonly RegExp[] = [
   pattern(
     String.raw`\S[ \t]{1,32}[\w-]{0,64}?${spacedName}(?![#:="'{(\[]|\\{1,4}"|[a-z_]+[.,:]?\s)((?:(?!\\n)[^\s;])${valueMax})`,
   ),
+  // --token x, also as the first word within quotes
+  pattern(
+    String.raw`(?<![\w-])--[\w-]{0,64}?${spacedName}(?![-#:="'{(\[]|\\{1,4}"|[a-z_]+[.,:]?\s)((?:(?!\\n)[^\s;"'])${valueMax})`,
+  ),
+  // password: str = "x"
+  pattern(String.raw`${name}:[ \t]{0,8}[\w&\[\]|]{1,64}[ \t]{1,8}=[ \t]{1,8}["']([^\s"']${valueMax})["']`),
   // A block of YAML, a variable of Kubernetes, XML, and the login in a URL
   pattern(String.raw`${name}:[ \t]*[|>][-+]?[ \t]*\r?\n[ \t]+(\S+)${lineEnd}`),
   pattern(String.raw`name: [^\s]{0,200}?${name}\s{1,64}value: ["']?([^\s"']+)["']?${lineEnd}`),

@@ -135,6 +135,9 @@ const settings = [
   'args: ["--password","§"]',
   '- --db-password\n- §',
   'enable secret 0 §',
+  'ARGS="--token § --verbose"',
+  'TOKEN ?= §',
+  'db_password: str = "§"',
 ];
 
 test('of a drawn setting, only the value is hidden, and a new value shows as a change', async (t) => {
@@ -201,6 +204,9 @@ test('switches, paths and directives stay visible', (t) => {
     'server auth-token 10.9.9.9:8080 check',
     'acl open path_beg /login /forgot-password /admin',
     'acl is_token path_sub /oauth/token',
+    'acl has_token hdr(x-token) -m found',
+    'http-request deny unless has_token from_lan1',
+    'use_backend api if is_api !has_token METH_GET',
     'proxy_set_header X-Token $http_x_token;',
     'AuthenticationMethods password publickey',
     'password required pam_unix.so nullok',
