@@ -10,7 +10,7 @@ export const adoptionUnderstood = baselineCheck('adoption-understood', 'all memb
 export const whatRoutersLose: Check = {
   name: 'what-routers-lose',
   remedy:
-    'To keep those entities, start their controllers again, or first replace the whole model of this cluster with their backup: `quorate restore FILE`. Without a backup, first copy model.json from the data directory of a router, and import it: `quorate import model.json`.',
+    'To keep those entities, start their controllers again, or first replace the whole model of this cluster with their backup: `quorate restore FILE`. Without a backup, first copy model.json from the data directory of a router, and run `quorate apply -f model.json --overwrite --stages none --no-wait`.',
   answer: ({ adoption }) => {
     const routers = adoption?.routers ?? [];
     const givenUp = adoption?.diverged && `${adoption.diverged}. The alarm ends, and kept files stay on the routers`;

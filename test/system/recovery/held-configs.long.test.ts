@@ -1,5 +1,5 @@
 /** A controller starts on an older copy of its disk, and its routers keep their configs. Real controller and router clients. */
-import { globSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import * as fc from 'fast-check';
@@ -184,6 +184,45 @@ test('a hold outlasts the loss of the saved model, and a damaged file of holds r
   damaged.on('alarm', ({ code }) => alarms.push(code));
   await damaged.whenLive(timeoutMs);
   t.true(alarms.includes('router.configs.ignored'));
+});
+
+test('a router that is killed right after it has confirmed a change still holds it', async (t) => {
+  const site = await start(t, [configOf('web', 'old'), routerOf('shop-1', 'web')]);
+  await site.startRouter('shop-1');
+  await site.clients.get('shop-1')?.close();
+  await site.startRouter('shop-1');
+  t.like(await site.quorate(`apply -f ${fileOf(configOf('web', 'lost'))}`), { code: 0 });
+  const [directory, killed] = [join(site.folder, 'shop-1'), join(site.folder, 'killed')];
+  cpSync(directory, killed, { recursive: true, filter: (path) => !path.endsWith('.new') });
+  await site.clients.get('shop-1')?.close();
+  cpSync(killed, directory, { recursive: true });
+  await site.startFromCopy();
+  await site.startRouter('shop-1');
+  await site.areHolding(['shop-1']);
+  await site.runs(new Map([['shop-1', 'lost']]));
+});
+
+test('if the copy predates a restore, the status fails, and its advice keeps the data of the routers', async (t) => {
+  const site = await start(t, [configOf('web', 'old'), ...shops.map((id) => routerOf(id, 'web'))]);
+  await site.quorate(`snapshot save ${site.folder}/older.snapshot`);
+  await site.confirm('restore', `${site.folder}/older.snapshot`);
+  await site.apply(configOf('web', 'lost'));
+  for (const id of shops) await site.startRouter(id);
+  await site.runs(allRun('lost'));
+  await site.startFromCopy();
+  const advice = await eventually(
+    async () => {
+      const { code, stdout } = await site.quorate('status');
+      return code === 1 && /quorate (apply -f model\.json[^`]*?) --cluster/.exec(stdout.replaceAll(/\s+/g, ' '))?.[1];
+    },
+    { what: 'the advice', timeoutMs },
+  );
+  const files = shops.map((id) => `-f ${join(site.folder, id, 'model.json')}`);
+  const { code, stderr } = await site.quorate(advice.replace('-f model.json', files.join(' ')));
+  t.is(code, 0, stderr);
+  await site.confirm('routers', 'adopt');
+  await site.areHolding([]);
+  t.deepEqual([...site.loads.values()].flat(), ['lost', 'lost', 'lost']);
 });
 
 test('a restore is a decision, and a program that reads its config is told of it', async (t) => {

@@ -15,6 +15,9 @@ import {
 } from '../../config/common.js';
 import { defineSessionCommand } from '../../framework/command.js';
 
+/** The controllers are healthy, but routers run data that the cluster does not have. */
+const dataOnlyOnRouters: readonly string[] = ['history-lost', 'routers-not-following'];
+
 export const statusCommand = defineSessionCommand({
   path: ['status'],
   summary: 'Show the health of the cluster, the reasons for it, and the members',
@@ -47,7 +50,7 @@ export const statusCommand = defineSessionCommand({
     const { json, lines } = shownStatus(context, view, await askLeader(client, view), given.verbose);
     out.result(json, () => lines);
     const { level, reasons } = view.health;
-    return level === 'bad' || reasons.some(({ code }) => code === 'history-lost') ? 1 : 0;
+    return level === 'bad' || reasons.some(({ code }) => dataOnlyOnRouters.includes(code)) ? 1 : 0;
   },
 });
 
