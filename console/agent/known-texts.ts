@@ -37,7 +37,12 @@ function isPrivateFile(path: string, mode: number): boolean {
 
 /** A template's words explain an error. But operators cannot read a site's files, so a password stays one in a readable file. */
 const withoutPasswords = (text: string): string =>
-  /\s/.test(text.trim()) ? withMasks(text).replaceAll(/\w{8,}/g, (word) => (/\d/.test(word) ? '' : word)) : '';
+  /\s/.test(text.trim())
+    ? withMasks(text).replaceAll(/\w{6,}/g, (word) => (/\d|[a-z]{16}/i.test(word) ? '' : word))
+    : '';
+
+/** The label of a key is in every such file, and in the message about a key that does not fit. */
+const pemLabels = /-----BEGIN [A-Z ]+-----/g;
 
 /** Follows the paths that the output, the commands and the files name, as a script or an `include` does. */
 export function knownTexts(said: string, sources: Sources): KnownTexts {
@@ -59,8 +64,12 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
   };
   // A file that `render` wrote may have a secret from a private file, so it never makes a text open.
   const add = (path: string, mode: number, text: string): void => {
-    if (isPrivateFile(path, mode)) hidden.push(text);
-    else if (!written.has(path)) open.push(withoutPasswords(text));
+    const isPrivate = isPrivateFile(path, mode);
+    // A script has its own messages, and the names of the programs that it runs.
+    const isScript = (mode & 0o100) !== 0 && text.startsWith('#!');
+    if (isPrivate) hidden.push(text);
+    if ((isScript || !isPrivate) && !written.has(path)) open.push(withoutPasswords(text));
+    else open.push(...(text.match(pemLabels) ?? []));
     if (!text.includes('\0')) follow(text);
   };
   const read = (path: string): void => {

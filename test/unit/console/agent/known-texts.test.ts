@@ -52,3 +52,13 @@ for (const line of ['include FOLDER/*.conf;', 'include "FOLDER/*";', 'include ..
     const sources = { data: {}, rendered, paths: [], commands: [], directory, ownFolder: '/none' };
     t.is(withoutPrivateText('bad hunter22', knownTexts('', sources)), 'bad [hidden]');
   });
+
+test('the messages of a private script and the label of a key stay, and the password of that script does not', (t) => {
+  const directory = temporaryDirectory('site');
+  writeFileSync(join(directory, 'check'), '#!/bin/sh\ncurl -u a:hunter2 x || echo wrong revision', { mode: 0o700 });
+  writeFileSync(join(directory, 'a.key'), '-----BEGIN PRIVATE KEY-----\nabcd', { mode: 0o600 });
+  const commands = ['./check a.key'];
+  const known = knownTexts('', { data: {}, rendered: {}, paths: [], commands, directory, ownFolder: '/none' });
+  const said = (one: string, other: string) => `curl: wrong revision of the private key ${one} for ${other}`;
+  t.is(withoutPrivateText(said('abcd', 'hunter2'), known), said('[hidden]', '[hidden]'));
+});
