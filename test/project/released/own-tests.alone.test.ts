@@ -2,7 +2,7 @@
  * Runs the tests of the latest release against this build. They notice a change of behaviour that a comparison of names
  * cannot see, even if today's tests were adapted to it. `QUORATE_TEST_RELEASED_FILES` selects files by a regular expression.
  */
-import { readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import test from 'ava';
@@ -57,6 +57,8 @@ function addUpgradeVariables(dist: string): void {
 
 async function prepare(): Promise<string> {
   const cwd = await compileRelease(latestRelease);
+  // A reason quotes no word of a private template, and users install the shipped ones where anyone can read them.
+  chmodSync(path.dirname(cwd), 0o755);
   symlinkSync(path.join(checkoutRoot, 'dist/packed'), path.join(cwd, 'dist/packed'));
   for (const name of replaced) await replace(path.join(cwd, 'dist'), name);
   addUpgradeVariables(path.join(cwd, 'dist'));

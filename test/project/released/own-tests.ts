@@ -38,6 +38,7 @@ export const excluded: Readonly<Record<string, string>> = {
   'on a terminal, recover asks for the id to be typed': nameAlone,
   '--restore-from refuses a missing, empty, unrelated': missingSnapshot,
   "quorate restore restores a local file or a controller's backup": missingSnapshot,
+  '--no-backup leaves nothing but the snapshots': 'It expects a controller to make no scheduled backup by default.',
   'a retry says where an edit is kept': 'It expects a JSON result without the key `warnings`.',
   'default stages print each updated router':
     'It expects `rollout.stages` of the config file to allow stopping all routers.',
