@@ -212,14 +212,15 @@ export type Keepalive = z.infer<typeof keepaliveSchema>;
 const receivedPagesSchema = z.object({ entities: z.int().min(1), entitiesSum: z.string().regex(/^[0-9a-f]{64}$/) });
 export type ReceivedPages = z.infer<typeof receivedPagesSchema>;
 
-/** Asks whether an automatic undo gave the router the configs of these types that it had at `position`. */
+/** Asks whether an undo gave the router the configs of these types that it had at `position`. */
 const undoQuestionSchema = z.object({
   types: z.array(entityIdSchema).max(configTypesReportedMax),
   position: positionSchema,
 });
 export type UndoQuestion = z.infer<typeof undoQuestionSchema>;
-/** A refusal lacks the field. */
-export const undoAnswerSchema = z.object({ automatic: z.boolean().optional() });
+/** A refusal lacks the fields. So does `isUndo` if the history does not show it. */
+export const undoAnswerSchema = z.object({ automatic: z.boolean().optional(), isUndo: z.boolean().optional() });
+export type UndoAnswer = z.infer<typeof undoAnswerSchema>;
 
 export const leadershipAnswerSchema = z.object({
   controller: identifierSchema,
@@ -245,7 +246,7 @@ export const syncRequestSchema = z.object({
   piece: z.object({ of: z.string().max(64).optional(), offset: z.int().min(0).optional() }).optional(),
   /** With `piece`: `br` if the router takes an answer that is compressed with Brotli. Other values are ignored. */
   encoding: z.string().max(16).optional(),
-  /** If present, the answer is `{ v, automatic }`. */
+  /** If present, the answer is `{ v, automatic, isUndo }`. */
   undo: undoQuestionSchema.optional(),
   /** If true, the answer is `{ v, controller, leader, by }`. */
   leadership: z.boolean().optional(),

@@ -23,7 +23,7 @@ import { SharedDifference } from './sync/shared-difference.js';
 import { SharedModel, type Wanted } from './sync/shared-model.js';
 import { SplitAnswers } from './sync/split-answers.js';
 import { SyncPacer } from './sync/sync-pacer.js';
-import { followsAutomaticUndo } from './undo-cause.js';
+import { undoBehind } from './undo-cause.js';
 import { refuseLostMark } from './verification/mark-check.js';
 import { isOtherCluster } from './verification/objections.js';
 
@@ -191,8 +191,8 @@ export class RouterAnswers {
     if (request.undo !== undefined) {
       const { model, readBarrier } = this.#options;
       if ((model.position()?.index ?? 0) < request.undo.position.index) await readBarrier?.();
-      const automatic = await followsAutomaticUndo(model, router, request.undo);
-      return Buffer.from(JSON.stringify({ v: protocolVersion, automatic }));
+      const answer = await undoBehind(model, router, request.undo);
+      return Buffer.from(JSON.stringify({ v: protocolVersion, ...answer }));
     }
     const piece = this.#split.further(request);
     if (piece !== undefined) return this.#pacer.paced(() => piece);

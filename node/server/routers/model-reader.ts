@@ -42,6 +42,7 @@ export interface RouterModelReader {
 
 export interface ReversibleChange extends Pick<ModelChange, 'entity' | 'previousIndex'> {
   readonly requestId: string;
+  readonly undoes?: string | undefined;
   /** The entity before the change. Null if it did not exist, and undefined if its earlier state is unknown. */
   readonly before: Content | null | undefined;
 }
@@ -90,8 +91,8 @@ export function readerOf(store: ModelStore, leadership?: () => string | undefine
         for (const row of rows) {
           if (row.trimmed !== undefined) return;
           before = row.index;
-          const { entity, previousIndex, requestId } = row;
-          yield { entity, previousIndex, requestId, before: contentBefore(row) };
+          const { entity, previousIndex, requestId, undoes } = row;
+          yield { entity, previousIndex, requestId, undoes, before: contentBefore(row) };
         }
       }
     },

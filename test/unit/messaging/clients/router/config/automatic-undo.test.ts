@@ -1,7 +1,7 @@
 /** An automatic undo does not take down a router that serves, and an operator's undo is obeyed. On injected time. */
 import test from 'ava';
 import { isAutomaticUndo } from '../../../../../../messaging/wire/identifiers.js';
-import { followsAutomaticUndo } from '../../../../../../node/server/routers/undo-cause.js';
+import { undoBehind } from '../../../../../../node/server/routers/undo-cause.js';
 import { GuardedProgram, settledProgram } from './guarded-program.js';
 
 const hourMs = 3_600_000;
@@ -221,7 +221,7 @@ for (const [what, rows, expected] of [
       }),
       changesBack: (index: number) => rows.slice(0, index).reverse(),
     };
-    t.is(await followsAutomaticUndo(model as never, 'a', { types: ['web'], position }), expected);
+    t.like(await undoBehind(model as never, 'a', { types: ['web'], position }), { automatic: expected });
   });
 
 test('a router that has rejected both the restored and the undone data does not claim to keep undone data', async (t) => {
