@@ -2,7 +2,7 @@
 
 import { staleAfterMs } from '../../../messaging/rules/health/judge/limits.js';
 import { type ClusterFacts, leaderOf } from '../../../messaging/rules/health/judge/members.js';
-import { lostTypesOf, reportOf } from '../../../messaging/rules/rollout/programs.js';
+import { reportOf, unservedTypesOf } from '../../../messaging/rules/rollout/programs.js';
 import { type ApplyState, applyStateOf, healthReasonOf } from '../../../messaging/rules/rollout/reports.js';
 import { comparable, type Position } from '../../../messaging/wire/position.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
@@ -94,7 +94,7 @@ export function reportsHealth(router: RouterView): boolean {
 }
 
 export function isNotServing(router: RouterView): boolean {
-  return router.online && lostTypesOf(reportOf(router)).length > 0;
+  return router.online && unservedTypesOf(reportOf(router)).length > 0;
 }
 
 export function hasDrifted(router: RouterView): boolean {
@@ -109,7 +109,7 @@ export function isUnhealthy({ online, applied }: RouterView): boolean {
 export function healthFindings(router: RouterView): readonly Cell[] {
   const applied = reportOf(router);
   const found: Cell[] = [];
-  if (isNotServing(router)) found.push(stateCell('bad', `not serving: ${lostTypesOf(applied).join(', ')}`));
+  if (isNotServing(router)) found.push(stateCell('bad', `not serving: ${unservedTypesOf(applied).join(', ')}`));
   const since = router.unhealthyForMs === undefined ? '' : ` (for ${formatAge(router.unhealthyForMs)})`;
   if (isUnhealthy(router)) found.push(stateCell('bad', `unhealthy: ${healthReasonOf(applied)}${since}`));
   if (hasDrifted(router)) found.push(stateCell('warn', `drift: ${applied?.drift?.files.join(', ')}`));

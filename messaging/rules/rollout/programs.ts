@@ -91,6 +91,13 @@ export function lostTypesOf(report: AppliedReport | undefined): readonly string[
   return report?.programs.flatMap(({ lostTypes }) => lostTypes) ?? [];
 }
 
+/** The lost types of a router that serves nothing. Beside a program that works, one without a config is switched off on purpose. */
+export function unservedTypesOf(report: AppliedReport | undefined): readonly string[] {
+  const works = ({ health, isIdle, lostTypes }: ProgramReport): boolean =>
+    health?.healthy === true || (!isIdle && lostTypes.length === 0);
+  return report?.programs.some(works) ? [] : lostTypesOf(report);
+}
+
 function programsIn(applied: Applied): readonly ProgramReport[] {
   const { configTypes = [], programs, idle = [], rejected, health } = applied;
   // If all programs are idle, both lists have them.

@@ -3,7 +3,7 @@
  * prompts routers whose report a client is waiting for.
  */
 
-import { lostTypesOf } from '../../../messaging/rules/rollout/programs.js';
+import { unservedTypesOf } from '../../../messaging/rules/rollout/programs.js';
 import {
   type ApplyState,
   isUnhealthyAgent,
@@ -96,7 +96,7 @@ export class RouterReports {
     const stuck = all.filter((each) => each.stuck).map(({ id }) => id);
     const unhealthy = unhealthyOf(all, namedInStatusMax);
     const notServing = all
-      .map(({ id, applied }) => ({ router: id, types: [...lostTypesOf(applied)] }))
+      .map(({ id, applied }) => ({ router: id, types: [...unservedTypesOf(applied)] }))
       .filter(({ types }) => types.length > 0);
     const drifted = all.flatMap(({ id, applied: { drift } }) => (drift ? { router: id, files: [...drift.files] } : []));
     const stalled = this.#options.presence.views.stalled();

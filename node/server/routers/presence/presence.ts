@@ -8,7 +8,7 @@
  * for their readers. This module is pure: the caller passes in the time.
  */
 
-import { type AppliedReport, lostTypesOf } from '../../../../messaging/rules/rollout/programs.js';
+import { type AppliedReport, unservedTypesOf } from '../../../../messaging/rules/rollout/programs.js';
 import { isInService } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';
 import type { Position } from '../../../../messaging/wire/position.js';
@@ -477,7 +477,7 @@ export class Presence {
     const isTroubled =
       sessions.isPending ||
       Boolean(applied?.rejectedCount || applied?.drift) ||
-      lostTypesOf(applied).length > 0 ||
+      unservedTypesOf(applied).length > 0 ||
       applied?.health?.healthy === false;
     if ((online && isTroubled) || seen.stall.cause !== undefined) this.#troubled.add(seen);
     else this.#troubled.delete(seen);
