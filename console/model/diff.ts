@@ -4,7 +4,7 @@ import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { onlyInModelNote, onlyInModelOf } from '../model-access/only-in-model.js';
 import type { WholeModel } from '../model-access/read-model.js';
-import { enrolledRouters } from '../model-access/read-routers.js';
+import { allRouters, enrolledRouters } from '../model-access/read-routers.js';
 import { allRunningConfigs } from '../model-access/read-running.js';
 import { clean } from '../presentation/text.js';
 import { unfinishedRollout } from '../rollout/drive/start.js';
@@ -12,6 +12,7 @@ import { lossText, lostServices } from '../rollout/plan/lost-services.js';
 import { pendingEntities, pendingRolloutRefusal } from '../rollout/plan/pending-entities.js';
 import { withSession } from '../session/session.js';
 import { type CommandContext, type ExitCode, followUp } from '../terminal/context.js';
+import { handEditWarnings } from '../write/hand-edits.js';
 import { privateKeyFindings } from '../write/private-keys.js';
 import { areAllCurrent, compareRouters, comparisonLines } from './compare-routers.js';
 import { configsOfFiles, type Input, type Manifests, planFiles, readAll, showOnly, unchangedOf } from './file-plan.js';
@@ -23,12 +24,13 @@ export async function diffFiles(
 ): Promise<ExitCode> {
   try {
     const manifests = await readAll(given);
-    const { held, unfinished, enrolled, rows } = await withSession(context, given, async ({ client }) => {
+    const { held, unfinished, enrolled, rows, routers } = await withSession(context, given, async ({ client }) => {
       const model = await readWhole(context, client);
       return {
         held: model,
         unfinished: await unfinishedRollout(client, model.status),
         enrolled: given.prune ? await enrolledRouters(client) : undefined,
+        routers: model.status.routers.drifted ? await allRouters(client) : [],
         rows: given.routers ? await allRunningConfigs(client, {}) : undefined,
       };
     });
@@ -66,6 +68,8 @@ export async function diffFiles(
       context.out.warn(
         clean(typeof found === 'string' ? found : `\`apply\` will refuse this: ${found.message}. ${found.remedy}`),
       );
+    for (const each of handEditWarnings(routers, { before: held.entities, after: view.plan.after }))
+      context.out.warn(clean(each));
     if (lost !== undefined) context.out.warn(clean(lossText(lost)));
     if (refusal !== null) context.out.warn(clean(`${refusal.message}. ${refusal.remedy}`));
     if (running !== undefined && !areAllCurrent(running)) return 1;

@@ -15,14 +15,15 @@ import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { entityRules } from '../entity-rules.js';
-import { allOfKind, enrolledRouters } from '../model-access/read-routers.js';
+import { allOfKind, allRouters, enrolledRouters } from '../model-access/read-routers.js';
 import { uncheckedTexts } from '../model-files/formats/unquoted.js';
-import { affectsRouters, type Change } from '../rollout/plan/edit-plan.js';
+import { affectsRouters, type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
 import { enablingRefusal } from '../rollout/plan/enabled-routers.js';
 import { pendingEntities, pendingRolloutRefusal } from '../rollout/plan/pending-entities.js';
 import type { Delivery, RolloutState } from '../rollout/plan/plan-delivery.js';
 import { replacementWarnings } from '../rollout/plan/replace.js';
 import { baselineRefusal } from './baseline-refusal.js';
+import { handEditWarnings } from './hand-edits.js';
 import type { Author, IntendedWrite, Intent } from './intent.js';
 import { holdsKey, type KeyWrite, privateKeyFindings } from './private-keys.js';
 import { formatRefusals, hasNewFormat } from './schema-formats.js';
@@ -68,6 +69,7 @@ export const writeChecks = {
     run: ({ intent }) => (intent.isUndo ? [] : formatRefusals(intent.writes)),
   },
   'first-stage': { concernsNew: isTaggedRouter, run: firstStage },
+  'hand-edits': { concernsNew: never, run: handEdits },
   'rejected-files': { concernsNew: never, run: rejectedFiles },
 } satisfies Readonly<Record<string, Check>>;
 
@@ -182,6 +184,12 @@ function firstStage({ state: { policy }, change: { before, after } }: Facts): Fi
   return [
     `after this change, the policy's first stage (${size.text}) holds ${formatCount(will.selected)} of ${plural(will.all, 'router')}, which then all get a change at once`,
   ];
+}
+
+async function handEdits({ state, intent }: Facts): Promise<Findings> {
+  if (state.leader.routers.drifted === undefined) return [];
+  const change = intent.change ?? (await changeOfWrites(state, intent.writes, { readsConfigs: true }));
+  return handEditWarnings(await allRouters(state.client), change);
 }
 
 /** Warns of routers that reject unchanged entities of the files. A wait covers only this change, and would not report them. */

@@ -99,9 +99,11 @@ function mayTakeServices({ type, kind, patch: { spec = {} } }: PendingWrite): bo
 export async function changeOfWrites(
   { client, policy }: { readonly client: ApiClient; readonly policy: Pick<CurrentPolicy, 'stages'> | null },
   writes: readonly PendingWrite[],
+  { readsConfigs = false } = {},
 ): Promise<Change> {
   const risky = writes.filter((write) => affectsRouters(write) && (write.kind === 'router' || write.kind === 'config'));
-  const isLimited = policy === null ? risky.filter(({ kind }) => kind === 'router').length > 1 : risky.length > 0;
+  const isLimited =
+    policy === null && !readsConfigs ? risky.filter(({ kind }) => kind === 'router').length > 1 : risky.length > 0;
   const policies = writes.some(mayTakeServices) ? await allOfKind(client, 'policy') : [];
   const services = policies.length > 0 ? await allOfKind(client, 'service') : [];
   const mayWiden =
