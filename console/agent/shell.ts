@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { withMaskedKeys } from '../../messaging/util/masks.js';
 import { ignoringErrors, tryOr } from '../../messaging/util/try-or.js';
@@ -17,6 +17,8 @@ export interface ShellOptions {
   readonly input?: string;
   /** True if processes that the command starts in the background may outlive it. Otherwise they are killed. */
   readonly mayStartDaemon?: boolean;
+  /** True if the first line that fails ends the command, as with `sh -e`. */
+  readonly stopsAtError?: boolean;
 }
 
 /** How a command has failed. */
@@ -42,12 +44,15 @@ const maskedBytesMax = 128 * 1024;
 const terminateMaxMs = 1_000;
 /** How long to wait for the end of the output after the shell has exited. A daemon can hold the streams open for ever. */
 const drainMaxMs = 250;
+/** If the output stays open for this long after the shell has exited, another process holds it. */
+const exitMaxMs = 50;
 
 export async function runShell(line: string, options: ShellOptions): Promise<ShellResult> {
-  const { env, timeoutMs, signal, input, mayStartDaemon = false } = options;
+  const { env, timeoutMs, signal, input, mayStartDaemon = false, stopsAtError = false } = options;
   if (signal?.aborted === true) return { isOk: false, ending: { type: 'interrupted' }, said: '' };
   // Node connects a child through sockets, which cannot be opened as /dev/stdin. `cat` puts a real pipe in between.
-  const words = input === undefined ? ['-c', line] : ['-c', 'cat | /bin/sh -c "$1"', 'sh', line];
+  const flags = stopsAtError ? '-ec' : '-c';
+  const words = input === undefined ? [flags, line] : ['-c', `cat | /bin/sh ${flags} "$1"`, 'sh', line];
   // The command gets its own session, so that its children can be ended with it.
   const child = spawn('/bin/sh', words, { env, detached: true });
   await once(child, 'spawn');
@@ -55,7 +60,9 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
   child.stdin.on('error', () => undefined).end(input);
   const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   const closed = new Promise<void>((resolve) => child.once('close', () => resolve()));
-  const closedWithin = (waitMs: number) => Promise.race([closed, sleep(waitMs, undefined, { ref: false })]);
+  // If this process was busy, the timer fires before the output that is waiting has been read.
+  const closedWithin = (waitMs: number) =>
+    Promise.race([closed.then(() => true), sleep(waitMs, undefined, { ref: false }).then(() => nextTurn(false))]);
   const stop = Promise.withResolvers<Ending>();
   const errors = new Tail(maskedBytesMax);
   const output = new Tail(input === undefined ? maskedBytesMax : outputBytesMax);
@@ -76,7 +83,11 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
     await closedWithin(terminateMaxMs);
   }
   const keepsChildren = mayStartDaemon && stoppedFor === undefined;
-  if (!keepsChildren) signalSession(child, 'SIGKILL');
+  if (!keepsChildren) {
+    signalGroup(child.pid, 'SIGKILL');
+    // The search of the session reads all of /proc, so it needs a sign that something is left.
+    if (stoppedFor !== undefined || !(await closedWithin(exitMaxMs))) signalSession(child, 'SIGKILL');
+  }
   await closedWithin(drainMaxMs);
   release(child, keepsChildren);
 
@@ -118,10 +129,12 @@ export function endingText(ending: Ending): string {
 /** A child may begin a process group of its own, as GNU `timeout` does, but stays in the session. Only a daemon leaves that. */
 function signalSession({ pid }: ChildProcess, signal: NodeJS.Signals): void {
   if (pid === undefined) return;
-  // This fails if the group has ended, or only processes of another user are left in it.
-  const signalGroup = (group: number) => ignoringErrors(() => process.kill(-group, signal));
-  signalGroup(pid);
-  for (const group of groupsIn(pid)) if (group !== pid) signalGroup(group);
+  for (const group of new Set([pid, ...groupsIn(pid)])) signalGroup(group, signal);
+}
+
+/** This fails if the group has ended, or only processes of another user are left in it. */
+function signalGroup(group: number | undefined, signal: NodeJS.Signals): void {
+  if (group !== undefined) ignoringErrors(() => process.kill(-group, signal));
 }
 
 /** The process groups of a session. Empty on a system without /proc. */
