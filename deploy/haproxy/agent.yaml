@@ -12,6 +12,6 @@ router:
           mode: "0600"
       checkPaths: real
       check: /etc/quorate/haproxy-check "$QUORATE_DIR"
-      reload: systemctl reload-or-restart haproxy
+      reload: systemctl reset-failed haproxy; systemctl reload-or-restart haproxy
       health: /etc/quorate/haproxy-health http://127.0.0.1:8404/healthz
       onRemove: keep

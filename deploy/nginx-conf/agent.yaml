@@ -4,10 +4,13 @@ router:
       file: /etc/nginx/nginx.conf
       field: conf
       checkPaths: real
-      # As root, `nginx -t` gives its temporary folders to the `user` of the tested file, so let it see empty ones.
+      # As root, `nginx -t` gives its cache and temporary folders to the `user` of the tested file. It does not if that user's id is -1.
       check: |
         if [ "$QUORATE_CHECK_PATHS" = real ]; then
-          for each in /var/lib/nginx/*/; do [ ! -d "$each" ] || mount -n -t tmpfs tmpfs "$each" || exit; done
+          users=$(mktemp -p /dev/shm)
+          sed 's/:[0-9][0-9]*:/:4294967295:/' /etc/passwd >"$users"
+          mount -n --bind "$users" /etc/passwd
+          rm "$users"
         fi
         nginx -t -q -c "$QUORATE_FILE"
       # nginx replaces all its workers only if it has loaded the new file. A single one may have crashed, so that is tried twice.
@@ -19,6 +22,7 @@ router:
         }
         replace() {
           before=$(workers)
+          systemctl reset-failed nginx
           systemctl reload-or-restart nginx || exit
           for try in $(seq 24); do
             now=$(workers)

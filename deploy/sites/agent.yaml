@@ -11,13 +11,16 @@ router:
       folder: /etc/nginx/shop.d
       field: nginx-files.v1.files
       checkPaths: real
-      # As root, `nginx -t` gives its temporary folders to the `user` of the tested file, so let it see empty ones.
+      # As root, `nginx -t` gives its cache and temporary folders to the `user` of the tested file. It does not if that user's id is -1.
       check: |
         if [ "$QUORATE_CHECK_PATHS" = real ]; then
-          for each in /var/lib/nginx/*/; do [ ! -d "$each" ] || mount -n -t tmpfs tmpfs "$each" || exit; done
+          users=$(mktemp -p /dev/shm)
+          sed 's/:[0-9][0-9]*:/:4294967295:/' /etc/passwd >"$users"
+          mount -n --bind "$users" /etc/passwd
+          rm "$users"
         fi
         nginx -t -q -c "$QUORATE_FILE"
-      reload: systemctl reload-or-restart nginx
+      reload: systemctl reset-failed nginx; systemctl reload-or-restart nginx
       # nginx keeps its old config if it cannot load the new one, so ask for the revision. A hand-written file has none.
       health: |
         answer=$(curl -fsS --noproxy '*' --max-time 3 http://127.0.0.1:8080/healthz) || exit
@@ -38,7 +41,7 @@ router:
         [ "$(openssl x509 -noout -pubkey -in "$QUORATE_FILE")" = "$(openssl pkey -pubout -in "$QUORATE_DIR/shop.key")" ] && exit
         echo "the key does not belong to the certificate" >&2
         exit 1
-      reload: systemctl reload-or-restart nginx
+      reload: systemctl reset-failed nginx; systemctl reload-or-restart nginx
       # The certificate must be within its dates. Once the template uses it, nginx must also serve it.
       health: |
         openssl verify -partial_chain -trusted "$QUORATE_FILE" "$QUORATE_FILE" >/dev/null || exit
