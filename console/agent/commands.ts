@@ -1,5 +1,5 @@
 /** Runs the commands of one rule. Each method throws an error whose message is the reason for a rejection. */
-import { promises } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -10,15 +10,16 @@ import { isKeyInDer } from '../../messaging/util/key-forms.js';
 import { keysIn } from '../../messaging/util/masks.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { ApplyStep } from '../../messaging/wire/schemas/rollout.js';
+import { DepartedFiles } from './departed.js';
 import { filesOfField, textOfField } from './field.js';
 import { type FileSet, type FileVersion, sha256Of } from './file-version.js';
-import { RuleFolder } from './folder.js';
+import { filesBelow, isBelow, type Layout, type Leaving, refuseObstacles } from './folder.js';
 import { knownTexts, type Sources } from './known-texts.js';
 import { checkFileRule, type Owner, ownerOf } from './machine-check.js';
 import { withoutPrivateText } from './private-text.js';
-import { realPathsProblem, withRealPaths } from './real-paths.js';
+import { findNamespace, withRealPaths } from './real-paths.js';
 import type { SavedSet } from './record.js';
-import { type ApplyRule, type FileRule, needsRealPaths } from './rule.js';
+import { type ApplyRule, checkPathsOf, type FileRule } from './rule.js';
 import {
   type Ending,
   endingText,
@@ -29,17 +30,23 @@ import {
   type ShellResult,
 } from './shell.js';
 
-export interface RuleContext {
+export interface FilesContext {
   readonly name: string;
   /** A private folder for the record, and for the files that `check` sees. */
   readonly folder: string;
-  /** The files that all rules name. */
+  /** The files and the folders that all rules name. */
   readonly ruleFiles?: readonly string[];
-  readonly routerId: string;
-  readonly env: NodeJS.ProcessEnv;
+  readonly ruleFolders?: readonly string[];
   readonly log: RouterLog;
   /** Runs the commands. Default: `/bin/sh`. */
   readonly shell?: Shell;
+}
+
+export interface RuleContext extends FilesContext {
+  readonly routerId: string;
+  readonly env: NodeJS.ProcessEnv;
+  /** Where the record is, if that is not `folder`. */
+  readonly recordFolder?: string;
 }
 
 interface Call extends Omit<ShellOptions, 'env' | 'timeoutMs'> {
@@ -53,8 +60,7 @@ interface Call extends Omit<ShellOptions, 'env' | 'timeoutMs'> {
 /** The least time that `render` gets while the program runs harmful files. */
 const urgentRenderMinMs = 3_000;
 const slowReloadText = "; if the program needs longer, raise the rule's `timeout`";
-const newFileMode = (bytes: Buffer): number =>
-  isKeyInDer(bytes) || keysIn(bytes.toString('latin1')).size > 0 ? 0o600 : 0o644;
+const holdsKey = (bytes: Buffer): boolean => isKeyInDer(bytes) || keysIn(bytes.toString('latin1')).size > 0;
 /** Leaves room for the words around the output, within the 256 characters of a reason. */
 const saidCharactersMax = 170;
 
@@ -70,7 +76,6 @@ export class CommandError extends StepError {
 export class RuleCommands {
   /** The files that the rule names. */
   readonly paths: readonly string[];
-  readonly folder: RuleFolder | undefined;
   readonly #folderOwner: Owner;
   readonly #rule: ApplyRule;
   readonly #context: RuleContext;
@@ -88,7 +93,6 @@ export class RuleCommands {
     this.#context = context;
     this.#files = rule.files.map((file) => ({ ...file, ...checkFileRule(context.name, file) }));
     this.paths = rule.files.map(({ path }) => path);
-    this.folder = rule.folder && new RuleFolder(rule.folder.path, this.paths, context.ruleFiles ?? []);
     this.#folderOwner = ownerOf(context.name, rule.folder?.owner);
     this.#directory = [...this.paths.map(dirname), rule.folder?.path ?? []].flat().reduce(commonFolder);
   }
@@ -101,18 +105,28 @@ export class RuleCommands {
     );
   }
 
-  /** A file keeps the mode and the owner of the first `earlier` set that has it, unless the rule sets them. */
+  /** @throws StepError */
+  refuseObstacles(paths: readonly string[], leaving: Leaving): void {
+    const { folder } = this.#rule;
+    if (folder) refuseObstacles(folder.path, paths, leaving, [...this.paths, ...(this.#context.ruleFiles ?? [])]);
+  }
+
+  /** Unless the rule sets them, a file keeps the mode and the owner of the first `earlier` set that has it, or else its last ones. */
   async render(data: unknown, earlier: readonly (FileSet | undefined)[], call: Call): Promise<FileSet> {
     const rendered: Record<string, FileVersion> = {};
     this.#lastInput = undefined;
     this.#newest = { data, rendered };
     const beganAt = performance.now();
+    const departed = new DepartedFiles(this.#context.recordFolder ?? this.#context.folder);
     const add = (file: FileRule & Owner, bytes: Buffer): void => {
-      const held = earlier.map((each) => each?.[file.path]).find(Boolean);
+      const sha256 = sha256Of(bytes);
+      const kept = earlier.map((each) => each?.[file.path]).find(Boolean);
+      const held = kept ?? departed.versionOf(file.path);
+      const isNewKey = file.mode === undefined && !kept && held?.sha256 !== sha256 && holdsKey(bytes);
       rendered[file.path] = {
-        sha256: sha256Of(bytes),
+        sha256,
         bytes,
-        mode: file.mode ?? held?.mode ?? newFileMode(bytes),
+        mode: file.mode ?? (isNewKey ? 0o600 : (held?.mode ?? 0o644)),
         uid: file.uid ?? held?.uid ?? -1,
         gid: file.gid ?? held?.gid ?? -1,
       };
@@ -136,7 +150,7 @@ export class RuleCommands {
 
   /** Renders a saved set only for the files that `render` writes itself. Returns false if that fails. */
   async repeatRender(set: SavedSet | undefined, signal?: AbortSignal): Promise<boolean> {
-    return set?.data === undefined || succeeds(this.render(set.data, [], { signal, revision: set.revision }));
+    return set?.data === undefined || succeeds(this.render(set.data, [set.files], { signal, revision: set.revision }));
   }
 
   /** Whether `data` renders to something other than `files`, or is refused. Running out of time shows neither. */
@@ -157,40 +171,47 @@ export class RuleCommands {
     return false;
   }
 
-  /**
-   * The unchecked files stay out of the program's folder, where a restart would load them.
-   * @param made the agent's own subfolders
-   */
-  async check(files: FileSet, call: Call, made: readonly string[] = []): Promise<void> {
+  /** The unchecked files stay out of the program's folder, where a restart would load them. */
+  async check(files: FileSet, call: Call, layout: Layout): Promise<void> {
     const { check } = this.#rule;
     if (check === undefined) return;
+    const unshare = this.#namespace();
     const work = join(this.#context.folder, 'new');
-    const remove = () => promises.rm(work, { recursive: true, force: true });
-    await remove();
+    const remove = () => rmSync(work, { recursive: true, force: true });
+    remove();
     try {
       makeDirectory(work, 0o700);
-      if (needsRealPaths(this.#rule))
-        await this.#checkReal(withRealPaths(check, files, { work, folder: this.folder, made }), call);
-      else await this.#checkCopies(check, files, { ...call, directory: work });
+      if (unshare === undefined) await this.#checkCopies(check, files, { ...call, directory: work });
+      else
+        await this.#run('check', withRealPaths(check, files, { work, layout, unshare }), {
+          ...call,
+          checkPaths: 'real',
+        });
     } finally {
-      await remove();
+      remove();
     }
   }
 
-  async #checkReal(line: string, call: Call): Promise<void> {
-    await this.#run('check', line, { ...call, checkPaths: 'real' }).catch((error: unknown) => {
-      const problem = realPathsProblem(this.#context.env);
-      throw problem === undefined ? error : new StepError(problem, 'check');
-    });
+  /** The command that gives `check` the real paths; undefined if it gets copies. @throws StepError */
+  #namespace(): string | undefined {
+    const { env, shell } = this.#context;
+    const wanted = checkPathsOf(this.#rule);
+    // An agent with a shell of its own starts no real programs.
+    if (wanted === 'copies' || shell !== undefined) return undefined;
+    const { unshare, problem } = findNamespace(env);
+    if (problem !== undefined && wanted === 'real') throw new StepError(problem, 'check');
+    return unshare;
   }
 
   async #checkCopies(line: string, files: FileSet, call: Call & { readonly directory: string }): Promise<void> {
     const copyOf = (path: string): string => join(call.directory, relative(this.#directory, path));
-    if (this.folder !== undefined) makeDirectory(copyOf(this.folder.path), 0o700);
+    const makeFolder = (path: string) => mkdirSync(path, { recursive: true, mode: 0o700 });
+    if (this.#rule.folder !== undefined) makeFolder(copyOf(this.#rule.folder.path));
     for (const [path, version] of Object.entries(files)) {
-      if (version === null) continue;
-      makeDirectory(dirname(copyOf(path)), 0o700);
-      await promises.writeFile(copyOf(path), version.bytes ?? '', { mode: 0o600 });
+      // A file that the rule has dropped may lie elsewhere.
+      if (version === null || !isBelow(this.#directory, path)) continue;
+      makeFolder(dirname(copyOf(path)));
+      writeFileSync(copyOf(path), version.bytes ?? '', { mode: 0o600 });
     }
     await this.#run('check', line, { ...call, file: copyOf(this.#firstPath), checkPaths: 'copies' });
   }
@@ -201,7 +222,7 @@ export class RuleCommands {
 
   async reload(call: Call): Promise<void> {
     const { reload, health, healthDelay } = this.#rule;
-    await this.#run('reload', reload, { ...call, mayStartDaemon: true });
+    await this.#run('reload', reload, { ...call, mayStartDaemon: true, stopsAtError: false });
     // Most reload commands only send a signal, so an immediate health check would still test the old config.
     if (health !== undefined) await sleep(healthDelay, undefined, { signal: call.signal }).catch(() => undefined);
   }
@@ -239,6 +260,7 @@ export class RuleCommands {
     const inherited = Object.entries(env).filter(([name]) => !/^(QUORATE|NATS)_/.test(name));
     const own = { QUORATE_ROUTER_ID: routerId, QUORATE_FILE: file, QUORATE_DIR: directory, QUORATE_REVISION: revision };
     const running: Promise<ShellResult> = shell(line, {
+      stopsAtError: true,
       ...options,
       env: { ...Object.fromEntries(inherited), ...own, ...(checkPaths && { QUORATE_CHECK_PATHS: checkPaths }) },
       timeoutMs: this.#rule.timeout,
@@ -248,11 +270,11 @@ export class RuleCommands {
   }
 
   #withoutSecrets(said: string): string {
-    const { files, check, reload, health } = this.#rule;
+    const { files, folder, check, reload, health } = this.#rule;
     const { folder: ownFolder, ruleFiles = [] } = this.#context;
     const known = knownTexts(said, {
       ...this.#newest,
-      paths: [...this.paths, ...ruleFiles, ...tryOr(() => this.folder?.list() ?? [], [])],
+      paths: [...this.paths, ...ruleFiles, ...(folder ? filesBelow(folder.path) : [])],
       commands: [...files.map(({ render }) => render), check, reload, health].flatMap((line) => line ?? []),
       directory: this.#directory,
       ownFolder,

@@ -7,11 +7,12 @@ import { reasonOf } from '../../messaging/files/text-file.js';
 import { withMasks } from '../../messaging/util/masks.js';
 import type { JsonMap } from '../../messaging/wire/kinds/document.js';
 import { RuleCommands, type RuleContext } from './commands.js';
-import { differingPaths, type FileVersion, readSet } from './file-version.js';
-import { Holdings } from './holdings.js';
-import { readRecord } from './record.js';
-import type { ApplyRule } from './rule.js';
+import { checkDraft, draftOf } from './draft.js';
+import { differingPaths, type FileVersion } from './file-version.js';
+import { filesBelow } from './folder.js';
+import { type ApplyRule, scopeOf } from './rule.js';
 import { runShell } from './shell.js';
+import { SiteFiles } from './site-files.js';
 
 export interface RulePreview {
   readonly rule: string;
@@ -42,30 +43,30 @@ export async function previewRule(
   const files: RulePreview['files'][number][] = [];
   const preview = { rule: context.name, hasConfig: data !== null, error: null, files };
   if (data === null) return preview;
-  const holdings = new Holdings(commands.paths, commands.folder?.has);
-  const record = holdings.adopt(await readRecord(context.recordFolder, commands.paths));
-  const { loaded, sets } = record;
-  const { held = [], made = [] } = record.folder ?? {};
+  const site = new SiteFiles(scopeOf(rule), { ...context, folder: context.recordFolder });
+  await site.readRecord();
+  const { loaded } = site.record;
   const { key } = contentOf(data);
   // The revision of running data must not show as a difference.
-  const running = loaded !== null && dataKeyOf(loaded) === key ? sets[loaded]?.revision : undefined;
-  const call = { signal: context.signal, revision: running || revisionOf(key) };
+  const running = loaded !== null && dataKeyOf(loaded) === key ? site.loaded?.revision : undefined;
+  const revision = running || revisionOf(key);
+  // The data that runs is taken to be good.
+  const call = { signal: context.signal, revision, passed: [], good: loaded ?? undefined, isUndo: async () => false };
   try {
-    const delivered = [...commands.folderTexts(data).keys()];
-    commands.folder?.refuseObstacles(delivered, [...held, ...made]);
-    const present = await readSet([...holdings.paths(record), ...delivered], commands.folder);
-    const rendered = await commands.render(data, [present], call);
-    const wanted = holdings.filesOf(holdings.settle(record), { ...call, files: rendered });
-    const differing = differingPaths(wanted, present);
+    const draft = await draftOf(site, commands, data, call);
+    const { wanted, present } = draft;
+    const differing = new Set(differingPaths(wanted, present));
     for (const [path, after] of Object.entries(wanted)) {
       const before = present[path] ?? null;
       const change = before === null ? 'created' : 'updated';
-      if (!differing.includes(path)) files.push({ path, change: 'none', diff: '' });
+      if (!differing.has(path)) files.push({ path, change: 'none', diff: '' });
       else if (after === null) files.push({ path, change: 'removed', diff: '' });
       else files.push({ path, change, diff: await diffOf(path, before, after, context) });
     }
-    await commands.check(wanted, call, made);
-    const others = commands.folder?.list().filter((path) => !(path in wanted) && !context.ruleFiles?.includes(path));
+    await checkDraft(site, commands, draft, call);
+    const others =
+      rule.folder &&
+      filesBelow(rule.folder.path).filter((path) => !(path in wanted) && !context.ruleFiles?.includes(path));
     return { ...preview, others };
   } catch (error) {
     return { ...preview, error: reasonOf(error) };

@@ -3,6 +3,9 @@
  * which data to apply and when to go back. The agent needs one rule for each program, from the local config file.
  * Data from the model reaches a command only on standard input or in the files, and never in a command line or a
  * variable. It chooses a path only below a rule's folder.
+ *
+ * managed-files.ts takes the calls of one rule. change.ts lists the steps of a change, and draft.ts has those that the dry run
+ * shares. site-files.ts keeps the record of the sets of files, and disk.ts makes the disk equal to one of them.
  */
 import { readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -12,12 +15,12 @@ import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes
 import { tryOr } from '../../messaging/util/try-or.js';
 import { attributesWarning } from './attributes.js';
 import type { RuleContext } from './commands.js';
-import { EditKeeper } from './edit-keeper.js';
 import { leftBehind } from './left-behind.js';
 import { ManagedFiles } from './managed-files.js';
-import { realPathsProblem } from './real-paths.js';
+import { findNamespace } from './real-paths.js';
 import { readRecord } from './record.js';
-import { type ApplyRules, namedFiles, needsRealPaths } from './rule.js';
+import { type ApplyRules, claimsOf, rulesNeedingRealPaths } from './rule.js';
+import { SiteFiles } from './site-files.js';
 
 export interface AgentOptions extends Omit<RuleContext, 'name' | 'folder'> {
   readonly dataDirectory: string;
@@ -44,26 +47,26 @@ export class Agent {
     const warning = shared.shell === undefined ? attributesWarning() : undefined;
     if (warning !== undefined)
       shared.log('warn', warning, { code: 'router.file.attributes' satisfies RouterLogCodeName });
-    const unchecked = Object.entries(rules).flatMap(([name, rule]) => (needsRealPaths(rule) ? name : []));
-    const problem = unchecked.length > 0 ? realPathsProblem(shared.env) : undefined;
+    const unchecked = shared.shell === undefined ? rulesNeedingRealPaths(rules) : [];
+    const problem = unchecked.length > 0 ? findNamespace(shared.env).problem : undefined;
     for (const type of problem === undefined ? [] : unchecked)
       shared.log('warn', `new data will be rejected: ${problem}`, {
         code: 'router.check.namespace' satisfies RouterLogCodeName,
         type,
       });
     this.#nameLeftBehind = async () => {
-      for (const sentence of await leftBehind(rules, dataDirectory))
+      for (const sentence of (await leftBehind(rules, dataDirectory)).sentences)
         shared.log('warn', sentence, { code: 'router.file.left' satisfies RouterLogCodeName });
     };
-    const [folder, ruleFiles] = [resolve(dataDirectory, 'agent'), namedFiles(rules)];
-    const contextOf = (name: string): RuleContext => ({ ...shared, name, ruleFiles, folder: resolve(folder, name) });
+    const [folder, claims] = [resolve(dataDirectory, 'agent'), claimsOf(rules)];
+    const contextOf = (name: string): RuleContext => ({ ...shared, ...claims, name, folder: resolve(folder, name) });
     this.#managed = Object.entries(rules).map(([name, rule]) => new ManagedFiles(rule, contextOf(name)));
     const recorded = tryOr(() => readdirSync(folder), []);
     this.#former = recorded.filter((name) => !Object.hasOwn(rules, name)).map(contextOf);
   }
 
   attach(router: RouterClient): void {
-    this.#keeping = Promise.allSettled([...this.#former.map(keepOriginals), this.#nameLeftBehind()]);
+    this.#keeping = Promise.allSettled([...this.#former.map(retire), this.#nameLeftBehind()]);
     for (const files of this.#managed) {
       // A failure recurs in the first call of the handler, which reports it.
       files.open().catch(() => undefined);
@@ -80,13 +83,16 @@ export class Agent {
   }
 }
 
-/** No rule will put these originals back, so they become ordinary files that the log names. */
-async function keepOriginals(context: RuleContext): Promise<void> {
-  const { originals } = await readRecord(context.folder, []);
-  await new EditKeeper(context).keepOriginals(originals, { onlyNew: true });
+/** No rule will put these originals back, so they become ordinary files that the log names. The other files stay. */
+async function retire(context: RuleContext): Promise<void> {
+  const { scope = { files: [] } } = await readRecord(context.folder, []);
+  const site = new SiteFiles(scope, context);
+  await site.readRecord();
+  site.keepSpares([]);
+  await site.keeper.keepOriginals(site.record.originals, { onlyNew: true });
 }
 
-function handlerFor(managed: ManagedFiles): RenderingHandler {
+export function handlerFor(managed: ManagedFiles): RenderingHandler {
   const { files, health, timeout, healthDelay, healthInterval, probation, contactTimeout, onRemove } = managed.rule;
   return {
     apply: (data, call) => managed.apply(data, call),

@@ -19,7 +19,7 @@ import { type CommandContext, usageError } from '../terminal/context.js';
 import { attributesWarning } from './attributes.js';
 import { previewRule, type RulePreview } from './dry-run.js';
 import { leftBehind } from './left-behind.js';
-import { type ApplyRules, namedFiles } from './rule.js';
+import { type ApplyRules, claimsOf } from './rule.js';
 
 type Model = Pick<ModelView, 'get' | 'position'>;
 
@@ -44,7 +44,7 @@ export async function dryRun(
   const { out, env, signal } = context;
   const warning = attributesWarning();
   if (warning !== undefined) out.warn(warning);
-  for (const sentence of await leftBehind(rules, router.dataDirectory)) out.warn(clean(sentence));
+  for (const sentence of (await leftBehind(rules, router.dataDirectory)).sentences) out.warn(clean(sentence));
   const folder = makeTemporaryFolder('quorate-dry-run-');
   const previews: RulePreview[] = [];
   try {
@@ -55,7 +55,7 @@ export async function dryRun(
         name,
         folder,
         recordFolder,
-        ruleFiles: namedFiles(rules),
+        ...claimsOf(rules),
         routerId: router.id,
         env,
         signal,

@@ -7,70 +7,90 @@ import {
   chmodSync,
   chownSync,
   existsSync,
-  lstatSync,
   mkdirSync,
   readdirSync,
   readlinkSync,
   rmdirSync,
-  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { basename, dirname, join, sep } from 'node:path';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
-import { type FileSet, type FileVersion, openedMode, permittedOwner, realPathOf } from './file-version.js';
-import { isBelow, type RuleFolder } from './folder.js';
+import { cached } from '../../messaging/util/memoize.js';
+import { isSpareFolder } from '../model-files/formats/file-names.js';
+import { type FileSet, type FileVersion, permittedOwner, realPathOf } from './file-version.js';
+import { entryAt, folderMode, isBelow, type Layout, setgidBit } from './folder.js';
 
 type Changes = ReadonlyMap<string, FileVersion | null>;
 type Mount = readonly [source: string, target: string];
+type Namespace =
+  | { readonly unshare: string; readonly problem?: undefined }
+  | { readonly unshare?: undefined; readonly problem: string };
 
 const probeMaxMs = 10_000;
+/** The first needs `CAP_SYS_ADMIN`, and the second a user namespace. */
+const commands = ['unshare --mount', 'unshare --mount --map-current-user --keep-caps'];
 
-const unshare = (): string => `unshare --mount${process.geteuid?.() === 0 ? '' : ' --map-current-user --keep-caps'}`;
 const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
-/** Why this machine cannot show real paths, with the way out; undefined if it can. */
-export function realPathsProblem(env: NodeJS.ProcessEnv): string | undefined {
-  const line = `${unshare()} mount -n --rbind /dev /dev`;
-  const { status, stderr } = spawnSync('/bin/sh', ['-c', line], { env, timeout: probeMaxMs, encoding: 'utf8' });
-  if (status === 0) return undefined;
-  const cause = (stderr ?? '').trim().split('\n')[0]?.slice(-80);
-  return `check needs a mount namespace (${cause}); allow that, or set \`checkPaths: copies\` in the rule`;
+/**
+ * The command that begins a mount namespace on this machine, or why there is none, with the way out.
+ * @param user another user than this process
+ */
+export function findNamespace(env: NodeJS.ProcessEnv, user: { uid?: number; gid?: number } = {}): Namespace {
+  let cause: string | undefined;
+  for (const unshare of commands) {
+    const line = `${unshare} mount -n --rbind /dev /dev`;
+    const { status, stderr } = spawnSync('/bin/sh', ['-c', line], {
+      ...user,
+      env,
+      timeout: probeMaxMs,
+      encoding: 'utf8',
+    });
+    if (status === 0) return { unshare };
+    cause ??= (stderr ?? '').trim().split('\n')[0]?.slice(-80);
+  }
+  return { problem: `check needs a mount namespace (${cause}); allow that, or set \`checkPaths: copies\` in the rule` };
 }
 
-/**
- * Prepares the stand-ins in the empty folder `work`. Returns a command line that runs `check` among them.
- * @param made the agent's own subfolders, which go with their last file
- */
+/** Prepares the stand-ins in the empty folder `work`. Returns a command line that runs `check` among them. */
 export function withRealPaths(
   check: string,
   files: FileSet,
-  {
-    work,
-    folder,
-    made,
-  }: { readonly work: string; readonly folder: RuleFolder | undefined; readonly made: readonly string[] },
+  { work, layout, unshare }: { readonly work: string; readonly layout: Layout; readonly unshare: string },
 ): string {
-  const root = folder && realPathOf(folder.path);
-  // A link within the folder is never followed.
-  const realOf = (path: string) =>
-    root && folder.has(path) ? join(root, relative(folder.path, path)) : realPathOf(path);
-  const changes = new Map(Object.entries(files).map(([path, version]) => [realOf(path), version]));
-  const covered = new Set(
-    [...changes.keys()].map((path) => nearestExisting(root && isBelow(root, path) ? root : path)),
-  );
-  if (covered.has(sep)) throw new StepError('check cannot show a new entry of /; create that folder first', 'check');
-  const standIns = new StandIns(changes, made.map(realOf));
-  const outermost = [...covered].filter((path) => ![...covered].some((other) => isBelow(other, path)));
+  const roots = new Map<string, string>();
+  // A link within a folder is never followed.
+  const placeOf = (path: string): { readonly real: string; readonly top: string } => {
+    const root = layout.rootOf(path);
+    const top = cached(roots, root ?? path, () => realPathOf(root ?? path));
+    return { real: root === undefined ? top : join(top, path.slice(root.length)), top };
+  };
+  const changes = new Map(Object.entries(files).map(([path, version]) => [placeOf(path).real, version]));
+  const tops = new Map(Object.keys(files).map((path) => [placeOf(path).top, path]));
+  // Only the stand-in of its folder can hide a file.
+  const coverOf = (top: string): string => nearestExisting(changes.get(top) === null ? dirname(top) : top);
+  const covered = [...new Set([...tops.keys()].map(coverOf))];
+  if (covered.includes(sep))
+    throw new StepError('check cannot show a new entry of /; create that folder first', 'check');
+  const standIns = new StandIns(changes, new Set(layout.made.map((folder) => placeOf(folder).real)));
+  const outermost = covered.filter((path) => !covered.some((other) => isBelow(other, path)));
   const covers = outermost.map((path, at): Mount => [standIns.of(path, join(work, String(at))), path]);
   const escaped = (path: string) =>
     path.replaceAll(/[ \t\n\\]/g, (each) => `\\${each.charCodeAt(0).toString(8).padStart(3, '0')}`);
-  const table = join(work, 'fstab');
-  writeFileSync(
-    table,
-    [...standIns.mounts, ...covers].map((each) => `${each.map(escaped).join(' ')} none rbind\n`).join(''),
-  );
-  return `exec ${unshare()} /bin/sh -c 'mount -n -a -T "$1" && exec /bin/sh -c "$2"' sh ${quoted(table)} ${quoted(check)}`;
+  const [table, script] = [join(work, 'fstab'), join(work, 'mounts')];
+  writeFileSync(table, standIns.mounts.map((each) => `${each.map(escaped).join(' ')} none rbind\n`).join(''));
+  writeFileSync(script, mountScript(standIns.mounts.length > 0 ? table : undefined, covers));
+  return `exec ${unshare} /bin/sh -e ${quoted(script)} ${quoted(check)}`;
+}
+
+/** `mount -a` of BusyBox skips a target that is a mount point already, so each cover has its own command, and is verified. */
+function mountScript(table: string | undefined, covers: readonly Mount[]): string {
+  const lines = covers.flatMap(([source, target]) => [
+    `mount -n --rbind ${quoted(source)} ${quoted(target)}`,
+    `[ ${quoted(source)} -ef ${quoted(target)} ] || { echo ${quoted(`mount has not shown the new ${target} to the check`)} >&2; exit 1; }`,
+  ]);
+  return [...(table ? [`mount -n -a -T ${quoted(table)}`] : []), ...lines, 'exec /bin/sh -ec "$1"\n'].join('\n');
 }
 
 const nearestExisting = (path: string): string => (existsSync(path) ? path : nearestExisting(dirname(path)));
@@ -78,33 +98,41 @@ const nearestExisting = (path: string): string => (existsSync(path) ? path : nea
 class StandIns {
   readonly mounts: Mount[] = [];
   readonly #changes: Changes;
-  readonly #made: readonly string[];
+  readonly #made: ReadonlySet<string>;
+  /** For each folder, the names that lead to a change. */
+  readonly #changed = new Map<string, Set<string>>();
+  /** The folders below which a file will exist. */
+  readonly #needed = new Set<string>();
 
-  constructor(changes: Changes, made: readonly string[]) {
+  constructor(changes: Changes, made: ReadonlySet<string>) {
     this.#changes = changes;
     this.#made = made;
+    for (const [path, version] of changes)
+      for (let step = path; step !== sep; step = dirname(step)) {
+        cached(this.#changed, dirname(step), () => new Set()).add(basename(step));
+        if (version) this.#needed.add(dirname(step));
+      }
   }
 
-  /** Creates at `place` what `path` will be after the change, and returns `place`. */
-  of(path: string, place: string): string {
+  /**
+   * Creates at `place` what `path` will be after the change, and returns `place`.
+   * @param group the group that a new entry inherits. The shipped unit forbids the setgid bit, so no stand-in has it.
+   */
+  of(path: string, place: string, { exists = true, group = -1 } = {}): string {
     const version = this.#changes.get(path);
-    const below = [...this.#changes].filter(([each]) => isBelow(path, each));
-    const entry =
-      existsSync(dirname(path)) && statSync(dirname(path)).isDirectory()
-        ? lstatSync(path, { throwIfNoEntry: false })
-        : undefined;
+    const changed = this.#changed.get(path);
+    const entry = version || !exists ? undefined : entryAt(path);
     if (version) {
       writeFileSync(place, version.bytes ?? '');
-      setAccess(place, version);
-    } else if (below.some(([, each]) => each) || (below.length > 0 && entry?.isDirectory())) {
-      const isThere = entry?.isDirectory() === true;
+      setAccess(place, version, version.gid === -1 ? group : version.gid);
+    } else if (this.#needed.has(path) || (changed !== undefined && entry?.isDirectory())) {
+      const real = entry?.isDirectory() ? entry : undefined;
       mkdirSync(place);
-      // The access comes first, because new entries of a setgid folder take its group.
-      setAccess(place, isThere ? entry : { mode: openedMode(place), uid: -1, gid: -1 });
-      const changed = below.map(([each]) => relative(path, each).split(sep)[0] ?? '');
-      for (const name of new Set([...(isThere ? readdirSync(path) : []), ...changed]))
-        this.of(join(path, name), join(place, name));
-      if (this.#made.includes(path) && readdirSync(place).length === 0) rmdirSync(place);
+      const within = { exists: real !== undefined, group: real ? inheritedGroup(real) : group };
+      for (const name of new Set([...(real ? readdirSync(path) : []), ...(changed ?? [])]))
+        if (!isSpareFolder(name)) this.of(join(path, name), join(place, name), within);
+      setAccess(place, { mode: (real?.mode ?? folderMode) | 0o700, uid: real?.uid ?? -1 }, real?.gid ?? group);
+      if (this.#made.has(path) && readdirSync(place).length === 0) rmdirSync(place);
     } else if (entry?.isSymbolicLink()) symlinkSync(readlinkSync(path), place);
     else if (entry !== undefined && (version === undefined || !entry.isFile())) {
       if (entry.isDirectory()) mkdirSync(place);
@@ -115,8 +143,12 @@ class StandIns {
   }
 }
 
-function setAccess(place: string, { mode, uid, gid }: Omit<FileVersion, 'sha256'>): void {
+const inheritedGroup = ({ mode, gid }: { readonly mode: number; readonly gid: number }): number =>
+  mode & setgidBit ? gid : -1;
+
+function setAccess(place: string, { mode, uid }: Pick<FileVersion, 'mode' | 'uid'>, gid: number): void {
   const owner = permittedOwner(uid, gid);
-  chownSync(place, owner.uid, owner.gid);
-  chmodSync(place, (mode & 0o7777) | (statSync(place).isDirectory() ? 0o700 : 0));
+  const isOwn = [-1, process.geteuid?.()].includes(owner.uid) && [-1, process.getegid?.()].includes(owner.gid);
+  if (!isOwn) chownSync(place, owner.uid, owner.gid);
+  chmodSync(place, mode & 0o1777);
 }

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { isNotFound, replaceFile } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
-import { parseOrUndefined } from '../../messaging/util/try-or.js';
-import { type FileSet, type FileVersion, fileVersionSchema, readSet, sha256Of } from './file-version.js';
+import { parseOrUndefined, tryOr } from '../../messaging/util/try-or.js';
+import { type FileSet, fileVersionSchema, readNamed, readSet, sha256Of } from './file-version.js';
 import { legacyRecordName, upgradeRecord } from './upgrade-record.js';
 
 export const inlineBytesMax = 64 * 1024;
@@ -22,9 +22,13 @@ const savedSetSchema = z.object({
   earlier: z.record(z.string(), z.unknown()).optional(),
   /** The types whose earlier data gives these files too. */
   unchanged: z.array(z.string()).optional(),
+  /** Null stands for a file that was taken over, and is deleted. */
   files: fileSetSchema,
 });
 export type SavedSet = Readonly<z.infer<typeof savedSetSchema>>;
+
+const scopeSchema = z.object({ files: z.array(z.string()).readonly(), folder: z.string().optional() });
+export type Scope = Readonly<z.infer<typeof scopeSchema>>;
 
 const recordSchema = z.object({
   /** Each file before the agent first changed it. It returns when the router has no config for the rule. */
@@ -39,21 +43,53 @@ const recordSchema = z.object({
   isReloadDue: z.boolean(),
   /** The keys of configs that a running program was given, and that have not passed. If it is down, they are no fix. */
   suspects: z.array(z.string()).optional(),
-  /** For a rule with a folder. */
   folder: z
     .object({
-      /** The files that may have contents from the agent. */
       held: z.array(z.string()),
-      /** The files that good data has had. They are deleted when they leave it, and their originals do not return. */
+      /** The paths whose originals do not return. Since 0.13.0, the sets say that themselves, and only 0.12.0 needs the list. */
       settled: z.array(z.string()),
-      /** The subfolders that the agent has created. */
       made: z.array(z.string()),
     })
     .optional(),
+  /** For each file of the folder that was taken over, a hash of what the data had put into the folder until then. */
+  takenFrom: z.record(z.string(), z.string()).optional(),
+  /** What the rule has named at the last start. Absent before 0.13.0. */
+  scope: scopeSchema.optional(),
+  /** The files of saved sets that the rule no longer names, each with its former folder, or else an empty text. */
+  dropped: z.record(z.string(), z.string()).optional(),
 });
-export type RuleRecord = Readonly<z.infer<typeof recordSchema>>;
+type StoredRecord = z.infer<typeof recordSchema>;
 
-export const emptyRecord: RuleRecord = { originals: {}, sets: {}, loaded: null, isReloadDue: false };
+export interface RuleRecord extends Readonly<Omit<StoredRecord, 'folder'>> {
+  /** The files that may have contents from the agent, besides those that the rule names. */
+  readonly held: readonly string[];
+  /** The subfolders that the agent has created. */
+  readonly made: readonly string[];
+}
+
+export const emptyRecord: RuleRecord = {
+  originals: {},
+  sets: {},
+  loaded: null,
+  isReloadDue: false,
+  held: [],
+  made: [],
+};
+
+function fromStored({
+  folder: { held, settled, made } = { held: [], settled: [], made: [] },
+  ...record
+}: StoredRecord): RuleRecord {
+  const deleted = Object.fromEntries(settled.filter((path) => !held.includes(path)).map((path) => [path, null]));
+  const sets = mapValues(record.sets, (set) => (set.revision ? { ...set, files: { ...deleted, ...set.files } } : set));
+  return { ...record, sets, held, made };
+}
+
+function toStored({ held, made, ...record }: RuleRecord): StoredRecord {
+  const loaded = record.sets[record.loaded ?? ''];
+  const settled = Object.keys(record.originals).filter((path) => loaded?.revision && loaded.files[path] === null);
+  return { ...record, folder: { held: [...held], settled, made: [...made] } };
+}
 
 export async function readRecord(folder: string, paths: readonly string[]): Promise<RuleRecord> {
   const read = (name: string) =>
@@ -63,38 +99,50 @@ export async function readRecord(folder: string, paths: readonly string[]): Prom
   const text = (await read('files.json')) ?? (await read(legacyRecordName));
   if (text === undefined) return emptyRecord;
   const value = parseOrUndefined(text);
-  const stored = recordSchema.safeParse(value).data ?? (await upgradeRecord(value, paths));
+  const stored = recordSchema.safeParse(value).data ?? upgradeRecord(value, paths);
   // A damaged record may have said that a reload is due. The present files are then the only ones to return to.
-  return stored ?? { ...emptyRecord, originals: await readSet(paths), isReloadDue: true };
+  return stored ? fromStored(stored) : { ...emptyRecord, originals: readSet(paths), isReloadDue: true };
 }
 
 /** Writes the contents before the record that names them, and then removes all others. Returns the record as stored. */
 export async function writeRecord(folder: string, record: RuleRecord): Promise<RuleRecord> {
   const contents = join(folder, 'contents');
-  const named = new Set<string>();
+  const large = new Map<string, Buffer | undefined>();
+  const withoutLarge = (files: FileSet): FileSet =>
+    mapValues(files, (version) => {
+      if (version === null || (version.bytes && version.bytes.length <= inlineBytesMax)) return version;
+      large.set(version.sha256, version.bytes ?? large.get(version.sha256));
+      return { ...version, bytes: undefined };
+    });
+  const encoded = (files: FileSet) =>
+    mapValues(
+      files,
+      (version) => version && { ...version, bytes: undefined, base64: version.bytes?.toString('base64') },
+    );
+  const withFiles = <Files>(
+    { sets, originals }: Pick<RuleRecord, 'sets' | 'originals'>,
+    map: (files: FileSet) => Files,
+  ) => ({
+    sets: mapValues(sets, (set) => ({ ...set, files: map(set.files) })),
+    originals: map(originals),
+  });
+  const stored = { ...record, ...withFiles(record, withoutLarge) };
   makeDirectory(contents, 0o700);
-  const store = async ({ bytes, ...version }: FileVersion) => {
-    if (bytes !== undefined && bytes.length <= inlineBytesMax) return { ...version, base64: bytes.toString('base64') };
-    named.add(version.sha256);
-    if (bytes !== undefined) await writeIfOther(join(contents, version.sha256), bytes);
-    return version;
-  };
-  const sets = await mapValues(record.sets, async (set) => ({ ...set, files: await mapValues(set.files, store) }));
-  const stored = { ...record, sets, originals: await mapValues(record.originals, store) };
-  await writeIfOther(join(folder, 'files.json'), Buffer.from(JSON.stringify(stored)));
+  for (const [name, bytes] of large) if (bytes !== undefined) await writeIfOther(join(contents, name), bytes);
+  const text = JSON.stringify({ ...toStored(stored), ...withFiles(stored, encoded) });
+  await writeIfOther(join(folder, 'files.json'), Buffer.from(text));
   for (const name of await promises.readdir(contents))
-    if (!named.has(name)) await promises.rm(join(contents, name), { recursive: true });
-  return recordSchema.parse(stored);
+    if (!large.has(name)) await promises.rm(join(contents, name), { recursive: true });
+  return stored;
 }
 
 /** Takes the bytes of each file from its copy, or else from the file itself. They are absent unless their hash is right. */
-export function withContents(folder: string, files: FileSet): Promise<FileSet> {
-  return mapValues(files, async (version, path) => {
-    for (const source of [version.bytes, join(folder, 'contents', version.sha256), path]) {
-      const bytes = typeof source === 'string' ? await promises.readFile(source).catch(() => undefined) : source;
-      if (bytes !== undefined && sha256Of(bytes) === version.sha256) return { ...version, bytes };
-    }
-    return { ...version, bytes: undefined };
+export function withContents(folder: string, files: FileSet): FileSet {
+  return mapValues(files, (version, path) => {
+    if (version === null || (version.bytes && sha256Of(version.bytes) === version.sha256)) return version;
+    const sources = [join(folder, 'contents', version.sha256), path].values();
+    const found = sources.map((source) => tryOr(() => readNamed(source), null));
+    return { ...version, bytes: found.find((each) => each?.sha256 === version.sha256)?.bytes };
   });
 }
 
@@ -106,8 +154,6 @@ async function writeIfOther(path: string, bytes: Buffer): Promise<void> {
   if (!(await promises.readFile(path).catch(() => undefined))?.equals(bytes)) await replaceFile(path, [bytes]);
 }
 
-async function mapValues<From, To>(all: Record<string, From | null>, map: (value: From, key: string) => Promise<To>) {
-  const mapped: Record<string, To | null> = {};
-  for (const [key, value] of Object.entries(all)) mapped[key] = value === null ? null : await map(value, key);
-  return mapped;
+function mapValues<From, To>(all: Readonly<Record<string, From>>, map: (value: From, key: string) => To) {
+  return Object.fromEntries(Object.entries(all).map(([key, value]) => [key, map(value, key)]));
 }

@@ -22,7 +22,7 @@ export interface ApplyRule {
   readonly files: readonly FileRule[];
   readonly folder?: FolderRule | undefined;
   readonly check?: string | undefined;
-  /** Default: `real` with a folder, and otherwise `copies`. */
+  /** Default: see {@link checkPathsOf}. */
   readonly checkPaths?: 'real' | 'copies' | undefined;
   readonly reload: string;
   readonly health?: string | undefined;
@@ -39,8 +39,23 @@ export interface ApplyRule {
 /** The rules by name. */
 export type ApplyRules = Readonly<Record<string, ApplyRule>>;
 
-export const needsRealPaths = ({ check, checkPaths, folder }: ApplyRule): boolean =>
-  check !== undefined && (checkPaths ?? (folder && 'real')) === 'real';
+/** What `check` sees. The copy of a rule's only file hides nothing else of the rule, so it serves where `real` is impossible. */
+export function checkPathsOf({ check, checkPaths, folder, files }: ApplyRule): 'real' | 'real-if-possible' | 'copies' {
+  if (check === undefined) return 'copies';
+  return checkPaths ?? (folder === undefined && files.length === 1 ? 'real-if-possible' : 'real');
+}
 
-export const namedFiles = (rules: ApplyRules): readonly string[] =>
-  Object.values(rules).flatMap(({ files }) => files.map(({ path }) => path));
+/** The names of the rules that reject new data without a mount namespace. */
+export const rulesNeedingRealPaths = (rules: ApplyRules): readonly string[] =>
+  Object.entries(rules).flatMap(([name, rule]) => (checkPathsOf(rule) === 'real' ? name : []));
+
+export const scopeOf = ({ files, folder }: ApplyRule) => ({
+  files: files.map(({ path }) => path),
+  folder: folder?.path,
+});
+
+/** The paths that any rule names. */
+export const claimsOf = (rules: ApplyRules) => ({
+  ruleFiles: Object.values(rules).flatMap((rule) => scopeOf(rule).files),
+  ruleFolders: Object.values(rules).flatMap(({ folder }) => folder?.path ?? []),
+});

@@ -19,7 +19,7 @@ const legacySchema = z.object({
 });
 
 /** Undefined if `value` is no such record. */
-export async function upgradeRecord(value: unknown, paths: readonly string[]) {
+export function upgradeRecord(value: unknown, paths: readonly string[]) {
   const stored = legacySchema.safeParse(value).data;
   if (stored === undefined) return undefined;
   const { path, original, hash, previous, isReloadDue } = stored;
@@ -27,7 +27,7 @@ export async function upgradeRecord(value: unknown, paths: readonly string[]) {
   const sets: Record<string, { revision: string; files: FileSet }> = {};
   if (previous?.hash != null) sets[previous.hash] = { revision: '', files: { [path]: previous.file } };
   const loaded = isReloadDue ? null : hash;
-  if (loaded !== null) sets[loaded] = { revision: '', files: await readSet([path]) };
+  if (loaded !== null) sets[loaded] = { revision: '', files: readSet([path]) };
   return { originals: { [path]: original }, sets, loaded, isReloadDue };
 }
 

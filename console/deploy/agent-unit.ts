@@ -7,12 +7,24 @@ import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { spellingsIn, valueAt } from '../local/config-keys.js';
 import { parseYaml } from '../model-files/yaml/typed-yaml.js';
 
+export interface AgentProgram {
+  readonly name: string;
+  readonly types: readonly string[];
+  /** The rule, to compare it with another. */
+  readonly rule: unknown;
+  /** Whether it runs a config, and its `health` passes now. */
+  isHealthy(): Promise<boolean>;
+}
+
 export interface AgentInstallation {
   /** The files that the agent writes. Symbolic links are already followed. */
   readonly files: readonly string[];
   readonly folders?: readonly string[];
-  /** Whether a `check` sees the real paths. */
+  /** Whether a `check` may see the real paths. */
   readonly needsNamespace?: boolean;
+  /** Why a rule would reject new data if the agent runs as this user. */
+  readonly checkProblems?: (user: { readonly uid?: number; readonly gid?: number }) => readonly string[];
+  readonly programs?: readonly AgentProgram[];
   /** A sentence for each file that the agent has written, and that these rules do not name. */
   readonly leftBehind?: readonly string[];
   /** The value of `router.apply` to write into the config file; undefined keeps the present one. */
@@ -66,7 +78,7 @@ ProtectKernelTunables=no
 CapabilityBoundingSet=~
 RestrictAddressFamilies=
 SystemCallFilter=
-${agent.needsNamespace ? 'RestrictNamespaces=mnt\n' : ''}ProtectSystem=full
+${agent.needsNamespace ? 'RestrictNamespaces=user mnt\n' : ''}ProtectSystem=full
 ReadWritePaths=${writable.join(' ')}
 # Only the agent receives SIGTERM, so that it can still restore a file and reload.
 KillMode=mixed

@@ -5,11 +5,10 @@ import { isAbsolute } from 'node:path';
 import { readGiven } from '../../../messaging/files/given-file.js';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { namedFiles, needsRealPaths } from '../../agent/rule.js';
 import { rulesSchema } from '../../agent/rule-schema.js';
 import type { EnrolmentToken } from '../../auth/token.js';
 import type { AgentInstallation } from '../../deploy/agent-unit.js';
-import { hostConfigPaths, routerFolder } from '../../deploy/layout.js';
+import { hostConfigPaths } from '../../deploy/layout.js';
 import { anyText } from '../../presentation/value-schemas.js';
 import { usageError } from '../../terminal/context.js';
 import { fileSetting, setting } from '../config/common.js';
@@ -31,11 +30,6 @@ export async function agentToInstall(given: string | undefined): Promise<AgentIn
   if (given === undefined && !existsSync(hostConfigPaths.router)) return null;
   const path = given ?? hostConfigPaths.router;
   readTextFile(path, { remedy: 'Correct the path given with --agent.' });
-  const [{ checkFileRule, checkFolders }, { targetOf }, { leftBehind }] = await Promise.all([
-    import('../../agent/machine-check.js'),
-    import('../../agent/file-version.js'),
-    import('../../agent/left-behind.js'),
-  ]);
   const file = loadConfigFile(path, null);
   const { rules } = resolveSettings({ rules: applySetting }, { flags: {}, env: {}, file });
   if (rules === undefined && given === undefined) return null;
@@ -44,7 +38,7 @@ export async function agentToInstall(given: string | undefined): Promise<AgentIn
       remedy: 'docs/guides/agent.md describes that section.',
     });
   const section = file.get('router.apply');
-  for (const [type, rule] of Object.entries(rules)) {
+  for (const type of Object.keys(rules)) {
     const { file: only, folder, files = {} } = Object(section)[type];
     const key = folder === undefined || isAbsolute(folder) ? 'file' : 'folder';
     if (![only ?? [], folder ?? [], Object.keys(files)].flat().every(isAbsolute))
@@ -53,16 +47,9 @@ export async function agentToInstall(given: string | undefined): Promise<AgentIn
         `${file.where('router.apply', [type, key])}: router.apply.${type}.${key} is not an absolute path`,
         { remedy: 'Give the whole path, because the service runs in another working directory.' },
       );
-    for (const each of rule.files) checkFileRule(type, each);
   }
-  checkFolders(rules, [hostConfigPaths.router, routerFolder]);
-  return {
-    files: namedFiles(rules).map(targetOf),
-    folders: Object.values(rules).flatMap(({ folder }) => (folder ? targetOf(folder.path) : [])),
-    needsNamespace: Object.values(rules).some(needsRealPaths),
-    leftBehind: await leftBehind(rules, routerFolder),
-    section: given === undefined ? undefined : section,
-  };
+  const { describeInstallation } = await import('../../agent/installation.js');
+  return { ...(await describeInstallation(rules)), section: given === undefined ? undefined : section };
 }
 
 export const tokenSettings = {

@@ -7,8 +7,11 @@ export const folderFilesMax = 1_000;
 /** The number of names in a path, including that of the file. */
 export const folderDepthMax = 8;
 const nameBytesMax = 255;
-/** Each file has this name while the agent writes it. */
-export const temporaryName = '.quorate-new';
+/** The hidden folder in which the agent writes the new files of a rule, and keeps the replaced ones. */
+export const spareFolderOf = (rule: string): string => `.quorate-${rule}~`;
+export const isSpareFolder = (name: string): boolean => /^\.quorate-.*~$/.test(name);
+/** An agent of 0.12.0 writes each file under this name. */
+const temporaryName = '.quorate-new';
 
 const quoted = (path: string): string => `"${visibleLine(shortened(path))}"`;
 
@@ -38,5 +41,5 @@ function pathProblem(names: readonly string[]): string | undefined {
   if (names.length > folderDepthMax) return `is more than ${folderDepthMax} levels deep`;
   if (names.some((name) => /\p{Cc}/u.test(name) || !name.isWellFormed())) return 'has a control character';
   if (names.some((name) => Buffer.byteLength(name) > nameBytesMax)) return `has more than ${nameBytesMax} bytes`;
-  return names.includes(temporaryName) ? 'is reserved for the agent' : undefined;
+  return names.some((name) => name === temporaryName || isSpareFolder(name)) ? 'is reserved for the agent' : undefined;
 }

@@ -106,7 +106,7 @@ class NatsRouterClient implements RouterClient {
       phase: () => this.phase,
       isRefused: () => refusedAsDisabled(this.#session.state),
       probe: (isRepeat) => this.#session.probe(isRepeat),
-      isUndoAutomatic: (question) => this.#session.link.isUndoAutomatic(question),
+      askAboutUndo: (question) => this.#session.link.askAboutUndo(question),
       sendHeartbeat: () => this.#session.dispatch({ input: 'timer', timer: 'heartbeat' }),
     });
     const saveSoon = (): void => {

@@ -88,9 +88,22 @@ export const routerLogCodes = {
       'A controller runs a release that this router does not support. The router follows it anyway, but may miss that it is disabled, or that another cluster has adopted it.',
     remedy: 'Upgrade the controllers.',
   },
+  'router.program.state': {
+    meaning:
+      "The state of a rule's program, after the start and when it changes: `running`, `unhealthy`, or `refused` if the running config fails when it is rendered again.",
+    remedy: 'Unless it runs, correct the cause that the log line states.',
+  },
+  'router.drift.began': {
+    meaning: 'Somebody has changed or deleted a file of the agent.',
+    remedy: 'Copy an edit that you need into the config. `quorate routers retry ID` writes the file again.',
+  },
+  'router.drift.ended': {
+    meaning: 'A file has what the agent gave it again. If the agent has replaced an edit, the line names its copy.',
+    remedy: 'If you need the edit, copy it from there into the config.',
+  },
   'router.file.original': {
     meaning:
-      'The agent cannot put back a file that it took over: the rule was renamed or deleted, the file has left the rule or its folder, or its link points elsewhere.',
+      'The agent cannot put back a file that it took over: the rule was renamed or deleted, the file has left the data of its folder, or its link points elsewhere.',
     remedy: 'If you need the original, copy it from the path in the log line.',
   },
   'router.file.left': {
@@ -98,7 +111,8 @@ export const routerLogCodes = {
     remedy: 'Remove the file, and reload the program.',
   },
   'router.check.namespace': {
-    meaning: 'A rule has `checkPaths: real`, but the agent cannot create a mount namespace. The rule rejects new data.',
+    meaning:
+      'The `check` of a rule needs the real paths, but the agent cannot create a mount namespace. The rule rejects new data.',
     remedy:
       'Run `quorate deploy router` again, or give a container `CAP_SYS_ADMIN`. Otherwise set `checkPaths: copies`.',
   },

@@ -21,10 +21,10 @@ test('the data is written as JSON, and an unchanged file causes no reload, even 
   t.deepEqual([fs.statSync(file).mode & 0o777, fs.statSync(path.dirname(file)).mode & 0o777], [0o644, 0o755]);
 });
 
-test('check sees the new file while the folder of the program has only the old one', async (t) => {
+test('with copies, check sees the new file while the folder of the program has only the old one', async (t) => {
   const check =
     'cat "$QUORATE_FILE" "$HERE"/conf.d/* >"$HERE/seen"; ls -A "$HERE/conf.d" >>"$HERE/seen"; ! grep bad "$QUORATE_FILE"';
-  const { start, site, read, loads, writeByHand } = machine({ check });
+  const { start, site, read, loads, writeByHand } = machine({ check, checkPaths: 'copies' });
   writeByHand('old\n');
   await t.throwsAsync(start().apply('bad'), { message: 'check failed (exit code 1): bad' });
   t.deepEqual([read('seen'), site(), loads()], ['bad\nold\nsite.conf\n', 'old\n', []]);
@@ -121,14 +121,18 @@ test('the reason is the end of megabytes of error output, as one plain line', as
 });
 
 test('a command that hangs is ended with its children, even if they ignore SIGTERM', async (t) => {
-  const { start, pid } = machine({ timeout: 2_000, check: `trap '' TERM; sleep 600 & echo $! >"$HERE/pid"; wait` });
+  const { start, pid } = machine({
+    timeout: 2_000,
+    checkPaths: 'copies',
+    check: `trap '' TERM; sleep 600 & echo $! >"$HERE/pid"; wait`,
+  });
   await t.throwsAsync(start().apply('one'), { message: 'check failed (timed out after 2 s)' });
   await ends(await pid());
 });
 
 test('only reload may leave a process running, and the agent does not wait for it', async (t) => {
   const background = 'sleep 600 & echo $! >"$HERE/pid"';
-  const [checked, reloaded] = [machine({ check: background }), machine({ reload: background })];
+  const [checked, reloaded] = [machine({ check: background, checkPaths: 'copies' }), machine({ reload: background })];
   await checked.start().apply('one');
   await ends(await checked.pid());
   await reloaded.start().apply('one');
@@ -159,7 +163,7 @@ test('a symbolic link stays, even if its target does not exist yet', async (t) =
   t.deepEqual([fs.lstatSync(file).isSymbolicLink(), fs.existsSync(file)], [true, false]);
 });
 
-asRoot('mode and owner are kept unless the rule sets them, and changing them causes no reload', async (t) => {
+asRoot('mode and owner are kept unless the rule sets them, and changing them causes a reload', async (t) => {
   const { start, file, loads, writeByHand } = machine();
   const seen = () => [fs.statSync(file).mode & 0o777, fs.statSync(file).uid, fs.statSync(file).gid];
   writeByHand('old\n', 0o600);
@@ -167,7 +171,13 @@ asRoot('mode and owner are kept unless the rule sets them, and changing them cau
   await start().apply('one');
   t.deepEqual(seen(), [0o600, 1234, 5678]);
   await start({ mode: 0o640, owner: 'root:99' }).apply('one', never, 'variant');
-  t.deepEqual([seen(), loads()], [[0o640, 0, 99], ['one']]);
+  t.deepEqual(
+    [seen(), loads()],
+    [
+      [0o640, 0, 99],
+      ['one', 'one'],
+    ],
+  );
 });
 
 test('a rule that cannot work on this machine is refused at the start', (t) => {

@@ -1,11 +1,13 @@
 /** The agent keeps what belongs to a file besides its text, and reloads only for a write that has happened. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, renameSync, rmdirSync, writeFileSync } from 'node:fs';
+import { generateKeyPairSync } from 'node:crypto';
+import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { attributesWarning, copyAttributes } from '../../../console/agent/attributes.js';
 import { sha256Of } from '../../../console/agent/file-version.js';
 import { Agent } from '../../../console/agent/index.js';
+import { spareFolderOf } from '../../../console/model-files/formats/file-names.js';
 import { noConfig } from '../../../messaging/clients/router/config/guard-state.js';
 import type { RouterClient } from '../../../messaging/index.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -35,7 +37,7 @@ test.serial('cp copies an SELinux label as an attribute, and its complaints coun
   writeFileSync(path.join(folder, 'cp'), '#!/bin/sh\necho "$@" >&2', { mode: 0o755 });
   process.env['PATH'] = folder;
   t.teardown(() => void Object.assign(process.env, { PATH: before }));
-  t.regex(copyAttributes('file', 1) ?? '', /--no-preserve=\S*context/);
+  t.regex(copyAttributes([[3, 1]]) ?? '', /--no-preserve=\S*context/);
   t.regex(attributesWarning() ?? '', /install GNU/);
 });
 
@@ -54,24 +56,25 @@ test('a write that fails causes no reload, for new data and for data that has pa
   const { start, loads, file } = machine();
   const agent = start();
   for (const word of ['one', 'two']) await agent.apply(word);
-  const obstacle = path.join(path.dirname(file), '.site.conf.new');
-  mkdirSync(obstacle);
+  const obstacle = path.join(path.dirname(file), spareFolderOf('site.v1'));
+  await agent.managed.keepReady([]);
+  writeFileSync(obstacle, '');
   for (const word of ['one', 'three']) {
     const call = { signal: new AbortController().signal, key: `"${word}"`, passed: ['"one"', '"two"'], revision: 'r1' };
     await t.throwsAsync(agent.managed.apply(word, { ...call, reason: 'change' }));
     await agent.apply('two');
   }
-  rmdirSync(obstacle);
+  rmSync(obstacle);
   await agent.apply('three');
   t.deepEqual(loads(), ['one', 'two', 'three']);
 });
 
-test('an original whose path has left the rule is kept', async (t) => {
-  const { start, at, file, read, writeByHand } = machine();
+test('an original whose path has left the rule returns with the end of the config', async (t) => {
+  const { start, at, site, writeByHand } = machine();
   writeByHand('by hand');
   await start().apply('one');
   await start({ path: at('other.conf') }).apply(undefined);
-  t.is(read(path.join('data/originals', sha256Of('by hand').slice(0, 12), file)), 'by hand');
+  t.is(site(), 'by hand');
 });
 
 test('the end of a config leaves alone the file to which its path now points', async (t) => {
@@ -108,4 +111,33 @@ test('the original of a rule that was renamed or deleted is kept, and named once
   const copy = path.join('agent/former/originals', sha256Of('by hand').slice(0, 12), file);
   t.is(read(copy), 'by hand');
   t.is(said.filter((line) => line.endsWith(copy)).length, 1);
+});
+
+withPython('each of many files keeps its own attributes, also one that is deleted and returns later', async (t) => {
+  const { start, at } = machine();
+  const names = Array.from({ length: 250 }, (_, number) => `${number}.conf`);
+  const agent = start({ files: [], folder: { path: at('conf.d'), field: 'files' }, reload: 'true' });
+  const give = (text: string, from = 0) =>
+    agent.apply({ files: Object.fromEntries(names.slice(from).map((name) => [name, text])) });
+  const python = (code: string) =>
+    execFileSync('python3', ['-c', `import os\nfor f in sorted(os.listdir()):\n if f[0] != ".": ${code}`], {
+      cwd: at('conf.d'),
+      encoding: 'utf8',
+    });
+  const listing = () => python('print(f, os.stat(f).st_mode, [os.getxattr(f, n) for n in os.listxattr(f)])');
+  await give('one');
+  python('os.setxattr(f, "user.name", f.encode()); os.chmod(f, 0o750)');
+  const before = listing();
+  for (const text of ['two', 'three', 'four', 'five']) await give(text, 2);
+  await agent.managed.keepReady([]);
+  await give('six');
+  t.is(listing() === before, attributesWarning() === undefined);
+});
+
+test('a new private key does not take the mode of a deleted file', async (t) => {
+  const { start, at } = machine();
+  const agent = start({ files: [], folder: { path: at('conf.d'), field: 'files' }, reload: 'true' });
+  const key = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' });
+  for (const files of [{ a: 'one' }, { b: '1' }, { b: '2' }, { b: '3' }, { a: key }]) await agent.apply({ files });
+  t.is(statSync(at('conf.d/a')).mode & 0o777, 0o600);
 });

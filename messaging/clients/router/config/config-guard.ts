@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Position } from '../../../wire/position.js';
 import type { RouterHealth } from '../../../wire/schemas/rollout.js';
+import type { UndoAnswer } from '../../../wire/schemas/router.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import { type ApplyReason, defaultTimes, type HandlerCalls } from './config-handler.js';
@@ -9,9 +10,9 @@ import type { ConfigRecord, ConfigStore, Content } from './config-store.js';
 import type { Outcome } from './config-versions.js';
 import { nextTask, plan, retry, type Task, takeResult, want } from './guard-reducer.js';
 import type { CallResult, Demand, GuardContext, GuardState } from './guard-state.js';
-import { initialState, passedContents, reportedHealth, withRecord } from './guard-state.js';
+import { initialState, mayGoBack, passedContents, passedKeys, reportedHealth, withRecord } from './guard-state.js';
 import { runsOriginals } from './originals.js';
-import { dataKeyOf, revisionOf } from './variants.js';
+import { dataKeyOf, isVariant, revisionOf } from './variants.js';
 import { relapseOf } from './withdrawn.js';
 
 export interface ConfigGuardOptions {
@@ -24,8 +25,10 @@ export interface ConfigGuardOptions {
   readonly needsModel: boolean;
   /** Whether a new connection has contact. `isRepeat` is set before a further attempt at rejected data. */
   readonly probe: (isRepeat?: boolean) => Promise<boolean>;
-  /** Whether an automatic undo brought the data that the model had at this position. Undefined if nobody says. */
-  readonly isUndoAutomatic: (position: Position) => Promise<boolean | undefined>;
+  /** Whether an undo brought the data that the model had at this position. Undefined if nobody says. */
+  readonly askAboutUndo: (position: Position) => Promise<UndoAnswer | undefined>;
+  /** Called after each look at the files, with the drift before it and after it. */
+  readonly onDrift?: (known: readonly string[], found: readonly string[]) => void;
   readonly settle: (key: string, outcome: Outcome) => void;
   /** Called when the health has changed, or there is new work. */
   readonly onChange: () => void;
@@ -42,6 +45,8 @@ export class ConfigGuard {
   #hasReportedHeldUp = false;
   /** Until then, another program's change may harm this one. */
   #watchedUntilMs = 0;
+  /** The keys that the handler was last told to keep ready; undefined if it has applied something since. */
+  #ready: readonly string[] | undefined;
 
   constructor(options: ConfigGuardOptions) {
     this.#options = options;
@@ -63,6 +68,18 @@ export class ConfigGuard {
   /** The data that the program ran at the end of the last attempt; null if that is unknown. */
   get ran(): Content | null {
     return this.#ran;
+  }
+
+  /** How the program is, or undefined until the model is known. `refused`: its running data no longer gives usable files. */
+  get standing():
+    | { readonly state: 'running' | 'unhealthy' | 'refused'; readonly reason?: string | undefined }
+    | undefined {
+    const { wanted, rejected } = this.#state;
+    const { health } = this;
+    if (wanted === null) return undefined;
+    if (health?.healthy === false) return { state: 'unhealthy', reason: health.reason };
+    const refusal = isVariant(wanted) ? rejected.get(wanted.key)?.outcome : undefined;
+    return refusal ? { state: 'refused', reason: refusal.reason } : { state: 'running' };
   }
 
   get drift(): readonly string[] {
@@ -149,7 +166,7 @@ export class ConfigGuard {
       const before = this.health;
       const result = await this.#call(this.#state);
       const isUndoAutomatic =
-        result.isUndoAutomatic ?? (relapseOf(this.#state, result) && (await this.#askAboutUndo()));
+        result.isUndoAutomatic ?? (relapseOf(this.#state, result) && (await this.#askAboutUndo())?.automatic);
       const [state, ...verdicts] = takeResult(this.#state, { ...result, isUndoAutomatic }, this.#context());
       this.#enter(state);
       await this.#save();
@@ -158,10 +175,20 @@ export class ConfigGuard {
     }
     this.#isCatchingUp = false;
     if (this.#hasReportedHeldUp) onChange();
+    await this.#keepReady();
     const known = this.#drift;
     const found = await this.#options.calls.drift();
     this.#drift = found;
+    this.#options.onDrift?.(known, found);
     if (!isDeepStrictEqual(known, found)) onChange();
+  }
+
+  async #keepReady(): Promise<void> {
+    const { calls } = this.#options;
+    const keys = mayGoBack(this.#state) ? passedKeys(this.#state) : [];
+    if (calls.rendering?.keepReady === undefined || isDeepStrictEqual(keys, this.#ready)) return;
+    this.#ready = keys;
+    await calls.within(calls.times.healthTimeoutMs, calls.rendering.keepReady(keys));
   }
 
   async #call({ phase, running, wanted, health, originalsHealth, rejected }: GuardState): Promise<CallResult> {
@@ -199,10 +226,11 @@ export class ConfigGuard {
 
   async #apply({ key, data }: Content, reason: ApplyReason, mayHaveHarmed = false): Promise<CallResult> {
     await this.#save();
-    const fallbacks = this.#state.record.fallbacks?.map(({ ran }) => ran) ?? [];
-    const passed = [...fallbacks, ...passedContents(this.#state)].map((each) => each.key);
+    this.#ready = undefined;
+    const [passed, good] = [passedKeys(this.#state), this.#state.record.good?.key];
+    const isUndo = async () => (await this.#askAboutUndo())?.isUndo;
     const previousData = this.#options.calls.rendering ? passedContents(this.#state).at(-1)?.data : undefined;
-    const call = { reason, revision: revisionOf(key), key, passed, previousData, mayHaveHarmed };
+    const call = { reason, revision: revisionOf(key), key, passed, good, isUndo, previousData, mayHaveHarmed };
     const returnsOriginals = data === null && this.#state.record.withdrawn && this.#context().hasOriginals;
     const { calls, saveModel } = this.#options;
     const [failure] = await Promise.all([
@@ -214,14 +242,14 @@ export class ConfigGuard {
       saveModel && calls.within(limits.configSaveWaitMs, saveModel()),
     ]);
     // No config is not tested, unless an automatic undo has brought hand-written files back.
-    const isUndoAutomatic = returnsOriginals ? await this.#askAboutUndo() : undefined;
+    const isUndoAutomatic = returnsOriginals ? (await this.#askAboutUndo())?.automatic : undefined;
     if (failure !== null || (data === null && !isUndoAutomatic)) return { failure };
     return { health: await calls.health(true, call.revision), isUndoAutomatic };
   }
 
-  async #askAboutUndo(): Promise<boolean | undefined> {
+  async #askAboutUndo(): Promise<UndoAnswer | undefined> {
     const { wanted } = this.#state.record;
-    const answer = wanted === null ? undefined : await this.#options.isUndoAutomatic(wanted.position);
+    const answer = wanted === null ? undefined : await this.#options.askAboutUndo(wanted.position);
     return wanted === this.#state.record.wanted ? answer : undefined;
   }
 

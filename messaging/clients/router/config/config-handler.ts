@@ -50,6 +50,10 @@ export interface ApplyCall {
   readonly key: string;
   /** The keys that have passed their trial, and that a later call may return to. */
   readonly passed: readonly string[];
+  /** The key of the last good data. */
+  readonly good?: string | undefined;
+  /** Asks whether an undo has brought this data. Undefined if no controller says. */
+  readonly isUndo?: () => Promise<boolean | undefined>;
   /** The data of the newest of those keys. */
   readonly previousData?: unknown;
   /** Whether an earlier attempt at this data found the program healthy. If it is down now, this data is no fix. */
@@ -63,6 +67,10 @@ export interface RenderingHandler extends ConfigHandler {
     fingerprint(data: JsonMap, signal: AbortSignal): Promise<string | undefined>;
     /** The files that somebody else has changed. */
     drift(): Promise<readonly string[]>;
+    /** The copies of edits by hand that were made since the last call. */
+    takeKeptEdits?(): readonly string[];
+    /** Names the keys to which a quick return must stay possible. There are none outside a probation. */
+    keepReady?(keys: readonly string[]): Promise<void>;
     /** The key of the data whose files the program has. */
     runningKey?(): Promise<string | undefined>;
     /** Loads the files again if the next health check fails. */

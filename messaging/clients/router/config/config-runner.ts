@@ -7,7 +7,7 @@ import { QuorateError, validate } from '../../../wire/errors.js';
 import type { Position } from '../../../wire/position.js';
 import { entityIdSchema } from '../../../wire/schemas/model.js';
 import { type Applied, configTypesReportedMax, driftReportedMax } from '../../../wire/schemas/rollout.js';
-import type { UndoQuestion } from '../../../wire/schemas/router.js';
+import type { UndoAnswer, UndoQuestion } from '../../../wire/schemas/router.js';
 import { isBefore, mergeReports, reasonOf, type Subject } from '../apply/verdicts.js';
 import type { RouterClock } from '../clock.js';
 import type { RouterLogCodeName } from '../log-codes.js';
@@ -23,6 +23,7 @@ import type { ConfigTypes } from './effective-config.js';
 import type { HeldConfigs } from './held-configs.js';
 import { standingIn } from './holds.js';
 import { healthOfRules, namingRule } from './rule-health.js';
+import { RuleNotices } from './rule-notices.js';
 
 export interface ConfigRunnerOptions extends ConfigStoreOptions {
   readonly model: ModelView;
@@ -36,7 +37,7 @@ export interface ConfigRunnerOptions extends ConfigStoreOptions {
   /** Whether the controllers refuse the router as disabled; undefined unless it is refused for that reason, or live. */
   readonly isRefused: () => boolean | undefined;
   readonly probe: (isRepeat?: boolean) => Promise<boolean>;
-  readonly isUndoAutomatic: (question: UndoQuestion) => Promise<boolean | undefined>;
+  readonly askAboutUndo: (question: UndoQuestion) => Promise<UndoAnswer | undefined>;
   readonly onProgress: () => void;
   readonly onRejected: (subject: Subject, reason: string) => void;
 }
@@ -44,6 +45,8 @@ export interface ConfigRunnerOptions extends ConfigStoreOptions {
 interface Handled {
   readonly calls: HandlerCalls;
   readonly versions: ConfigVersions;
+  /** Only for an agent. */
+  readonly notices: RuleNotices | undefined;
   /** Absent until the file has been read. */
   guard?: ConfigGuard;
 }
@@ -73,7 +76,8 @@ export class ConfigRunner {
         remedy: `Call onConfig once for each type, and for at most ${configTypesReportedMax} types.`,
       });
     const calls = new HandlerCalls(handler, this.#options.clock);
-    const handled: Handled = { calls, versions: new ConfigVersions({ ...this.#options, types: type }) };
+    const notices = calls.rendering && new RuleNotices([type].flat(), calls.rendering, this.#options);
+    const handled: Handled = { calls, notices, versions: new ConfigVersions({ ...this.#options, types: type }) };
     this.#handled.set(type, handled);
     this.#loading ??= this.#store.load();
     void this.#loading.then(async () => {
@@ -179,7 +183,8 @@ export class ConfigRunner {
       clock,
       needsModel: isTooOld,
       probe,
-      isUndoAutomatic: (position) => this.#options.isUndoAutomatic({ types: [type].flat(), position }),
+      askAboutUndo: (position) => this.#options.askAboutUndo({ types: [type].flat(), position }),
+      onDrift: (known, found) => handled.notices?.noteDrift(known, found),
       settle: (key, outcome) => versions.settle(key, outcome),
       onChange: () => {
         onProgress();
@@ -242,6 +247,7 @@ export class ConfigRunner {
       }
     } while (nextAtMs <= clock.now());
     this.#isRunning = false;
+    for (const { guard, notices } of this.#handled.values()) notices?.noteStanding(guard?.standing);
     if (this.#retries.done < this.#retries.asked) {
       this.#retries.done = this.#retries.asked;
       this.#options.onProgress();

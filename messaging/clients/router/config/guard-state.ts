@@ -184,6 +184,17 @@ export function passedContents({ record, probation, resumed }: GuardState): read
   return [record.good, ...probation.map(({ content }) => content), resumed].filter((each) => each !== null);
 }
 
+/** The keys of all contents that a call may return to, oldest first. */
+export function passedKeys(state: GuardState): readonly string[] {
+  const fallbacks = state.record.fallbacks?.map(({ ran }) => ran) ?? [];
+  return [...fallbacks, ...passedContents(state)].map(({ key }) => key);
+}
+
+/** Whether the router may have to go back by itself: during a probation, and while it is unknown what the program runs. */
+export function mayGoBack({ running, probation, probationEndsAtMs }: GuardState): boolean {
+  return running === null || (probation.length > 0 && probationEndsAtMs < Infinity);
+}
+
 export function withRecord(state: GuardState, change: Partial<GuardState['record']>): GuardState {
   return { ...state, record: { ...state.record, ...change } };
 }

@@ -6,7 +6,12 @@ import { arrivalsOn } from '../../../nats/dial/received-bytes.js';
 import { requestAnswer } from '../../../nats/requests/request.js';
 import { compiled } from '../../../util/compiled-schema.js';
 import { parseOrUndefined } from '../../../util/try-or.js';
-import { type SyncRequest, type UndoQuestion, undoAnswerSchema } from '../../../wire/schemas/router.js';
+import {
+  type SyncRequest,
+  type UndoAnswer,
+  type UndoQuestion,
+  undoAnswerSchema,
+} from '../../../wire/schemas/router.js';
 import { keepaliveAddressee, type RouterVerb, subjectsOf } from '../../../wire/subjects.js';
 import { routerLimits as limits } from '../limits.js';
 import { showsBandwidth } from './answer-size.js';
@@ -228,9 +233,9 @@ export class RouterLink {
   }
 
   /** Undefined if no controller says. */
-  async isUndoAutomatic(undo: UndoQuestion): Promise<boolean | undefined> {
+  async askAboutUndo(undo: UndoQuestion): Promise<UndoAnswer | undefined> {
     const request = { ...trialRequest(this.#options.router, this.#trials.origin()), undo };
-    return (await this.request('sync', request, undoAnswerSchema, limits.helloTimeoutMs))?.automatic;
+    return (await this.request('sync', request, undoAnswerSchema, limits.helloTimeoutMs)) ?? undefined;
   }
 
   async #findLeader(send: (subject: string, body: object) => Promise<Uint8Array | null>): Promise<LeaderContact> {

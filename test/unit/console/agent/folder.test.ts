@@ -17,7 +17,9 @@ type Tree = Record<string, string>;
 
 function treeAt(folder: string): Tree {
   const entries = fs.existsSync(folder) ? fs.readdirSync(folder, { recursive: true, withFileTypes: true }) : [];
-  const files = entries.filter((each) => each.isFile()).map((each) => path.join(each.parentPath, each.name));
+  const files = entries
+    .filter((each) => each.isFile() && !each.name.endsWith('~'))
+    .map((each) => path.join(each.parentPath, each.name));
   return Object.fromEntries(files.map((file) => [path.relative(folder, file), fs.readFileSync(file, 'utf8')]));
 }
 
@@ -91,55 +93,6 @@ const treeOf = (names: readonly string[], texts: readonly string[]) =>
     .dictionary(fc.constantFrom(...names), fc.constantFrom(...texts), { noNullPrototype: true })
     .map((tree) => Object.fromEntries(Object.entries(tree).filter(([name]) => !isBelowOther(name, Object.keys(tree)))));
 
-test('after any changes, the folder has the data, and all else that the agent has not replaced for good', async (t) => {
-  const names = ['a', 'b', '.htpasswd', 'sub/a', 'new', 'new/a', 'new/deep/b', '.a.new'];
-  const step = fc.record({
-    files: treeOf(names, ['one', 'two', '']),
-    outcome: fc.constantFrom('passes', 'stays in probation', 'reload fails'),
-    restarts: fc.boolean(),
-  });
-  const property = fc.asyncProperty(
-    treeOf(['a', 'b', 'sub/a', 'sub/own'], ['by hand']),
-    fc.array(step, { maxLength: 6 }),
-    async (byHand, steps) => {
-      const { apply, give, pass, restart, state, tree, drift, at } = site(byHand);
-      const replaced = new Set<string>();
-      const foreign = (but = replaced) => Object.fromEntries(Object.entries(byHand).filter(([name]) => !but.has(name)));
-      let running: Tree = {};
-      for (const { files, outcome, restarts } of steps) {
-        const [expected, { reloads }] = [{ ...foreign(), ...files }, state];
-        const isSame =
-          JSON.stringify(Object.entries(expected).sort()) === JSON.stringify(Object.entries(tree()).sort());
-        const isGood = state.passed.includes(JSON.stringify({ files }));
-        state.fails = outcome === 'reload fails' && !isSame && !isGood;
-        if (state.fails) await t.throwsAsync(apply(files), { message: /reload failed/ });
-        else {
-          await apply(files);
-          t.is(state.reloads - reloads, isSame ? 0 : 1);
-          running = files;
-          if (outcome === 'passes') pass(files);
-          if (outcome === 'passes' || isGood) for (const name of Object.keys(files)) replaced.add(name);
-        }
-        if (restarts) restart();
-        t.deepEqual([tree(), state.loaded], [{ ...foreign(), ...running }, tree()]);
-        t.deepEqual(await drift(), []);
-      }
-      const lost = new Set([...replaced].filter((name) => !(name in running)));
-      await give(undefined);
-      t.deepEqual(tree(), foreign(lost));
-      t.false(fs.existsSync(at('conf d/new')));
-      const kept = Object.keys(treeAt(at('data/originals')));
-      for (const name of lost)
-        if (name in byHand)
-          t.true(
-            kept.some((each) => each.endsWith(`conf d/${name}`)),
-            name,
-          );
-    },
-  );
-  await fc.assert(property, drawn);
-});
-
 test('no name reaches outside the folder', async (t) => {
   const parts = [
     '..',
@@ -153,6 +106,7 @@ test('no name reaches outside the folder', async (t) => {
     'secret',
     '\0',
     '.quorate-new',
+    '.quorate-web~',
     'x'.repeat(255),
   ];
   const name = fc.array(fc.constantFrom(...parts), { minLength: 1, maxLength: 3 }).map((each) => each.join('/'));
@@ -217,7 +171,7 @@ test('files behind a subfolder that was replaced are drift, and going back names
       fs.renameSync(at(`conf d/${name}`), at('moved'));
       replace(at(`conf d/${name}`), at('moved'));
       t.deepEqual(await drift(), [at('conf d/sub/deep/a')], `${name} is a ${kind}`);
-      await t.throwsAsync(apply(good), { message: /conf d\/sub\/deep\/a: a part of the path is not a directory/ });
+      await t.throwsAsync(apply(good), { message: /cannot write sub\/deep\/a: .* is (a link|not a folder)/ });
     }
 });
 
@@ -251,7 +205,7 @@ test('a folder whose type the router lacks has no files', async (t) => {
 
 (hasRealPaths ? test : test.skip)('check sees under the real paths exactly what the program then loads', async (t) => {
   const list = (to: string) =>
-    `cd "$HERE" && find etc "conf d" -printf '%p %y %m %l\\n' -type f -exec cat {} + | sort >${to}`;
+    `cd "$HERE" && find etc "conf d" -name '.*~' -prune -o -printf '%p %y %m %l\\n' -type f -exec cat {} + | sort >${to}`;
   const property = fc.asyncProperty(
     fc.array(treeOf(['a', 'sub/a', 'new', 'new/deep/b'], ['one\n', 'two\n']), { maxLength: 3 }),
     async (trees) => {

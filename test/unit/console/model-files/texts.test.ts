@@ -5,8 +5,7 @@ import path from 'node:path';
 import test from 'ava';
 import * as fc from 'fast-check';
 import { parse } from 'yaml';
-import { RuleCommands } from '../../../../console/agent/commands.js';
-import { EditKeeper } from '../../../../console/agent/edit-keeper.js';
+import { ManagedFiles } from '../../../../console/agent/managed-files.js';
 import { type Plan, readPlan, writePlan } from '../../../../console/auth/plan-file.js';
 import { AuthStore } from '../../../../console/auth/store.js';
 import { EditFile } from '../../../../console/local/editor.js';
@@ -171,8 +170,8 @@ forTexts('a file arrives through !file and field byte for byte', 40, async (text
     healthDelay: 0,
   };
   const context = { name: 'text.v1', folder: at('agent'), routerId: 'shop', env: {}, log: () => undefined };
-  const rendered = await new RuleCommands(rule, context).render(documents[0]?.spec?.['data'], [], { revision: '' });
-  await new EditKeeper(context).write(rendered);
+  const call = { signal: new AbortController().signal, key: 'one', passed: [], revision: 'r1' };
+  await new ManagedFiles(rule, context).apply(documents[0]?.spec?.['data'], { ...call, reason: 'change' });
   assert.deepEqual(readFileSync(at('out')), readFileSync(at('source.yaml')));
 });
 

@@ -150,7 +150,7 @@ export class GuardedProgram {
       clock: this.clock,
       needsModel,
       probe: async () => !this.blocks.has(this.#runs),
-      isUndoAutomatic: async () => this.isUndoAutomatic,
+      askAboutUndo: async () => ({ automatic: this.isUndoAutomatic }),
       settle: (key, outcome) => this.#outcomes.set(key, outcome),
       onChange: () => {},
     });

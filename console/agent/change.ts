@@ -1,0 +1,123 @@
+/** One change of a rule's files, as a list of steps, and the search for the culprit if its reload fails. */
+import assert from 'node:assert';
+import { isDeepStrictEqual } from 'node:util';
+import { blame } from '../../messaging/clients/router/config/blame.js';
+import { changedKeysByType, keysByType } from '../../messaging/clients/router/config/data-by-type.js';
+import { abortAfter, CommandError, endingOf, type RuleCommands } from './commands.js';
+import { checkDraft, type Draft, draftOf } from './draft.js';
+import { effectsOf, effectsOfOneType } from './effects.js';
+import { hasOtherContents } from './file-version.js';
+import type { Call, Probe, Program } from './program.js';
+import type { SavedSet } from './record.js';
+import type { ApplyRule } from './rule.js';
+import type { SiteFiles } from './site-files.js';
+
+export interface RuleParts {
+  readonly rule: ApplyRule;
+  readonly site: SiteFiles;
+  readonly commands: RuleCommands;
+  readonly program: Program;
+}
+
+/** A change whose files are in place. */
+interface Attempt extends Probe {
+  readonly set: SavedSet;
+  readonly previousKey: string;
+  readonly isNew: boolean;
+  /** Whether the program had any file before. Without one, health passes unchecked. */
+  readonly hadFiles: boolean;
+  readonly suspects: ReturnType<typeof suspectsOf>;
+}
+
+const suspectsMax = 64;
+
+export async function change(parts: RuleParts, data: unknown, call: Call): Promise<void> {
+  const { site, commands, program } = parts;
+  const first = await draftOf(site, commands, data, call);
+  if (first.isNew) await checkDraft(site, commands, first, call);
+  const effects = await findEffects(parts, first, call);
+  const hadFiles = Object.values(site.loaded ? site.filesOf(site.loaded) : first.present).some(Boolean);
+  const probe = first.isNew ? await program.probe(hadFiles, call) : { wasRunning: false };
+  const draft = await renderLast(parts, first, call);
+  const attempt = { ...probe, hadFiles, ...(await install(parts, draft, effects, probe, call)) };
+  await reload(parts, attempt, call).catch(async (error: unknown) => {
+    throw await afterFailure(parts, attempt, error, call);
+  });
+}
+
+async function findEffects({ rule, site, commands }: RuleParts, { set, rendered, isNew }: Draft, call: Call) {
+  const { types } = rule;
+  const { data, revision } = set;
+  if (typeof types === 'string') return effectsOfOneType(types, set, isNew, site.loaded);
+  const signal = AbortSignal.any([call.signal, abortAfter(rule.files.length * rule.timeout)]);
+  const differs = (other: unknown) => commands.rendersOther(other, rendered, { signal, revision });
+  return effectsOf({ types, data, previous: call.previousData ?? null, hasNewFiles: isNew, differs }, site.loaded);
+}
+
+/** A `render` may write further files, so the last one before a check or a reload has the data that is being loaded. */
+async function renderLast({ site, commands }: RuleParts, first: Draft, call: Call): Promise<Draft> {
+  const { data, revision } = first.set;
+  if (commands.hasRenderedLast(data, revision)) return first;
+  const draft = await draftOf(site, commands, data, call);
+  if (hasOtherContents(draft.wanted, first.wanted)) await checkDraft(site, commands, draft, call);
+  return { ...draft, isNew: first.isNew || draft.isNew };
+}
+
+async function install(parts: RuleParts, draft: Draft, effects: Partial<SavedSet>, probe: Probe, call: Call) {
+  const { site } = parts;
+  const { isNew } = draft;
+  const set = { ...draft.set, ...effects };
+  const suspects = suspectsOf(parts, set.data, call);
+  const fields = {
+    isReloadDue: isNew || site.record.isReloadDue,
+    suspects: probe.wasRunning ? suspects.all : suspects.known,
+  };
+  call.signal.throwIfAborted();
+  const previousKey = await site.begin(call.key, set, call.passed, fields, draft.isReturn ? 'optional' : 'required');
+  return { set, isNew, suspects, previousKey };
+}
+
+/** The keys of the configs that the data changes, those of earlier suspects, and both together. */
+function suspectsOf({ rule: { types }, site }: RuleParts, data: unknown, { key, passed, previousData = null }: Call) {
+  const parts = changedKeysByType(types, data, previousData);
+  const own = parts.length > 0 ? parts : [key];
+  const cleared = [...passed, ...keysByType(types, previousData)];
+  const known = site.record.suspects?.filter((each) => !cleared.includes(each)) ?? [];
+  return { own, known, all: [...new Set([...known, ...own])].slice(-suspectsMax) };
+}
+
+async function reload({ site, commands, program }: RuleParts, attempt: Attempt, call: Call): Promise<void> {
+  const { key, signal, revision } = call;
+  await program.load(key, 'wrote', signal);
+  if (!attempt.wasRunning) await site.save({ ...site.record, suspects: attempt.suspects.all });
+  // A reload that only sends a signal succeeds even if the program dies of it, but the next one fails.
+  if (attempt.wasRunning !== false && attempt.hadFiles && program.isUnhealthy)
+    await program.health(signal).catch(() => commands.reload({ signal, revision }));
+}
+
+/** Goes back, unless the program was down anyway and the new files may be its fix. Returns the rejection. */
+async function afterFailure(parts: RuleParts, attempt: Attempt, error: unknown, call: Call): Promise<unknown> {
+  const { site, commands, program } = parts;
+  const { set, previousKey, isNew, wasRunning, hadFiles, suspects } = attempt;
+  const { signal, revision } = call;
+  const ending = error instanceof CommandError && !signal.aborted ? error.ending : undefined;
+  // A program without any file may need its first ones in order to start.
+  const isSuspected = (): boolean =>
+    (call.mayHaveHarmed === true && hadFiles) || suspects.own.some((each) => site.record.suspects?.includes(each));
+  // The previous files have just failed too. They could kill a program that a supervisor has started meanwhile.
+  if (isNew && wasRunning === false && ending !== undefined && !isSuspected())
+    return program.leaveAsFix(set, error, signal);
+  // A program that was down all along gives each command the same exit code every time.
+  const isUnknown = wasRunning === undefined && ending !== undefined;
+  const again = isUnknown ? await endingOf(commands.reload({ signal, revision })) : null;
+  const previous = site.record.sets[previousKey];
+  assert(previous !== undefined);
+  const revertHelped = await program.goBack(previousKey, previous, signal);
+  const hasDied =
+    (again !== null && !isDeepStrictEqual(again, ending)) ||
+    (isUnknown && !hadFiles && !isDeepStrictEqual(attempt.health, await endingOf(program.health(signal))));
+  if (ending === undefined || signal.aborted) return error;
+  if (hasDied) await site.save({ ...site.record, suspects: suspects.all });
+  const isFix = blame({ workedBefore: !program.isUnhealthy, wasSuspected: isSuspected() }, revertHelped) === 'none';
+  return isFix ? program.leaveAsFix(set, error, signal) : error;
+}

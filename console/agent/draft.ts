@@ -1,0 +1,60 @@
+/** The steps of a change that touch none of the program's files. The agent and its dry run share them. */
+import type { ApplyCall } from '../../messaging/clients/router/config/config-handler.js';
+import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
+import { systemFailureOf } from '../../messaging/util/system-errors.js';
+import type { RuleCommands } from './commands.js';
+import { differingPaths, type FileSet, hasOtherContents, readSet } from './file-version.js';
+import type { SavedSet } from './record.js';
+import type { SiteFiles } from './site-files.js';
+
+export type DraftCall = Pick<ApplyCall, 'revision' | 'passed' | 'good' | 'isUndo'> & { readonly signal: AbortSignal };
+
+export interface Draft {
+  /** Only the files that the data gives. */
+  readonly rendered: FileSet;
+  readonly set: SavedSet;
+  /** Every file of the rule after the change, and before it. */
+  readonly wanted: FileSet;
+  readonly present: FileSet;
+  /** Whether the program has yet to load these files. That includes files that it has read before the agent took them over. */
+  readonly isNew: boolean;
+  /** Whether a set that has passed has the same contents, as after an undo. */
+  readonly isReturn: boolean;
+}
+
+const haveSameContents = (one: FileSet, other: FileSet): boolean =>
+  !hasOtherContents(one, other) && !hasOtherContents(other, one);
+
+/** Renders the data, and says what becomes of each file that the data lacks. @throws StepError */
+export async function draftOf(site: SiteFiles, commands: RuleCommands, data: unknown, call: DraftCall): Promise<Draft> {
+  const { revision, signal } = call;
+  const { sets, held, made, loaded } = site.record;
+  const delivered = [...commands.folderTexts(data).keys()];
+  commands.refuseObstacles(delivered, { files: new Set(held), folders: new Set(made) });
+  const present = site.read(delivered);
+  const passed = call.passed.flatMap((key) => sets[key] ?? []).reverse();
+  const earlier = [present, site.loaded?.files, ...passed.map(({ files }) => files)];
+  const rendered = await commands.render(data, earlier, { signal, revision });
+  const { deleted, undecided } = site.holdings.takenOver(site.record, rendered, sets[call.good ?? '']);
+  // Only the certainty that a change is no undo deletes a file that somebody else has written.
+  const isRemoval = undecided.length > 0 && (await call.isUndo?.()) === false;
+  const files = { ...readSet([...deleted, ...(isRemoval ? undecided : [])], () => null), ...rendered };
+  const wanted = site.filesOf({ revision, files });
+  const running = loaded === noConfig.key ? {} : (site.loaded?.files ?? {});
+  return {
+    rendered,
+    set: { data, revision, files },
+    wanted,
+    present,
+    isNew: differingPaths(wanted, present).length > 0 || hasOtherContents(wanted, running),
+    isReturn: passed.some((set) => set.revision && haveSameContents(wanted, site.filesOf(set))),
+  };
+}
+
+/** Going back needs no free space, so files that have passed before go unchecked if there is no room to show them. */
+export async function checkDraft(site: SiteFiles, commands: RuleCommands, draft: Draft, call: DraftCall) {
+  const { signal, revision } = call;
+  await commands.check(draft.wanted, { signal, revision }, site.layout).catch((error: unknown) => {
+    if (!draft.isReturn || systemFailureOf(error)?.code !== 'storage-full') throw error;
+  });
+}

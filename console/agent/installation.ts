@@ -1,0 +1,44 @@
+/** Says what `quorate deploy router` must know about the rules that it installs. */
+import { join } from 'node:path';
+import { configuredRouter } from '../auth/router-config.js';
+import type { AgentInstallation, AgentProgram } from '../deploy/agent-unit.js';
+import { hostConfigPaths, routerFolder } from '../deploy/layout.js';
+import { RuleCommands, succeeds } from './commands.js';
+import { targetOf } from './file-version.js';
+import { leftBehind } from './left-behind.js';
+import { checkFileRule, checkFolders } from './machine-check.js';
+import { findNamespace } from './real-paths.js';
+import { readRecord } from './record.js';
+import { type ApplyRule, type ApplyRules, checkPathsOf, claimsOf, rulesNeedingRealPaths } from './rule.js';
+
+/** @throws QuorateError `invalid-config` if a rule cannot work on this machine */
+export async function describeInstallation(rules: ApplyRules): Promise<Omit<AgentInstallation, 'section'>> {
+  for (const [name, { files }] of Object.entries(rules)) for (const each of files) checkFileRule(name, each);
+  checkFolders(rules, [hostConfigPaths.router, routerFolder]);
+  const { ruleFiles, ruleFolders } = claimsOf(rules);
+  const left = await leftBehind(rules, routerFolder);
+  return {
+    files: ruleFiles.map(targetOf),
+    folders: [...ruleFolders.map(targetOf), ...left.folders],
+    needsNamespace: Object.values(rules).some((rule) => checkPathsOf(rule) !== 'copies'),
+    checkProblems(user) {
+      const names = rulesNeedingRealPaths(rules);
+      const problem = names.length > 0 ? findNamespace(process.env, user).problem : undefined;
+      return problem === undefined ? [] : names.map((name) => `the rule ${name} will reject new data: ${problem}`);
+    },
+    programs: Object.entries(rules).map(([name, rule]) => programOf(name, rule)),
+    leftBehind: left.sentences,
+  };
+}
+
+function programOf(name: string, rule: ApplyRule): AgentProgram {
+  const folder = join(routerFolder, 'agent', name);
+  const isHealthy = async (): Promise<boolean> => {
+    const { sets, loaded } = await readRecord(folder, []);
+    const revision = sets[loaded ?? '']?.revision;
+    const routerId = String(configuredRouter(hostConfigPaths.router).id);
+    const commands = new RuleCommands(rule, { name, folder, routerId, env: process.env, log: () => undefined });
+    return revision !== undefined && succeeds(commands.health({ revision }));
+  };
+  return { name, types: [rule.types].flat(), rule, isHealthy };
+}

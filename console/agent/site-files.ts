@@ -1,0 +1,264 @@
+/**
+ * The files of one rule, and the record of the sets that they may return to. Each set is recorded before it is installed, so
+ * that going back depends on neither `render` nor `check`, nor on what is in the program's folder. The caller names the set.
+ */
+import { existsSync } from 'node:fs';
+import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
+import { reasonOf } from '../../messaging/files/text-file.js';
+import { tryOr } from '../../messaging/util/try-or.js';
+import { type FilesContext, succeeds } from './commands.js';
+import { Installation, removeSpares, type WayBack } from './disk.js';
+import { EditKeeper } from './edit-keeper.js';
+import { FileReader } from './file-reader.js';
+import { differingPaths, type FileSet, hasOtherContents, linkAt, readSet, realPathOf } from './file-version.js';
+import { isBelow, type Layout, missingFolders } from './folder.js';
+import { Holdings } from './holdings.js';
+import {
+  emptyRecord,
+  lostPath,
+  type RuleRecord,
+  readRecord,
+  type SavedSet,
+  type Scope,
+  withContents,
+  writeRecord,
+} from './record.js';
+import { legacyKeyOf } from './upgrade-record.js';
+
+const pick = (files: FileSet, paths: readonly string[]): FileSet => readSet(paths, (path) => files[path] ?? null);
+
+export class SiteFiles {
+  readonly holdings: Holdings;
+  readonly keeper: EditKeeper;
+  readonly #scope: Scope;
+  readonly #context: FilesContext;
+  readonly #reader = new FileReader();
+  #record = emptyRecord;
+
+  constructor(scope: Scope, context: FilesContext) {
+    this.#scope = scope;
+    this.#context = context;
+    this.holdings = new Holdings(scope, context.ruleFiles);
+    this.keeper = new EditKeeper(context);
+  }
+
+  get record(): RuleRecord {
+    return this.#record;
+  }
+
+  /** The set that the program has loaded last. */
+  get loaded(): SavedSet | undefined {
+    return this.#record.sets[this.#record.loaded ?? ''];
+  }
+
+  get paths(): readonly string[] {
+    return this.holdings.paths(this.#record);
+  }
+
+  get names(): string {
+    return [...this.#scope.files, this.#scope.folder ?? []].flat().join(', ');
+  }
+
+  /** Changes nothing. */
+  async readRecord(): Promise<void> {
+    const { folder, ruleFiles = [], ruleFolders = [] } = this.#context;
+    const stored = await readRecord(folder, this.#scope.files);
+    const files = [...this.#scope.files, ...ruleFiles].map(realPathOf);
+    const folders = [this.#scope.folder ?? [], ruleFolders].flat().map(realPathOf);
+    const isClaimed = (real: string): boolean => files.includes(real) || folders.some((each) => isBelow(each, real));
+    this.#record = this.holdings.adopt(stored, (path) => isRelinked(stored, path) || isClaimed(realPathOf(path)));
+  }
+
+  /** If the previous process was killed before the end of a reload, the set that was loaded last returns. */
+  async open(): Promise<void> {
+    await this.readRecord();
+    const due = this.#record.isReloadDue ? this.#complete(this.loaded) : undefined;
+    if (due !== undefined) await this.write(due);
+  }
+
+  filesOf(set: Pick<SavedSet, 'revision' | 'files'> | undefined): FileSet {
+    return this.holdings.filesOf(this.#record, set);
+  }
+
+  read(more: readonly string[] = []): FileSet {
+    return this.#reader.read(new Set([...this.paths, ...more]), this.layout);
+  }
+
+  /** The recorded set of this content, unless a copy of its files is lost. */
+  saved(key: string, data: unknown): SavedSet | undefined {
+    const set = this.#complete(this.#record.sets[key] ?? this.#record.sets[legacyKeyOf(data)]);
+    return set && { ...set, data };
+  }
+
+  /** Whether the program must load this set, because the disk or the loaded set has something else. */
+  isOther(set: SavedSet): boolean {
+    const files = this.filesOf(set);
+    if (hasOtherContents(files, this.filesOf(this.loaded ?? set))) return true;
+    return differingPaths(files, this.read(Object.keys(files))).length > 0;
+  }
+
+  /**
+   * Records and installs a new set. The previous one stays the loaded one until {@link markLoaded}.
+   * @param passed the keys of the sets that the guard may return to
+   * @returns the key of the previous set
+   */
+  async begin(key: string, set: SavedSet, passed: readonly string[], fields: Partial<RuleRecord>, wayBack: WayBack) {
+    const record = this.#record;
+    const present = this.read(this.holdings.deliveredBy(record, set));
+    // A first config goes back to the files that it found.
+    const isFirst = isFirstConfig(passed) && record.sets[noConfig.key] === undefined;
+    const previousKey = isFirst ? noConfig.key : (record.loaded ?? noConfig.key);
+    const { loaded } = this;
+    const previous = loaded ? this.#withContents(loaded) : { revision: '', files: pick(present, this.#scope.files) };
+    const sets = { ...setsToKeep(record, passed), [previousKey]: previous, [key]: set };
+    const links = { ...Object.fromEntries(this.#scope.files.map((path) => [path, linkAt(path)])), ...record.links };
+    await this.#switch(set, present, { ...record, ...fields, links, sets, loaded: previousKey }, wayBack);
+    return previousKey;
+  }
+
+  /** Installs a recorded set, also if the record cannot be written. */
+  returnTo(key: string, set: SavedSet, isReloadDue: boolean, wayBack: Exclude<WayBack, 'required'>): Promise<void> {
+    const record = this.#record;
+    const next = { ...record, sets: { ...record.sets, [key]: set }, loaded: key };
+    const present = this.read(this.holdings.deliveredBy(record, set));
+    return this.#switch(set, present, { ...next, isReloadDue: record.isReloadDue || isReloadDue }, wayBack);
+  }
+
+  /** Installs a recorded set, and leaves the loaded one as it is. */
+  write(set: SavedSet | undefined): Promise<void> {
+    return this.#switch(set, this.read(this.holdings.deliveredBy(this.#record, set)), this.#record, 'none');
+  }
+
+  /** Call this when the program has the files of this set. */
+  async markLoaded(key: string): Promise<void> {
+    const set = this.#record.sets[key];
+    // The original is still in the record if its copy fails.
+    const isKept = await succeeds(this.keeper.keepOriginals(this.holdings.displacedBy(this.#record, set)));
+    const record = isKept ? this.holdings.release(this.#record, set, existsSync) : this.#record;
+    await this.save({ ...record, loaded: key, isReloadDue: false });
+  }
+
+  /** The files as they were before the agent, or before a first config that has failed. Undefined if it manages none. */
+  async originals(hasFailed: boolean): Promise<SavedSet | undefined> {
+    const { originals, sets, loaded } = this.#record;
+    if (Object.keys(originals).length === 0 && (loaded === null || this.#scope.folder === undefined)) return undefined;
+    const paths = new Set(this.paths);
+    const relinked = this.#scope.files.filter((path) => isRelinked(this.#record, path));
+    const homeless = Object.keys(originals).filter((path) => !paths.has(path) || relinked.includes(path));
+    await this.keeper.keepOriginals(pick(originals, homeless));
+    return (hasFailed ? sets[noConfig.key] : undefined) ?? { revision: '', files: readSet(relinked) };
+  }
+
+  /** Call this when the originals are back. The guard may still return to the sets that have passed. */
+  async forget(passed: readonly string[]): Promise<void> {
+    const { suspects, scope, dropped } = this.#record;
+    const { [noConfig.key]: _released, ...sets } = setsToKeep(this.#record, passed);
+    this.keepSpares([]);
+    await this.save({ ...emptyRecord, sets, suspects, scope, dropped });
+  }
+
+  /** Removes the hard links and temporary files that going back to these sets does not need. */
+  keepSpares(keys: readonly string[]): void {
+    const { sets, originals } = this.#record;
+    const inPlace = this.filesOf(this.loaded);
+    const kept = keys.map((key) => this.filesOf(sets[key])).map((each) => pick(each, differingPaths(each, inPlace)));
+    const paths = [originals, ...Object.values(sets).map(({ files }) => files)].flatMap(Object.keys);
+    removeSpares(this.#context.name, this.layout, new Set([...this.paths, ...paths]), kept);
+  }
+
+  /** The files that differ from the loaded set. */
+  drift(): readonly string[] {
+    const { loaded, isReloadDue } = this.#record;
+    if (loaded === null || isReloadDue) return [];
+    // The read fails if something that is not a readable file has taken the place of one.
+    return tryOr(() => differingPaths(this.filesOf(this.loaded), this.read()), undefined) ?? this.paths;
+  }
+
+  /** A full disk must neither prevent the return to good files, nor reject files that are already loaded. */
+  async save(record: RuleRecord): Promise<void> {
+    const { folder, name, log } = this.#context;
+    this.#record = await writeRecord(folder, record).catch((error: unknown) => {
+      log('info', `cannot write to ${folder}: ${reasonOf(error)}`, { type: name });
+      return record;
+    });
+  }
+
+  /** Either the disk and the record have the set afterwards, or both are as they were. */
+  async #switch(set: SavedSet | undefined, present: FileSet, next: RuleRecord, wayBack: WayBack): Promise<void> {
+    const before = this.#record;
+    const delivered = Map.groupBy(this.holdings.deliveredBy(before, set), (path) => this.holdings.rootOf(before, path));
+    const made = [...delivered].flatMap(([root, paths]) => (root === undefined ? [] : missingFolders(root, paths)));
+    const taken = this.holdings.take(next, set, { present, made, loaded: this.loaded });
+    const files = this.holdings.filesOf(taken, set);
+    const wanted = { ...files, ...withContents(this.#context.folder, pick(files, differingPaths(files, present))) };
+    const lost = lostPath(pick(wanted, differingPaths(wanted, present)));
+    if (lost !== undefined) throw new Error(`the saved copy of ${lost} is missing or damaged`);
+    const running = wayBack === 'none' ? {} : { ...present, ...this.filesOf(this.loaded) };
+    const previous = withContents(this.#context.folder, pick(running, differingPaths(running, wanted)));
+    if (wayBack === 'required') this.#record = await writeRecord(this.#context.folder, taken);
+    else await this.save(taken);
+    try {
+      await this.#install(wanted, present, { wayBack, previous, edits: editsIn(present, wanted, [before, taken]) });
+    } catch (error) {
+      // If the earlier files cannot return either, the record must keep saying that the disk is in between.
+      const undo = async () => this.#install(present, this.read(Object.keys(present)));
+      if (await succeeds(undo())) await this.save({ ...before, sets: taken.sets });
+      throw error;
+    }
+  }
+
+  async #install(
+    wanted: FileSet,
+    present: FileSet,
+    { wayBack = 'none', previous = {}, edits = {} }: { wayBack?: WayBack; previous?: FileSet; edits?: FileSet } = {},
+  ): Promise<void> {
+    const installation = new Installation(this.#context, this.layout, wanted, present);
+    try {
+      await installation.stage(wayBack, previous);
+      await this.keeper.keepEdits(edits);
+      installation.commit();
+    } finally {
+      installation.close();
+      this.#reader.forget(differingPaths(wanted, present));
+    }
+  }
+
+  get layout(): Layout {
+    const record = this.#record;
+    return { rootOf: (path) => this.holdings.rootOf(record, path), made: record.made };
+  }
+
+  #withContents(set: SavedSet): SavedSet {
+    return { ...set, files: withContents(this.#context.folder, set.files) };
+  }
+
+  #complete(set: SavedSet | undefined): SavedSet | undefined {
+    const found = set && this.#withContents(set);
+    return found && !lostPath(found.files) ? found : undefined;
+  }
+}
+
+export const isFirstConfig = (passed: readonly string[]): boolean => passed.every((each) => each === noConfig.key);
+
+/** A path that has become a link to another file no longer names the one that the agent took over. */
+const isRelinked = ({ links }: RuleRecord, path: string): boolean =>
+  !['', links?.[path] ?? linkAt(path)].includes(linkAt(path));
+
+/** The files to be replaced whose contents no record has. A set without a revision was read from the disk, and proves nothing. */
+function editsIn(present: FileSet, wanted: FileSet, records: readonly RuleRecord[]): FileSet {
+  const known = records.flatMap(({ originals, sets }) => [
+    originals,
+    ...Object.values(sets).flatMap(({ revision, files }) => (revision ? [files] : [])),
+  ]);
+  const isEdit = (path: string): boolean =>
+    Boolean(present[path]) && [wanted, ...known].every((files) => files[path]?.sha256 !== present[path]?.sha256);
+  return pick(present, Object.keys(wanted).filter(isEdit));
+}
+
+/** Sets from an upgraded record have no revision and other keys, so they stay while a content that has passed lacks its own set. */
+function setsToKeep({ sets }: RuleRecord, passed: readonly string[]): RuleRecord['sets'] {
+  const isMissing = passed.some((key) => key !== noConfig.key && sets[key] === undefined);
+  return Object.fromEntries(
+    Object.entries(sets).filter(([key, { revision }]) => passed.includes(key) || (isMissing && revision === '')),
+  );
+}
