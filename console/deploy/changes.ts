@@ -3,12 +3,23 @@
  * can therefore be previewed, interrupted at any point, and repeated.
  */
 
-import { chmodSync, lchownSync, lstatSync, readFileSync, type Stats, statSync, utimesSync } from 'node:fs';
+import {
+  accessSync,
+  chmodSync,
+  constants,
+  lchownSync,
+  lstatSync,
+  readFileSync,
+  type Stats,
+  statSync,
+  utimesSync,
+} from 'node:fs';
 import { replaceFileSync, syncFolder } from '../../messaging/files/atomic-file.js';
 import { keepAside, keepCopy } from '../../messaging/files/keep-aside.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { type FileAccess, settingsAccess } from '../../messaging/files/service-access.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
+import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { withSettings } from '../model-files/formats/config-edit.js';
 import { keepingEdits } from './edited-files.js';
@@ -149,7 +160,17 @@ export function onFiles({ path }: Pick<Ownership, 'path'>, title: string, work: 
   return { key: `path:${path}`, title, isOfPath: true, apply };
 }
 
-function unitChanges({ unit, files, inputs = [] }: Service, isChanged: boolean): readonly Change[] {
+/** systemd opens a folder by mounting it at the start. One that was deleted and created again since then is closed. */
+function isReadOnly(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK);
+    return false;
+  } catch (error) {
+    return systemFailureOf(error)?.code === 'read-only-disk';
+  }
+}
+
+function unitChanges({ unit, files, inputs = [], writes = [] }: Service, isChanged: boolean): readonly Change[] {
   const { isActive, isEnabled, startedAt, pid, program } = unitState(unit);
   // A file that changed after the service started also requires a restart. An interrupted installation or the operator
   // may have changed it. Files owned by the service are ignored, because the service rewrites them itself.
@@ -159,6 +180,7 @@ function unitChanges({ unit, files, inputs = [] }: Service, isChanged: boolean):
     files.some(isNewer) ||
     runsReplacedProgram(pid, program) ||
     (unit === units.router && runsAsOtherUser(unit)) ||
+    writes.some((folder) => isReadOnly(`/proc/${pid}/root${folder}`) && !isReadOnly(folder)) ||
     inputs.some((path) => statSync(path).ctimeMs > startedAt);
   const enable = { key: `enable:${unit}`, title: `enable ${unit}`, apply: () => run('systemctl', 'enable', unit) };
   const start = {

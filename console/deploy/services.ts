@@ -48,6 +48,8 @@ export interface Service {
   readonly files: readonly HostFile[];
   /** Files of other installers. The service is restarted if one was installed after its start. */
   readonly inputs?: readonly string[];
+  /** The folders that the unit opens to the service. */
+  readonly writes?: readonly string[];
 }
 
 const configFolder: Ownership = { path: at.configFolder, mode: 0o755 };
@@ -148,19 +150,23 @@ function clientFiles({ cluster, servers, clientCreds }: Bundle): readonly HostFi
   ];
 }
 
-/** Without a token, the connection settings of the installed router are kept, except that `nats` replaces its servers. */
+/**
+ * Without a token, the connection settings of the installed router are kept, except that `nats` replaces its servers.
+ * @param earlier the text of the config file to begin with, in place of the present one
+ */
 export function routerService(
   token: EnrolmentToken | null,
   agent: AgentInstallation | null,
   nats?: readonly string[],
+  earlier?: string,
 ): Service {
   const config = hostConfigPaths.router;
   const unit = unitOf(at.units.router, [nodeProgram(), program, 'router', '--config', config]);
-  const content = (present: string | null): string =>
-    withSettings(token === null ? (present ?? '') : routerConfig(token, at.routerFolder, config, present), config, {
-      nats,
-      'router.apply': agent?.section,
-    });
+  const content = (present: string | null): string => {
+    const base = earlier ?? present;
+    const text = token === null ? (base ?? '') : routerConfig(token, at.routerFolder, config, base);
+    return withSettings(text, config, { nats, 'router.apply': agent?.section });
+  };
   const dropIn = {
     path: join(unit.folder.path, at.agentDropInName),
     mode: 0o644,
@@ -176,11 +182,12 @@ export function routerService(
   return {
     unit: at.units.router,
     inputs: [program],
+    writes: agent === null ? [] : agentFolders(agent),
     user,
     home: at.dataFolder,
     folders: [{ ...configFolder, reader }, ofRoot(unit.folder), ...missing.map((path) => ({ path, mode: 0o755 }))],
     files: [
-      { path: config, mode: 0o644, reader, content, lossIn: lostRules },
+      { path: config, mode: 0o644, reader, content, lossIn: earlier === undefined ? lostRules : undefined },
       ...[...unit.files, ...(agent !== null || existsSync(dropIn.path) ? [dropIn] : [])].map(ofRoot),
     ],
   };

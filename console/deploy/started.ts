@@ -28,7 +28,7 @@ export interface Patience {
  * Polls until `look` returns a value, and returns that value. Returns undefined on timeout.
  * @throws QuorateError `process-ended`, with the unit's log, if one of the units stops meanwhile.
  */
-async function whileRunning<T>(
+export async function whileRunning<T>(
   units: readonly string[],
   { timeoutMs, signal }: Patience,
   look: () => Promise<T | undefined> | T | undefined,
@@ -45,7 +45,7 @@ async function whileRunning<T>(
   return pollUntil(lookAndCheck, { timeoutMs, everyMs: lookEveryMs, signal });
 }
 
-function silence(what: string, unit: string): QuorateError {
+export function silence(what: string, unit: string): QuorateError {
   return new QuorateError('timeout', what, { remedy: withLog(unit, '`quorate check nats` tests the connection.') });
 }
 

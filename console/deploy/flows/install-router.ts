@@ -1,8 +1,9 @@
 /** Makes this machine a router of the cluster, or updates its service. */
 
-import { existsSync } from 'node:fs';
-import { fail } from '../../../messaging/rules/operations/finding.js';
+import { existsSync, readFileSync } from 'node:fs';
+import { fail, warn } from '../../../messaging/rules/operations/finding.js';
 import { softwareVersion } from '../../../messaging/version.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { enrol } from '../../auth/enrol.js';
 import { configuredRouter } from '../../auth/router-config.js';
@@ -10,17 +11,18 @@ import type { EnrolmentToken } from '../../auth/token.js';
 import { packageRoot } from '../../package-paths.js';
 import type { CheckFlags } from '../../terminal/confirm.js';
 import type { CommandContext } from '../../terminal/context.js';
-import { type AgentInstallation, agentFindings } from '../agent-unit.js';
+import { type AgentInstallation, agentFindings, agentFolders } from '../agent-unit.js';
 import { changesFor, userChanges } from '../changes.js';
 import { handOverChanges } from '../hand-over.js';
 import { systemFindings } from '../host-checks.js';
 import * as at from '../layout.js';
 import { hostConfigPaths } from '../layout.js';
+import { awaitPrograms, healthyOf, successorsOf } from '../new-rules.js';
 import { otherRouterCopy, routerCopyFinding } from '../program-change.js';
 import { programFindings } from '../programs.js';
 import { routerService, routerUser } from '../services.js';
-import { awaitRouter } from '../started.js';
-import { presentUser, runsAsOtherUser } from '../unit-user.js';
+import { awaitRouter, type Patience } from '../started.js';
+import { nextUser, presentUser, runsAsOtherUser } from '../unit-user.js';
 import { Report } from './install-report.js';
 
 export interface RouterInstallOptions extends CheckFlags {
@@ -30,6 +32,8 @@ export interface RouterInstallOptions extends CheckFlags {
   readonly installed: unknown;
   readonly issued: EnrolmentToken | null;
   readonly readAgent: () => Promise<AgentInstallation | null>;
+  /** Reads the rules that the config file has now. */
+  readonly readInstalled: () => Promise<AgentInstallation | null>;
 }
 
 export async function installRouter({ out, signal }: CommandContext, given: RouterInstallOptions): Promise<void> {
@@ -46,7 +50,7 @@ export async function installRouter({ out, signal }: CommandContext, given: Rout
   const used = otherRouterCopy();
   const switched =
     used === undefined ? [] : [routerCopyFinding(used, { folder: packageRoot, version: softwareVersion })];
-  report.check([...(agent === null ? [] : agentFindings(agent)), ...switched]);
+  report.check([...(agent === null ? [] : [...agentFindings(agent), ...checkFindings(agent)]), ...switched]);
   for (const { outcome, sentence } of switched) if (outcome === 'ok' && !given.verbose) out.note(`Note: ${sentence}.`);
   for (const sentence of agent?.leftBehind ?? []) out.warn(sentence);
   if (agent === null)
@@ -60,13 +64,64 @@ export async function installRouter({ out, signal }: CommandContext, given: Rout
   // If the unit is new or gets another user, systemd hands the folder over at the start (`StateDirectory=`).
   const user = presentUser(at.units.router);
   if (user !== undefined && !runsAsOtherUser(at.units.router)) report.apply(handOverChanges(at.routerFolder, user));
-  report.apply(changesFor([routerService(token, agent, given.servers)]));
   const patience = { timeoutMs: given.timeoutMs, signal };
+  const changes = changesFor([routerService(token, agent, given.servers)]);
+  const hasNewRules = agent?.section !== undefined && !given.dryRun && changes.some(({ stops }) => stops);
+  const earlier = hasNewRules ? await out.during('Checking the programs', earlierRules(given)) : undefined;
+  const watched = earlier ? successorsOf(earlier.healthy, agent?.programs ?? []) : [];
+  try {
+    report.apply(changes);
+    if (watched.length > 0) await out.during('Checking the new rules', awaitPrograms(watched, patience));
+  } catch (error) {
+    if (earlier === undefined || watched.length === 0 || signal.aborted) throw error;
+    throw await out.during('Putting the earlier rules back', putBack(earlier, token, given, patience, error));
+  }
   await report.end(() =>
     out.during(
       `Waiting for ${id}`,
       awaitRouter(id, patience, (text) => out.warn(text)),
     ),
+  );
+}
+
+function checkFindings(agent: AgentInstallation): readonly Finding[] {
+  const { account } = nextUser(at.units.router, routerUser(agent));
+  const user = account?.uid ? { uid: account.uid, gid: account.gids[0] } : {};
+  return (
+    agent
+      .checkProblems?.(user)
+      .map((problem) => warn('agent-check', problem, 'The program keeps its present files.')) ?? []
+  );
+}
+
+/** Undefined if no agent is installed, or if its rules cannot work on this machine. */
+async function earlierRules({ readInstalled }: RouterInstallOptions) {
+  const agent = await readInstalled().catch(() => null);
+  if (agent === null) return undefined;
+  return { agent, text: readFileSync(hostConfigPaths.router, 'utf8'), healthy: await healthyOf(agent.programs ?? []) };
+}
+
+/** Returns the error of the command. */
+async function putBack(
+  { agent, text, healthy }: NonNullable<Awaited<ReturnType<typeof earlierRules>>>,
+  token: EnrolmentToken | null,
+  { servers, readInstalled }: RouterInstallOptions,
+  patience: Patience,
+  cause: unknown,
+): Promise<QuorateError> {
+  const { message, remedy } = toQuorateError(cause);
+  // The agent must still reach the files that the new rules have written, to take them back.
+  const next = await readInstalled().catch(() => null);
+  const folders = [...(agent.folders ?? []), ...(next === null ? [] : agentFolders(next))];
+  for (const change of changesFor([routerService(token, { ...agent, folders }, servers, text)])) change.apply();
+  const outcome = await awaitPrograms(successorsOf(healthy, healthy), patience).then(
+    () => 'and the programs are healthy again',
+    (error: unknown) => `but ${toQuorateError(error).message}`,
+  );
+  return new QuorateError(
+    'operation-failed',
+    `under the new rules, ${message}. The earlier rules are back, ${outcome}`,
+    { remedy, cause },
   );
 }
 

@@ -109,7 +109,7 @@ export const deployUninstallCommand = defineCommand({
 export const deployRouterCommand = defineCommand({
   path: ['deploy', 'router'],
   summary: 'Enrol this machine as a router, and run the reference router as a service',
-  description: `Run it as root. It does what \`quorate router enrol\` does, in ${at.routerFolder}, then installs and starts quorate-router.service, and waits until the router has the model. Run it again without a token to update the unit and the rules, or after you have upgraded the package or Node. It restarts the router only if something has changed.\nIf ${hostConfigPaths.router} has \`router.apply\`, the router is an agent. Its service then runs as root, and may write to the folders of its files.`,
+  description: `Run it as root. It does what \`quorate router enrol\` does, in ${at.routerFolder}, then installs and starts quorate-router.service, and waits until the router has the model. Run it again without a token to update the unit and the rules, or after you have upgraded the package or Node. It restarts the router only if something has changed.\nIf ${hostConfigPaths.router} has \`router.apply\`, the router is an agent. Its service then runs as root, and may write to the folders of its files. If a program that was healthy fails under the rules of --agent, the earlier rules are put back, and the command fails.`,
   settings: {
     ...tokenSettings,
     agentFile: fileSetting({
@@ -140,6 +140,7 @@ export const deployRouterCommand = defineCommand({
       installed,
       issued,
       readAgent,
+      readInstalled: () => agentToInstall(undefined),
     });
   },
 });
