@@ -22,6 +22,12 @@ export function costOf(pid: number): Cost {
   }
 }
 
+/** The CPU time of a process and of the children that it has waited for. */
+export function cpuMsWithChildren(pid: number): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
+  return (fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) * 1000) / ticksPerSecond;
+}
+
 export function spentBetween(before: Cost, after: Cost): string {
   return !(after.cpuMs >= before.cpuMs)
     ? 'another process now'

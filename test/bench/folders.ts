@@ -1,4 +1,4 @@
-/** `npm run bench folders`: one changed line in a large folder, in three stages, and the cost of that folder to an idle agent. */
+/** `npm run bench folders`: one changed line in a large folder, in three stages, and the cost of such a folder to an agent. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,14 +8,14 @@ import { createFleet, fleetRouterId } from '../support/fleet.js';
 import { readOptions } from '../support/options.js';
 import { runQuorate, startQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
-import { costOf } from './costs.js';
+import { costOf, cpuMsWithChildren } from './costs.js';
 import { longestTurnMs } from './turns.js';
 
 const given = readOptions(
   {
     command: 'npm run bench folders',
     purpose:
-      'What one changed line in a folder of 200 files and 200 KB costs, and what the folder costs an idle agent.',
+      'What one changed line in a folder of 200 files and 200 KB costs, what the folder costs an idle agent, and what a change among 1,000 files costs one.',
     examples: [['--routers 50 --idle-seconds 10', 'a quick look']],
   },
   {
@@ -63,6 +63,47 @@ await sleep(Number(given['idle-seconds']) * 1_000);
 const [ofFile, ofFolder] = agents.map(({ pid }, at) => Math.round(costOf(pid).cpuMs - (idleFrom[at] ?? 0)));
 console.log(`an idle agent in ${given['idle-seconds']} s: ${ofFile} ms with one file, ${ofFolder} ms with the folder`);
 for (const agent of agents) await agent.stop();
+
+await measureLargeFolder();
+
+async function measureLargeFolder(): Promise<void> {
+  const writeFiles = (count: number, version: number): void => {
+    for (let file = 0; file < count; file += 1)
+      write(`large/conf.d/${file}.conf`, `${textOf(file).slice(0, 190)} ${version}`);
+  };
+  const config = '- { kind: config, name: large, spec: { type: web.v1, data: { files: !folder conf.d } } }';
+  write('large/all.yaml', `${config}\n- { kind: router, name: large, spec: { configs: [large] } }`);
+  writeFiles(1_000, 0);
+  await quorate('apply -f large');
+  const rule = {
+    folder: path.join(cwd, 'large.d'),
+    field: 'files',
+    check: 'true',
+    reload: 'true',
+    health: 'true',
+    probation: '1s',
+  };
+  write('large.json', JSON.stringify({ router: { id: 'large', dataDir: 'large.data', apply: { 'web.v1': rule } } }));
+  const target = ['--nats', cluster.natsUrl, '--cluster', cluster.name, '--scope', 'own'];
+  const agent = await startQuorate(['router', '--config', 'large.json', ...target], { cwd });
+  await agent.waitForLog('and reloaded', timeoutMs);
+  await sleep(5_000);
+  let version = 0;
+  for (const count of [1, 1_000]) {
+    const costs: number[] = [];
+    while (costs.length < 5) {
+      const before = cpuMsWithChildren(agent.pid);
+      writeFiles(count, ++version);
+      await quorate('apply -f large --wait');
+      // The end of the probation is part of the cost.
+      await sleep(3_000);
+      costs.push(cpuMsWithChildren(agent.pid) - before);
+    }
+    const median = costs.toSorted((one, other) => one - other)[2];
+    console.log(`${count} changed of 1,000 files: ${median} ms of CPU time for the agent and its commands (${costs})`);
+  }
+  await agent.stop();
+}
 
 const servers = [cluster.natsUrl];
 const options = { routers, processes: 2, scope: 'own', configType: 'web.v1', hasLowPriority: true } as const;
