@@ -88,7 +88,7 @@ test('the remedies lead to the file of each scoped router, and those files bring
     const { stdout, stderr } = await site.quorate(...args);
     return (stdout + stderr).replace(/\s+/g, ' ');
   };
-  t.regex(await said('status'), /scope `?own`? .* copy the file of each/);
+  t.regex(await said('status'), /scope `?own`? .* give the files of all/);
   t.regex(await said('routers', 'adopt', '--dry-run'), /offline .* raises the alarm again/);
   for (const file of ids.flatMap(site.lostFiles)) {
     t.regex(await said('apply', '-f', file, '--yes'), /or the cluster has lost changes.*--overwrite/);

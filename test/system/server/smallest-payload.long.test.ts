@@ -149,8 +149,10 @@ test('the largest data is staged, undone and listed at the smallest limit, unles
     router.onConfig('large', { apply: (data) => void texts.set(id, String(data?.['text'])[0]), probationMs: 0 });
     await router.whenLive();
   }
+  await eventually(async () => (await call('diff -f fleet.json --routers')).code === 0, { what: 'both reports' });
   const stages = '--stages 1,100% --bake 100ms';
-  t.like(await apply('b', stages), { code: 0 });
+  const staged = await apply('b', stages);
+  t.is(staged.code, 0, staged.stderr);
   t.deepEqual([...texts.values()], ['b', 'b']);
   t.like(await call(`model undo ${/r\d+@\d+/.exec((await call('model history')).stdout)} --yes --wait`), { code: 0 });
   t.deepEqual([...texts.values()], ['a', 'a']);

@@ -23,9 +23,21 @@ test('the databases and the folders with copies of them are private', async (t) 
 
   for (const run of ['first', 'second']) {
     const node = await startQuorate(['node', '--id', 'n1', '--data-dir', data, '--bootstrap', ...target]);
-    await eventually(async () => (await quorate('model', 'create', 'service', '--name', run)).code === 0, {
-      what: 'a write',
-    });
+    let said = '';
+    const write = async (): Promise<boolean> => {
+      const { code, stderr } = await quorate(
+        'model',
+        'create',
+        'service',
+        '--name',
+        run,
+        '--request-id',
+        `${run}-write`,
+      );
+      said = stderr + node.logs();
+      return code === 0;
+    };
+    await eventually(write, { what: 'a write', show: () => said });
     t.deepEqual(
       open().filter((name) => name.includes('.db')),
       [],
