@@ -73,7 +73,9 @@ export async function installRouter({ out, signal }: CommandContext, given: Rout
     report.apply(changes);
     if (watched.length > 0) await out.during('Checking the new rules', awaitPrograms(watched, patience));
   } catch (error) {
-    if (earlier === undefined || watched.length === 0 || signal.aborted) throw error;
+    // Silence shows no failure.
+    const isKnown = !signal.aborted && toQuorateError(error).code !== 'timeout';
+    if (earlier === undefined || watched.length === 0 || !isKnown) throw error;
     throw await out.during('Putting the earlier rules back', putBack(earlier, token, given, patience, error));
   }
   await report.end(() =>
