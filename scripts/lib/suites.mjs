@@ -15,7 +15,7 @@ export const suites = {
   },
   routers: {
     folders: below('system', ['agent', 'rollouts', 'router', 'router-config', 'router-link', 'router-service']),
-    tools: ['nginx', 'haproxy', 'jq', 'age', 'age-keygen', ...otherServers],
+    tools: ['nginx', 'haproxy', 'busybox', 'jq', 'age', 'age-keygen', ...otherServers],
   },
   nats: { folders: ['system/messaging', 'system/security'], tools: ['haproxy', ...otherServers] },
   console: { folders: ['ui'], tools: ['jq', ...otherServers] },

@@ -156,10 +156,11 @@ async function install(name: string, backend: number) {
   write(
     'systemctl',
     `#!/bin/sh
-    cd ${cwd}; [ ! -e masked ] || exit 1; [ ! -e deaf ] || exit 0
+    cd ${cwd}; if [ "$1" = reset-failed ]; then rm -f start-limit; exit; fi
+    [ ! -e masked ] && [ ! -e start-limit ] || exit 1; [ ! -e deaf ] || exit 0
     files=$(cat nginx.conf haproxy.cfg conf.d/* 2>/dev/null | cksum)
     if [ -e kills ]; then rm kills; echo "$files" >fatal; fi
-    if [ "$files" = "$(cat fatal 2>/dev/null)" ]; then ./stop; exit 1; fi
+    if [ "$files" = "$(cat fatal 2>/dev/null)" ]; then ./stop; touch start-limit; exit 1; fi
     [ -s pid ] && kill -${name === 'haproxy' ? 'USR2' : 'HUP'} "$(cat pid)" && exit
     [ "$1" = reload-or-restart ] || exit 1
     setsid ${start} >/dev/null 2>&1 &
