@@ -10,8 +10,8 @@ import { isKeyInDer } from '../../messaging/util/key-forms.js';
 import { keysIn } from '../../messaging/util/masks.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { ApplyStep } from '../../messaging/wire/schemas/rollout.js';
-import { DepartedFiles } from './departed.js';
 import { filesOfField, textOfField } from './field.js';
+import { FileNotes } from './file-notes.js';
 import { type FileSet, type FileVersion, sha256Of } from './file-version.js';
 import { filesBelow, isBelow, type Layout, type Leaving, refuseObstacles } from './folder.js';
 import { knownTexts, type Sources } from './known-texts.js';
@@ -117,16 +117,17 @@ export class RuleCommands {
     this.#lastInput = undefined;
     this.#newest = { data, rendered };
     const beganAt = performance.now();
-    const departed = new DepartedFiles(this.#context.recordFolder ?? this.#context.folder);
+    const deleted = new FileNotes(this.#context.recordFolder ?? this.#context.folder, 'deleted');
     const add = (file: FileRule & Owner, bytes: Buffer): void => {
       const sha256 = sha256Of(bytes);
       const kept = earlier.map((each) => each?.[file.path]).find(Boolean);
-      const held = kept ?? departed.versionOf(file.path);
+      const held = kept ?? deleted.versionOf(file.path);
       const isNewKey = file.mode === undefined && !kept && held?.sha256 !== sha256 && holdsKey(bytes);
       rendered[file.path] = {
         sha256,
         bytes,
-        mode: file.mode ?? (isNewKey ? 0o600 : (held?.mode ?? 0o644)),
+        // Contents from the model never inherit a setuid or setgid bit.
+        mode: file.mode ?? (isNewKey ? 0o600 : (held?.mode ?? 0o644) & 0o777),
         uid: file.uid ?? held?.uid ?? -1,
         gid: file.gid ?? held?.gid ?? -1,
       };

@@ -18,7 +18,6 @@ import {
   readdirSync,
   renameSync,
   rmdirSync,
-  statSync,
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -30,7 +29,7 @@ import { cached } from '../../messaging/util/memoize.js';
 import { ignoringErrors, tryOr } from '../../messaging/util/try-or.js';
 import { copyAttributes, type Heir } from './attributes.js';
 import type { FilesContext } from './commands.js';
-import { DepartedFiles } from './departed.js';
+import { FileNotes } from './file-notes.js';
 import {
   differingPaths,
   type FileSet,
@@ -51,12 +50,20 @@ import {
   openToProgram,
   reach,
   refuseObstacles,
-  setgidBit,
 } from './folder.js';
 import { SpareFolders, type Spares, spareIdOf } from './spares.js';
 
 /** Whether the replaced files are kept for going back. With `optional`, a full disk does not prevent the write. */
 export type WayBack = 'required' | 'optional' | 'none';
+
+/** What is kept of the files that a write replaces. */
+export interface Keeping {
+  readonly wayBack: WayBack;
+  /** The files to which going back would lead, where they differ from the wanted ones. */
+  readonly previous: FileSet;
+  /** The paths whose present files become originals. */
+  readonly takenOver: readonly string[];
+}
 
 interface Place {
   readonly root: string | undefined;
@@ -91,7 +98,8 @@ export class Installation {
   readonly #context: FilesContext;
   readonly #layout: Layout;
   readonly #present: FileSet;
-  readonly #departed: DepartedFiles;
+  readonly #deleted: FileNotes;
+  readonly #originals: FileNotes;
   readonly #spares: SpareFolders;
   readonly #made: ReadonlySet<string>;
   readonly #homes = new Map<string, string>();
@@ -107,7 +115,8 @@ export class Installation {
     this.#context = context;
     this.#layout = layout;
     this.#present = present;
-    this.#departed = new DepartedFiles(context.folder);
+    this.#deleted = new FileNotes(context.folder, 'deleted');
+    this.#originals = new FileNotes(context.folder, 'originals');
     this.#spares = new SpareFolders(context.name);
     this.#made = new Set(layout.made);
     const moves = differingPaths(wanted, present).map(
@@ -151,8 +160,7 @@ export class Installation {
     return this.#moves.filter((move): move is Arrival => move.wanted !== null);
   }
 
-  /** @param previous the files to which going back would lead, where they differ from the wanted ones */
-  async stage(wayBack: WayBack, previous: FileSet): Promise<void> {
+  async stage({ wayBack, previous, takenOver }: Keeping): Promise<void> {
     for (const folder of new Set(this.#arrivals.map(({ root, target }) => root ?? dirname(target))))
       makeReadableFolder(folder);
     const missing = this.#arrivals.filter((move) => {
@@ -166,11 +174,15 @@ export class Installation {
       return entry;
     });
     for (const folder of this.#newFolders) about(folder.target, () => this.#stageFolder(folder));
+    this.#note(takenOver, this.#originals);
     if (wayBack === 'none') return;
     await this.#keep(previous).catch((error: unknown) => {
       if (wayBack === 'required') throw error;
     });
-    ignoringErrors(() => this.#noteDepartures());
+    this.#note(
+      this.#moves.flatMap(({ path, wanted }) => (wanted ? [] : path)),
+      this.#deleted,
+    );
   }
 
   /** A file may take the place of a folder, and a folder that of a file, so those that leave go first. */
@@ -223,26 +235,42 @@ export class Installation {
     await this.#write(unlinked, (move) => this.#sparesOf(move).forKept(move.target, move.wanted));
   }
 
-  #noteDepartures(): void {
-    const departures = this.#moves.filter(({ wanted }) => wanted === null);
-    for (const batch of batchesOf(departures)) {
+  #note(paths: readonly string[], notes: FileNotes): void {
+    for (const batch of batchesOf(paths)) {
       const open: number[] = [];
       const opened = (descriptor: number): number => {
         open.push(descriptor);
         return descriptor;
       };
-      try {
-        const heirs = batch.map(({ root, path, target, present }): Heir => {
-          assert(present !== null);
-          return [opened(reach(root, target, openUnfollowed)), opened(this.#departed.note(path, present))];
-        });
+      const heirOf = (path: string): Heir => {
+        const [{ root, target }, present] = [placeOf(path, this.#layout), this.#present[path]];
+        assert(present);
+        return [opened(reach(root, target, openUnfollowed)), opened(notes.note(path, present))];
+      };
+      ignoringErrors(() => {
+        const heirs = batch.map(heirOf);
         this.#inherit(heirs, batch);
         for (const [, note] of heirs) fchmodSync(note, 0o600);
-      } finally {
-        for (const each of open) closeSync(each);
-      }
+        notes.forgetOldest();
+      });
+      for (const each of open) closeSync(each);
     }
-    if (departures.length > 0) this.#departed.forgetOldest();
+  }
+
+  /** Opens the file whose attributes a new one gets. An original has its own, whatever has taken its place since. */
+  #openFormer({ root, path, target, wanted, present }: Arrival): number | undefined {
+    const isOriginal = isSameVersion(wanted, this.#originals.versionOf(path));
+    if (isOriginal && wanted.sha256 !== present?.sha256) return this.#originals.open(path);
+    return present ? reach(root, target, openUnfollowed) : (this.#deleted.open(path) ?? this.#originals.open(path));
+  }
+
+  /** The shipped unit forbids the setuid and setgid bits, which must not keep an original from returning. */
+  #setMode(descriptor: number, { path, wanted: { mode } }: Arrival): void {
+    fchmodSync(descriptor, mode & 0o777);
+    if (mode <= 0o777 || tryOr(() => fchmodSync(descriptor, mode) ?? true, false)) return;
+    const { log, name } = this.#context;
+    const code = 'router.file.attributes' satisfies RouterLogCodeName;
+    log('warn', `the agent may not give ${path} its mode ${mode.toString(8)} again; run chmod`, { code, type: name });
   }
 
   /** The files of a batch share one run of `cp`, and are synced together. */
@@ -252,7 +280,7 @@ export class Installation {
       const heirs: Heir[] = [];
       try {
         for (const move of batch) {
-          const { root, path, target, wanted, present } = move;
+          const { target, wanted } = move;
           assert(wanted.bytes !== undefined);
           try {
             const file = await promises.open(entryOf(move), 'wx', 0o600);
@@ -260,14 +288,17 @@ export class Installation {
             writeFileSync(file.fd, wanted.bytes);
             const { uid, gid } = permittedOwner(wanted.uid, wanted.gid);
             fchownSync(file.fd, uid, gid);
-            const former = present ? reach(root, target, openUnfollowed) : this.#departed.open(path);
+            const former = this.#openFormer(move);
             if (former !== undefined) heirs.push([former, file.fd]);
           } catch (error) {
             throw namingFile(error, target);
           }
         }
-        this.#inherit(heirs, batch);
-        for (const [{ wanted }, file] of files) fchmodSync(file.fd, wanted.mode);
+        this.#inherit(
+          heirs,
+          batch.map(({ path }) => path),
+        );
+        for (const [move, file] of files) this.#setMode(file.fd, move);
         await Promise.all(files.map(([, file]) => file.sync()));
       } finally {
         for (const [former] of heirs) closeSync(former);
@@ -276,12 +307,12 @@ export class Installation {
     }
   }
 
-  #inherit(heirs: readonly Heir[], [first, ...others]: readonly Move[]): void {
+  #inherit(heirs: readonly Heir[], [first, ...others]: readonly string[]): void {
     const { shell, log, name } = this.#context;
     // An agent with a shell of its own starts no real programs.
     const problem = shell === undefined ? copyAttributes(heirs) : undefined;
     const code = 'router.file.attributes' satisfies RouterLogCodeName;
-    const files = `${first?.path}${others.length > 0 ? ', or another file of the rule,' : ''}`;
+    const files = `${first}${others.length > 0 ? ', or another file of the rule,' : ''}`;
     if (problem !== undefined)
       log('warn', `${files} may have lost its ACL or extended attributes: ${problem}`, { code, type: name });
   }
@@ -290,23 +321,13 @@ export class Installation {
     return this.#spares.in(root, this.#homeOf(dirname(target)));
   }
 
-  /** The spares of a subfolder that may come and go lie above it, unless a file would inherit something else there. */
+  /** The spares of a subfolder that may come and go lie above it. */
   #homeOf(folder: string): string {
-    return cached(this.#homes, folder, () =>
-      this.#made.has(folder) && inheritsAll(folder) ? this.#homeOf(dirname(folder)) : folder,
-    );
+    return cached(this.#homes, folder, () => (this.#made.has(folder) ? this.#homeOf(dirname(folder)) : folder));
   }
 }
 
 const foldersOf = (path: string, { rootOf }: Layout): readonly string[] => foldersTo(rootOf(path) ?? path, path);
-
-function inheritsAll(folder: string): boolean {
-  const own = entryAt(folder);
-  if (!own?.isDirectory()) return true;
-  const parent = statSync(dirname(folder));
-  const groupOf = ({ mode, gid }: typeof own): number => (mode & setgidBit ? gid : -1);
-  return own.dev === parent.dev && groupOf(own) === groupOf(parent);
-}
 
 function about<Result>(path: string, work: () => Result): Result {
   try {
@@ -324,7 +345,7 @@ function overwrite({ root, target, wanted }: Arrival): void {
     assert(wanted.bytes !== undefined);
     const held = fstatSync(file);
     if (![-1, held.uid].includes(uid) || ![-1, held.gid].includes(gid)) fchownSync(file, uid, gid);
-    if ((held.mode & 0o777) !== wanted.mode) fchmodSync(file, wanted.mode);
+    if ((held.mode & 0o7777) !== wanted.mode) fchmodSync(file, wanted.mode);
     // Truncating last keeps the blocks, which the earlier text needs again if the disk is full.
     writeFileSync(file, wanted.bytes);
     ftruncateSync(file, wanted.bytes.length);

@@ -28,9 +28,9 @@ const haveSameContents = (one: FileSet, other: FileSet): boolean =>
 /** Renders the data, and says what becomes of each file that the data lacks. @throws StepError */
 export async function draftOf(site: SiteFiles, commands: RuleCommands, data: unknown, call: DraftCall): Promise<Draft> {
   const { revision, signal } = call;
-  const { sets, held, made, loaded } = site.record;
+  const { sets, held, loaded } = site.record;
   const delivered = [...commands.folderTexts(data).keys()];
-  commands.refuseObstacles(delivered, { files: new Set(held), folders: new Set(made) });
+  commands.refuseObstacles(delivered, { files: new Set(held), folders: new Set(site.layout.made) });
   const present = site.read(delivered);
   const passed = call.passed.flatMap((key) => sets[key] ?? []).reverse();
   const earlier = [present, site.loaded?.files, ...passed.map(({ files }) => files)];

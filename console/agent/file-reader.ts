@@ -11,7 +11,7 @@ export class FileReader {
   readonly #known = new Map<string, { readonly stamp: string; readonly version: FileVersion | null }>();
 
   /** Below a folder, all but a regular file counts as absent. */
-  read(paths: ReadonlySet<string>, { rootOf }: Pick<Layout, 'rootOf'>): FileSet {
+  read(paths: ReadonlySet<string>, rootOf: Layout['rootOf']): FileSet {
     const files: Record<string, FileVersion | null> = Object.fromEntries(Array.from(paths, (path) => [path, null]));
     for (const path of this.#known.keys()) if (!paths.has(path)) this.#known.delete(path);
     const groups = Map.groupBy(paths, (path) => (rootOf(path) === undefined ? path : `${dirname(path)}/`));

@@ -55,7 +55,7 @@ export function readEntry(entry: string, path = entry): FileVersion | null {
     if (!found.isFile()) return null;
     if (found.size > outputBytesMax) throw tooLarge(path);
     const bytes = readFileSync(file);
-    return { sha256: sha256Of(bytes), bytes, mode: found.mode & 0o777, uid: found.uid, gid: found.gid };
+    return { sha256: sha256Of(bytes), bytes, mode: found.mode & 0o7777, uid: found.uid, gid: found.gid };
   } finally {
     closeSync(file);
   }

@@ -3,7 +3,7 @@
  * meanwhile. Each name is therefore opened relative to its parent's descriptor, and no link is ever followed.
  */
 import assert from 'node:assert';
-import { closeSync, constants, fchmodSync, fstatSync, lstatSync, openSync, readdirSync } from 'node:fs';
+import { closeSync, constants, fchmodSync, fstatSync, lstatSync, openSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
 import { withDescriptor } from '../../messaging/files/atomic-file.js';
@@ -86,6 +86,16 @@ export function openToProgram(entry: string): void {
 
 export function makeReadableFolder(path: string): void {
   for (const created of makeDirectory(path, folderMode)) openToProgram(created);
+}
+
+/** Whether a subfolder is missing, or as the agent makes it. One that somebody has protected or mounted is theirs, and stays. */
+export function isAsMade(folder: string): boolean {
+  const own = entryAt(folder);
+  if (!own?.isDirectory()) return true;
+  const parent = statSync(dirname(folder));
+  const inherited = parent.mode & setgidBit;
+  const hasOwner = own.uid === process.geteuid?.() && [parent.gid, process.getegid?.()].includes(own.gid);
+  return own.dev === parent.dev && hasOwner && (own.mode & 0o7777 & ~inherited) === folderMode;
 }
 
 /** The subfolders that writing these files would create, outermost first. */

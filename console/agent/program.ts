@@ -114,14 +114,16 @@ export class Program {
    */
   async restore(key: string, set: SavedSet, { signal, reason }: Pick<Call, 'reason'> & { signal?: AbortSignal }) {
     const [site, commands] = [this.#site, this.#commands];
+    // The change has failed before it touched a file, so an edit by hand stays.
+    const isUntouched = reason === 'revert' && site.record.loaded === key && this.#condition.name === 'loaded';
     const verb = Object.values(site.filesOf(set)).every((each) => each === null) ? 'removed' : 'restored';
     const load = async (isReloadDue: boolean): Promise<void> => {
       await site.returnTo(key, set, isReloadDue, reason === 'change' ? 'optional' : 'none');
       await this.load(key, verb);
     };
-    if (!site.record.isReloadDue && !site.isOther(set)) {
+    if (!site.record.isReloadDue && (isUntouched || !site.isOther(set))) {
       if (!commands.hasRenderedLast(set.data, set.revision)) await commands.repeatRender(set, signal);
-      return load(false);
+      return isUntouched ? undefined : load(false);
     }
     if (await commands.repeatRender(set, commands.urgentLimit())) return load(true);
     // The change may have broken what `render` needs. Load the saved files without it, and then try it again.

@@ -7,11 +7,11 @@ import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { type FilesContext, succeeds } from './commands.js';
-import { Installation, removeSpares, type WayBack } from './disk.js';
+import { Installation, type Keeping, removeSpares, type WayBack } from './disk.js';
 import { EditKeeper } from './edit-keeper.js';
 import { FileReader } from './file-reader.js';
 import { differingPaths, type FileSet, hasOtherContents, linkAt, readSet, realPathOf } from './file-version.js';
-import { isBelow, type Layout, missingFolders } from './folder.js';
+import { isAsMade, isBelow, type Layout, missingFolders } from './folder.js';
 import { Holdings } from './holdings.js';
 import {
   emptyRecord,
@@ -26,6 +26,8 @@ import {
 import { legacyKeyOf } from './upgrade-record.js';
 
 const pick = (files: FileSet, paths: readonly string[]): FileSet => readSet(paths, (path) => files[path] ?? null);
+
+const keepingNothing: Keeping = { wayBack: 'none', previous: {}, takenOver: [] };
 
 export class SiteFiles {
   readonly holdings: Holdings;
@@ -81,7 +83,7 @@ export class SiteFiles {
   }
 
   read(more: readonly string[] = []): FileSet {
-    return this.#reader.read(new Set([...this.paths, ...more]), this.layout);
+    return this.#reader.read(new Set([...this.paths, ...more]), (path) => this.holdings.rootOf(this.#record, path));
   }
 
   /** The recorded set of this content, unless a copy of its files is lost. */
@@ -189,6 +191,9 @@ export class SiteFiles {
     const delivered = Map.groupBy(this.holdings.deliveredBy(before, set), (path) => this.holdings.rootOf(before, path));
     const made = [...delivered].flatMap(([root, paths]) => (root === undefined ? [] : missingFolders(root, paths)));
     const taken = this.holdings.take(next, set, { present, made, loaded: this.loaded });
+    const takenOver = Object.keys(present).filter(
+      (path) => present[path] && taken.originals[path] !== before.originals[path],
+    );
     const files = this.holdings.filesOf(taken, set);
     const wanted = { ...files, ...withContents(this.#context.folder, pick(files, differingPaths(files, present))) };
     const lost = lostPath(pick(wanted, differingPaths(wanted, present)));
@@ -198,7 +203,7 @@ export class SiteFiles {
     if (wayBack === 'required') this.#record = await writeRecord(this.#context.folder, taken);
     else await this.save(taken);
     try {
-      await this.#install(wanted, present, { wayBack, previous, edits: editsIn(present, wanted, [before, taken]) });
+      await this.#install(wanted, present, { wayBack, previous, takenOver }, editsIn(present, wanted, [before, taken]));
     } catch (error) {
       // If the earlier files cannot return either, the record must keep saying that the disk is in between.
       const undo = async () => this.#install(present, this.read(Object.keys(present)));
@@ -207,14 +212,10 @@ export class SiteFiles {
     }
   }
 
-  async #install(
-    wanted: FileSet,
-    present: FileSet,
-    { wayBack = 'none', previous = {}, edits = {} }: { wayBack?: WayBack; previous?: FileSet; edits?: FileSet } = {},
-  ): Promise<void> {
+  async #install(wanted: FileSet, present: FileSet, keeping = keepingNothing, edits: FileSet = {}): Promise<void> {
     const installation = new Installation(this.#context, this.layout, wanted, present);
     try {
-      await installation.stage(wayBack, previous);
+      await installation.stage(keeping);
       await this.keeper.keepEdits(edits);
       installation.commit();
     } finally {
@@ -225,7 +226,7 @@ export class SiteFiles {
 
   get layout(): Layout {
     const record = this.#record;
-    return { rootOf: (path) => this.holdings.rootOf(record, path), made: record.made };
+    return { rootOf: (path) => this.holdings.rootOf(record, path), made: record.made.filter(isAsMade) };
   }
 
   #withContents(set: SavedSet): SavedSet {

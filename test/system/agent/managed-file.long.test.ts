@@ -382,7 +382,7 @@ test('an edit by hand is copied before a change, a return or a removal replaces 
   const { apply } = start();
   for (let count = 0; count <= editsKeptMax; count += 1) {
     writeByHand(String(count));
-    await apply('three');
+    await apply(`three ${count}`);
   }
   t.deepEqual([copies().length, copies()[0]], [editsKeptMax, '1']);
 });

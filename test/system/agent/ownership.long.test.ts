@@ -141,3 +141,17 @@ test('a new private key does not take the mode of a deleted file', async (t) => 
   for (const files of [{ a: 'one' }, { b: '1' }, { b: '2' }, { b: '3' }, { a: key }]) await agent.apply({ files });
   t.is(statSync(at('conf.d/a')).mode & 0o777, 0o600);
 });
+
+for (const mishap of ['rm "$0"', 'echo edit >"$0.new" && mv "$0.new" "$0"'])
+  withPython(`an original returns with its attributes after: ${mishap}`, async (t) => {
+    const { start, file, writeByHand } = machine();
+    const python = (code: string) => execFileSync('python3', ['-c', `import os, sys; f = sys.argv[1]; ${code}`, file]);
+    writeByHand('old\n');
+    python('os.setxattr(f, "user.note", b"x")');
+    const { apply, managed } = start();
+    await apply('new');
+    await managed.keepReady([]);
+    execFileSync('sh', ['-c', mishap, file]);
+    await apply(undefined);
+    t.is(python('print(os.listxattr(f))').includes('user.note'), attributesWarning() === undefined);
+  });

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import test from 'ava';
 import { inlineBytesMax } from '../../../../console/agent/record.js';
-import { machine } from '../../../system/agent/support/machine.js';
+import { machine, never } from '../../../system/agent/support/machine.js';
 
 const padding = 'y\n'.repeat(inlineBytesMax);
 
@@ -63,7 +63,8 @@ test('large contents in a record of release 0.5.0 move to files without a reload
   const record = { originals: files('original'), sets, loaded: '"two"', isReloadDue: false };
   fs.rmSync(at('data/contents'), { recursive: true });
   fs.writeFileSync(at('data/files.json'), JSON.stringify(record));
-  await start().apply('two');
+  const call = { signal: never, key: '"two"', passed: Object.keys(sets), revision: 'r1' };
+  await start().managed.apply('two', { ...call, reason: 'start' });
   t.is(copies().length, 3);
   for (const word of ['one', undefined]) await start({ render: 'false' }).apply(word);
   t.deepEqual(loads(), ['one', 'two', 'one', 'original']);

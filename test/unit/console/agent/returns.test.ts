@@ -87,7 +87,7 @@ class Script {
   /** The site goes back by itself, and the change is then undone. */
   async fail(files: Tree, step: string): Promise<void> {
     assert.ok(await this.site.give(this.next(files, `fails ${step}`).data), 'a rejection');
-    this.replacesEdit();
+    if (!['check', 'nothing'].includes(step)) this.replacesEdit();
     this.compare();
     assert.equal(await this.site.give(this.state.data, { isUndo: true }), null);
   }
@@ -198,7 +198,6 @@ const withFullDisk: Readonly<Record<string, Step>> = {
     await script.undo();
   },
   async 'a change on a full disk'(script, files) {
-    if (script.edit !== undefined) return false;
     script.site.fill();
     return script.fail(files, 'nothing');
   },
@@ -332,4 +331,31 @@ test('the same data deletes a file that was taken over if it is a change, and br
     t.is(site.loaded['a'], isUndo ? '644 by hand' : undefined);
     t.is(Object.values(listingOf(site.at('data/originals'))).includes('600 by hand'), !isUndo);
   }
+});
+
+function withFolder() {
+  const site = new GuardedSite((at) => ({ folder: { path: at('etc'), field: 'files' } }));
+  const settle = async (files: Tree, isUndo = false): Promise<void> => {
+    await site.give({ files }, { isUndo });
+    await site.pass(probationMs);
+  };
+  return { site, settle, modeOf: (name: string) => fs.statSync(site.at(`etc/${name}`)).mode & 0o7777 };
+}
+
+test('an original gets its setgid bit back, which contents from the model never have', async (t) => {
+  const { site, settle, modeOf } = withFolder();
+  site.put('etc/hook', 'by hand', 0o2755);
+  await settle({ hook: 'one' });
+  t.is(modeOf('hook'), 0o755);
+  await site.give(null);
+  t.is(modeOf('hook'), 0o2755);
+});
+
+test('a subfolder that somebody has protected is still protected when its file returns', async (t) => {
+  const { site, settle, modeOf } = withFolder();
+  await settle({ 'private/password': 'one' });
+  fs.chmodSync(site.at('etc/private'), 0o750);
+  await settle({});
+  await settle({ 'private/password': 'one' }, true);
+  t.deepEqual([modeOf('private'), fs.readdirSync(site.at('etc/private'))], [0o750, ['password']]);
 });

@@ -1,22 +1,23 @@
 /**
- * Remembers the mode, the owner and the attributes of the files that the agent has deleted, so that an undo brings each back
- * as it was. A note has the version as its text, and carries the attributes itself. A lost note costs only that exactness.
+ * Remembers the mode, the owner and the attributes of files that are no longer on the disk, so that each can return as it was.
+ * A note has the version as its text, and carries the attributes itself. A lost note costs only that exactness.
  */
 import { mkdirSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseOrUndefined, tryOr } from '../../messaging/util/try-or.js';
 import { type FileVersion, fileVersionSchema, sha256Of } from './file-version.js';
 
-export const departedMax = 4_000;
+const notesMax = 4_000;
 
-export class DepartedFiles {
+export class FileNotes {
   readonly #folder: string;
 
-  constructor(recordFolder: string) {
-    this.#folder = join(recordFolder, 'departed');
+  /** @param of the files that the agent has deleted, or the originals of those that it has taken over */
+  constructor(recordFolder: string, of: 'deleted' | 'originals') {
+    this.#folder = join(recordFolder, 'notes', of);
   }
 
-  /** The last version of a deleted file, without its bytes. */
+  /** The noted version, without its bytes. */
   versionOf(path: string): FileVersion | undefined {
     const text = this.#has(path) ? tryOr(() => readFileSync(this.#noteOf(path), 'utf8'), '') : undefined;
     return text === undefined ? undefined : fileVersionSchema.safeParse(parseOrUndefined(text)).data;
@@ -37,9 +38,9 @@ export class DepartedFiles {
 
   forgetOldest(): void {
     const notes = readdirSync(this.#folder).map((name) => join(this.#folder, name));
-    if (notes.length <= departedMax) return;
+    if (notes.length <= notesMax) return;
     const dated = notes.map((note) => ({ note, atMs: statSync(note).mtimeMs }));
-    for (const { note } of dated.sort((one, other) => other.atMs - one.atMs).slice(departedMax)) rmSync(note);
+    for (const { note } of dated.sort((one, other) => other.atMs - one.atMs).slice(notesMax)) rmSync(note);
   }
 
   #has(path: string): boolean {
