@@ -1,57 +1,27 @@
-/**
- * Makes the disk equal to a set of files, in two phases. `stage` does all that needs space, and changes nothing that the program
- * reads. `commit` then only renames and unlinks, so that the files are mixed for milliseconds. This part decides nothing.
- */
-import assert from 'node:assert';
-import {
-  closeSync,
-  constants,
-  existsSync,
-  fchmodSync,
-  fchownSync,
-  fstatSync,
-  fsyncSync,
-  ftruncateSync,
-  mkdirSync,
-  openSync,
-  promises,
-  readdirSync,
-  renameSync,
-  rmdirSync,
-  unlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, unlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes.js';
-import { syncEntry, withDescriptor } from '../../messaging/files/atomic-file.js';
+import { syncEntry } from '../../messaging/files/atomic-file.js';
 import { mountPoints } from '../../messaging/files/mounts.js';
 import { cached } from '../../messaging/util/memoize.js';
-import { ignoringErrors, tryOr } from '../../messaging/util/try-or.js';
-import { copyAttributes, type Heir } from './attributes.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import type { FilesContext } from './commands.js';
-import { FileNotes } from './file-notes.js';
-import {
-  differingPaths,
-  type FileSet,
-  type FileVersion,
-  isSameVersion,
-  openUnfollowed,
-  permittedOwner,
-  realPathOf,
-} from './file-version.js';
+import { differingPaths, type FileSet, isSameVersion, realPathOf } from './file-version.js';
+import { type Arrival, FileWriter, type Move, overwrite } from './file-writer.js';
 import {
   entryAt,
   folderMode,
-  foldersTo,
+  foldersOf,
   type Layout,
   makeReadableFolder,
   missingFolders,
   namingFile,
   openToProgram,
+  type Place,
+  placeOf,
   reach,
   refuseObstacles,
 } from './folder.js';
-import { SpareFolders, type Spares, spareIdOf } from './spares.js';
+import { SpareFolders, type Spares } from './spares.js';
 
 /** Whether the replaced files are kept for going back. With `optional`, a full disk does not prevent the write. */
 export type WayBack = 'required' | 'optional' | 'none';
@@ -65,41 +35,11 @@ export interface Keeping {
   readonly takenOver: readonly string[];
 }
 
-interface Place {
-  readonly root: string | undefined;
-  /** The path, or for a file that the rule names, the target of its links. */
-  readonly target: string;
-}
-
-interface Move extends Place {
-  /** The path as the rule has it. */
-  readonly path: string;
-  readonly wanted: FileVersion | null;
-  readonly present: FileVersion | null;
-}
-
-type Arrival = Move & { readonly wanted: FileVersion };
-
-/** Each file of a batch takes two descriptors. */
-const batchFilesMax = 200;
-
-const placeOf = (path: string, { rootOf }: Layout): Place => {
-  const root = rootOf(path);
-  return { root, target: root === undefined ? realPathOf(path) : path };
-};
-
-const batchesOf = <Item>(all: readonly Item[]): readonly (readonly Item[])[] =>
-  Array.from({ length: Math.ceil(all.length / batchFilesMax) }, (_, at) =>
-    all.slice(at * batchFilesMax, (at + 1) * batchFilesMax),
-  );
-
 /** One change of the disk. */
 export class Installation {
-  readonly #context: FilesContext;
   readonly #layout: Layout;
   readonly #present: FileSet;
-  readonly #deleted: FileNotes;
-  readonly #originals: FileNotes;
+  readonly #writer: FileWriter;
   readonly #spares: SpareFolders;
   readonly #made: ReadonlySet<string>;
   readonly #homes = new Map<string, string>();
@@ -112,11 +52,9 @@ export class Installation {
 
   /** @param wanted with their bytes. @throws StepError if something that is not the agent's is in the way */
   constructor(context: FilesContext, layout: Layout, wanted: FileSet, present: FileSet) {
-    this.#context = context;
     this.#layout = layout;
     this.#present = present;
-    this.#deleted = new FileNotes(context.folder, 'deleted');
-    this.#originals = new FileNotes(context.folder, 'originals');
+    this.#writer = new FileWriter(context, layout, present);
     this.#spares = new SpareFolders(context.name);
     this.#made = new Set(layout.made);
     const moves = differingPaths(wanted, present).map(
@@ -127,17 +65,7 @@ export class Installation {
         present: present[path] ?? null,
       }),
     );
-    const mounts = new Set(moves.length > 0 ? mountPoints() : []);
-    const realRoots = new Map<string, string>();
-    const isMount = ({ root, target }: Place): boolean =>
-      mounts.has(
-        root === undefined
-          ? target
-          : join(
-              cached(realRoots, root, () => realPathOf(root)),
-              target.slice(root.length),
-            ),
-      );
+    const isMount = mountTest();
     const isInPlace = (move: Move): move is Arrival => move.wanted !== null && move.present !== null && isMount(move);
     this.#inPlace = moves.filter(isInPlace);
     this.#moves = moves.filter((move) => !isInPlace(move));
@@ -168,20 +96,20 @@ export class Installation {
       if (spare !== undefined) this.#staged.set(move, spare);
       return spare === undefined;
     });
-    await this.#write(missing, (move) => {
+    await this.#writer.write(missing, (move) => {
       const entry = this.#sparesOf(move).forNew(move.target);
       this.#staged.set(move, entry);
       return entry;
     });
     for (const folder of this.#newFolders) about(folder.target, () => this.#stageFolder(folder));
-    this.#note(takenOver, this.#originals);
+    this.#writer.note(takenOver, 'originals');
     if (wayBack === 'none') return;
     await this.#keep(previous).catch((error: unknown) => {
       if (wayBack === 'required') throw error;
     });
-    this.#note(
+    this.#writer.note(
       this.#moves.flatMap(({ path, wanted }) => (wanted ? [] : path)),
-      this.#deleted,
+      'deleted',
     );
   }
 
@@ -232,89 +160,7 @@ export class Installation {
       const link = () => this.#sparesOf(move).link(move.target, wanted);
       return isSameVersion(wanted, move.present) && about(move.target, link) ? [] : move;
     });
-    await this.#write(unlinked, (move) => this.#sparesOf(move).forKept(move.target, move.wanted));
-  }
-
-  #note(paths: readonly string[], notes: FileNotes): void {
-    for (const batch of batchesOf(paths)) {
-      const open: number[] = [];
-      const opened = (descriptor: number): number => {
-        open.push(descriptor);
-        return descriptor;
-      };
-      const heirOf = (path: string): Heir => {
-        const [{ root, target }, present] = [placeOf(path, this.#layout), this.#present[path]];
-        assert(present);
-        return [opened(reach(root, target, openUnfollowed)), opened(notes.note(path, present))];
-      };
-      ignoringErrors(() => {
-        const heirs = batch.map(heirOf);
-        this.#inherit(heirs, batch);
-        for (const [, note] of heirs) fchmodSync(note, 0o600);
-        notes.forgetOldest();
-      });
-      for (const each of open) closeSync(each);
-    }
-  }
-
-  /** Opens the file whose attributes a new one gets. An original has its own, whatever has taken its place since. */
-  #openFormer({ root, path, target, wanted, present }: Arrival): number | undefined {
-    const isOriginal = isSameVersion(wanted, this.#originals.versionOf(path));
-    if (isOriginal && wanted.sha256 !== present?.sha256) return this.#originals.open(path);
-    return present ? reach(root, target, openUnfollowed) : (this.#deleted.open(path) ?? this.#originals.open(path));
-  }
-
-  /** The shipped unit forbids the setuid and setgid bits, which must not keep an original from returning. */
-  #setMode(descriptor: number, { path, wanted: { mode } }: Arrival): void {
-    fchmodSync(descriptor, mode & 0o777);
-    if (mode <= 0o777 || tryOr(() => fchmodSync(descriptor, mode) ?? true, false)) return;
-    const { log, name } = this.#context;
-    const code = 'router.file.attributes' satisfies RouterLogCodeName;
-    log('warn', `the agent may not give ${path} its mode ${mode.toString(8)} again; run chmod`, { code, type: name });
-  }
-
-  /** The files of a batch share one run of `cp`, and are synced together. */
-  async #write(moves: readonly Arrival[], entryOf: (move: Arrival) => string): Promise<void> {
-    for (const batch of batchesOf(moves)) {
-      const files: (readonly [Arrival, promises.FileHandle])[] = [];
-      const heirs: Heir[] = [];
-      try {
-        for (const move of batch) {
-          const { target, wanted } = move;
-          assert(wanted.bytes !== undefined);
-          try {
-            const file = await promises.open(entryOf(move), 'wx', 0o600);
-            files.push([move, file]);
-            writeFileSync(file.fd, wanted.bytes);
-            const { uid, gid } = permittedOwner(wanted.uid, wanted.gid);
-            fchownSync(file.fd, uid, gid);
-            const former = this.#openFormer(move);
-            if (former !== undefined) heirs.push([former, file.fd]);
-          } catch (error) {
-            throw namingFile(error, target);
-          }
-        }
-        this.#inherit(
-          heirs,
-          batch.map(({ path }) => path),
-        );
-        for (const [move, file] of files) this.#setMode(file.fd, move);
-        await Promise.all(files.map(([, file]) => file.sync()));
-      } finally {
-        for (const [former] of heirs) closeSync(former);
-        await Promise.all(files.map(([, file]) => file.close()));
-      }
-    }
-  }
-
-  #inherit(heirs: readonly Heir[], [first, ...others]: readonly string[]): void {
-    const { shell, log, name } = this.#context;
-    // An agent with a shell of its own starts no real programs.
-    const problem = shell === undefined ? copyAttributes(heirs) : undefined;
-    const code = 'router.file.attributes' satisfies RouterLogCodeName;
-    const files = `${first}${others.length > 0 ? ', or another file of the rule,' : ''}`;
-    if (problem !== undefined)
-      log('warn', `${files} may have lost its ACL or extended attributes: ${problem}`, { code, type: name });
+    await this.#writer.write(unlinked, (move) => this.#sparesOf(move).forKept(move.target, move.wanted));
   }
 
   #sparesOf({ root, target }: Place): Spares {
@@ -327,7 +173,13 @@ export class Installation {
   }
 }
 
-const foldersOf = (path: string, { rootOf }: Layout): readonly string[] => foldersTo(rootOf(path) ?? path, path);
+/** Returns a test of whether a file is a mount point. */
+function mountTest(): (place: Place) => boolean {
+  const mounts = new Set(mountPoints());
+  const realRoots = new Map<string, string>();
+  const realOf = (root: string): string => cached(realRoots, root, () => realPathOf(root));
+  return ({ root, target }) => mounts.has(root === undefined ? target : join(realOf(root), target.slice(root.length)));
+}
 
 function about<Result>(path: string, work: () => Result): Result {
   try {
@@ -335,46 +187,4 @@ function about<Result>(path: string, work: () => Result): Result {
   } catch (error) {
     throw namingFile(error, path);
   }
-}
-
-/** A mount point cannot be replaced. If this write is interrupted, the agent repairs the file from its saved copy. */
-function overwrite({ root, target, wanted }: Arrival): void {
-  const { uid, gid } = permittedOwner(wanted.uid, wanted.gid);
-  const open = (entry: string): number => openSync(entry, constants.O_RDWR | constants.O_NOFOLLOW);
-  withDescriptor(reach(root, target, open), (file) => {
-    assert(wanted.bytes !== undefined);
-    const held = fstatSync(file);
-    if (![-1, held.uid].includes(uid) || ![-1, held.gid].includes(gid)) fchownSync(file, uid, gid);
-    if ((held.mode & 0o7777) !== wanted.mode) fchmodSync(file, wanted.mode);
-    // Truncating last keeps the blocks, which the earlier text needs again if the disk is full.
-    writeFileSync(file, wanted.bytes);
-    ftruncateSync(file, wanted.bytes.length);
-    fsyncSync(file);
-  });
-}
-
-/**
- * Removes the spares beside `paths`, except those from which `kept` could return.
- * @param kept only the files that differ from those in place
- */
-export function removeSpares(rule: string, layout: Layout, paths: Iterable<string>, kept: readonly FileSet[]): void {
-  const ids = new Set(
-    kept.flatMap((files) =>
-      Object.entries(files).flatMap(([path, version]) =>
-        version
-          ? [
-              spareIdOf(placeOf(path, layout).target, version),
-              ...foldersOf(path, layout).map((each) => spareIdOf(each)),
-            ]
-          : [],
-      ),
-    ),
-  );
-  const folders = new SpareFolders(rule);
-  const all = new Set<Spares>();
-  for (const path of paths) {
-    const { root, target } = placeOf(path, layout);
-    for (const folder of [root ?? dirname(target), ...foldersOf(path, layout)]) all.add(folders.in(root, folder));
-  }
-  for (const spares of all) spares.keepOnly(ids);
 }

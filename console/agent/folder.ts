@@ -144,3 +144,17 @@ export function refuseObstacles(
         throw new StepError(`cannot write ${path.slice(join(root, sep).length)}: ${step} is ${obstacle}`, 'render');
     }
 }
+
+export interface Place {
+  readonly root: string | undefined;
+  /** The path, or for a file that the rule names, the target of its links. */
+  readonly target: string;
+}
+
+export const placeOf = (path: string, { rootOf }: Layout): Place => {
+  const root = rootOf(path);
+  return { root, target: root === undefined ? realPathOf(path) : path };
+};
+
+/** The subfolders that lead to a file of a folder. */
+export const foldersOf = (path: string, { rootOf }: Layout): readonly string[] => foldersTo(rootOf(path) ?? path, path);

@@ -7,7 +7,7 @@ import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { type FilesContext, succeeds } from './commands.js';
-import { Installation, type Keeping, removeSpares, type WayBack } from './disk.js';
+import { Installation, type Keeping, type WayBack } from './disk.js';
 import { EditKeeper } from './edit-keeper.js';
 import { FileReader } from './file-reader.js';
 import { differingPaths, type FileSet, hasOtherContents, linkAt, readSet, realPathOf } from './file-version.js';
@@ -23,6 +23,7 @@ import {
   withContents,
   writeRecord,
 } from './record.js';
+import { removeSpares } from './spares.js';
 import { legacyKeyOf } from './upgrade-record.js';
 
 const pick = (files: FileSet, paths: readonly string[]): FileSet => readSet(paths, (path) => files[path] ?? null);

@@ -4,19 +4,19 @@
  * through a mount of its own, which neither a link nor a rename can leave.
  */
 import { closeSync, existsSync, linkSync, mkdirSync, readdirSync, rmdirSync, unlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { cached } from '../../messaging/util/memoize.js';
 import { ignoringErrors, tryOr } from '../../messaging/util/try-or.js';
 import { spareFolderOf } from '../model-files/formats/file-names.js';
-import { type FileVersion, isSameVersion, readEntry, sha256Of } from './file-version.js';
-import { openFolder, pathOfDescriptor, reach } from './folder.js';
+import { type FileSet, type FileVersion, isSameVersion, readEntry, sha256Of } from './file-version.js';
+import { foldersOf, type Layout, openFolder, pathOfDescriptor, placeOf, reach } from './folder.js';
 
 /** A program that reads subfolders too skips a name with a dot at its beginning, or with a tilde at its end. */
 const ownName = /^\.([0-9a-f]{16})-.+~$/;
 const idOf = (path: string, contents = ''): string => sha256Of(`${path}\0${contents}`).slice(0, 16);
 
 /** Identifies the spare of a version, or without one, that of a folder. */
-export const spareIdOf = (path: string, version?: FileVersion): string => idOf(path, version?.sha256);
+const spareIdOf = (path: string, version?: FileVersion): string => idOf(path, version?.sha256);
 
 export class Spares {
   readonly #root: string | undefined;
@@ -116,4 +116,30 @@ export class SpareFolders {
   close(): void {
     for (const each of this.#all.values()) each.close();
   }
+}
+
+/**
+ * Removes the spares beside `paths`, except those from which `kept` could return.
+ * @param kept only the files that differ from those in place
+ */
+export function removeSpares(rule: string, layout: Layout, paths: Iterable<string>, kept: readonly FileSet[]): void {
+  const ids = new Set(
+    kept.flatMap((files) =>
+      Object.entries(files).flatMap(([path, version]) =>
+        version
+          ? [
+              spareIdOf(placeOf(path, layout).target, version),
+              ...foldersOf(path, layout).map((each) => spareIdOf(each)),
+            ]
+          : [],
+      ),
+    ),
+  );
+  const folders = new SpareFolders(rule);
+  const all = new Set<Spares>();
+  for (const path of paths) {
+    const { root, target } = placeOf(path, layout);
+    for (const folder of [root ?? dirname(target), ...foldersOf(path, layout)]) all.add(folders.in(root, folder));
+  }
+  for (const spares of all) spares.keepOnly(ids);
 }
