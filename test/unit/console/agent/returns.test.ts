@@ -359,3 +359,22 @@ test('a subfolder that somebody has protected is still protected when its file r
   await settle({ 'private/password': 'one' }, true);
   t.deepEqual([modeOf('private'), fs.readdirSync(site.at('etc/private'))], [0o750, ['password']]);
 });
+
+test('an undo long after the deletion of a file brings its mode back', async (t) => {
+  const { site, settle, modeOf } = withFolder();
+  await settle({ login: 'one' });
+  fs.chmodSync(site.at('etc/login'), 0o600);
+  for (const other of ['1', '2', '3', '4']) await settle({ other });
+  await settle({ login: 'one' }, true);
+  t.is(modeOf('login'), 0o600);
+});
+
+test('the undo of an undone deletion deletes a file that was taken over again', async (t) => {
+  const { site, settle } = withFolder();
+  site.put('etc/a', 'by hand');
+  await settle({ a: 'one', b: 'one' });
+  await settle({ b: 'one' });
+  await settle({ a: 'one', b: 'one' }, true);
+  await settle({ b: 'one' }, true);
+  t.deepEqual(listingOf(site.at('etc')), { b: '644 one' });
+});
