@@ -118,7 +118,7 @@ export class Holdings {
     return {
       ...record,
       takenFrom: { ...record.takenFrom, ...Object.fromEntries(Object.keys(found).map((path) => [path, digest])) },
-      originals: { ...present, ...record.originals, ...found },
+      originals: { ...filtered(present, (path) => set?.files[path] !== undefined), ...record.originals, ...found },
       sets: Object.fromEntries(Object.entries(record.sets).map(([key, each]) => [key, withoutFound(each)])),
       held: union(record.held, added),
       made: union(record.made, made),

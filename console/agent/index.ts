@@ -15,11 +15,12 @@ import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes
 import { tryOr } from '../../messaging/util/try-or.js';
 import { attributesWarning } from './attributes.js';
 import type { RuleContext } from './commands.js';
+import { followRename } from './handover.js';
 import { leftBehind } from './left-behind.js';
 import { ManagedFiles } from './managed-files.js';
 import { findNamespace } from './real-paths.js';
 import { readRecord } from './record.js';
-import { type ApplyRules, claimsOf, rulesNeedingRealPaths } from './rule.js';
+import { type ApplyRules, claimsOf, rulesNeedingRealPaths, scopeOf } from './rule.js';
 import { SiteFiles } from './site-files.js';
 
 export interface AgentOptions extends Omit<RuleContext, 'name' | 'folder'> {
@@ -37,10 +38,11 @@ const overheadMs = 15_000;
 
 export class Agent {
   readonly #managed: readonly ManagedFiles[];
-  /** Rules that have a record, but were renamed or deleted since. */
+  /** Rules that have a record, but are no longer in the config file. */
   readonly #former: readonly RuleContext[];
   readonly #nameLeftBehind: () => Promise<void>;
-  #keeping: Promise<unknown> | undefined;
+  readonly #followRenames: () => Promise<void>;
+  #keeping: Promise<unknown> = Promise.resolve();
 
   /** @throws QuorateError `invalid-config` if a rule cannot work on this machine. */
   constructor(rules: ApplyRules, { dataDirectory, ...shared }: AgentOptions) {
@@ -60,13 +62,20 @@ export class Agent {
     };
     const [folder, claims] = [resolve(dataDirectory, 'agent'), claimsOf(rules)];
     const contextOf = (name: string): RuleContext => ({ ...shared, ...claims, name, folder: resolve(folder, name) });
-    this.#managed = Object.entries(rules).map(([name, rule]) => new ManagedFiles(rule, contextOf(name)));
+    this.#managed = Object.entries(rules).map(
+      ([name, rule]) => new ManagedFiles(rule, contextOf(name), () => this.#keeping),
+    );
     const recorded = tryOr(() => readdirSync(folder), []);
     this.#former = recorded.filter((name) => !Object.hasOwn(rules, name)).map(contextOf);
+    const former = this.#former.map((each) => each.folder);
+    this.#followRenames = async () => {
+      for (const [name, rule] of Object.entries(rules))
+        await followRename(resolve(folder, name), scopeOf(rule), former);
+    };
   }
 
   attach(router: RouterClient): void {
-    this.#keeping = Promise.allSettled([...this.#former.map(retire), this.#nameLeftBehind()]);
+    this.#keeping = this.#tidyFormerRules();
     for (const files of this.#managed) {
       // A failure recurs in the first call of the handler, which reports it.
       files.open().catch(() => undefined);
@@ -76,6 +85,17 @@ export class Agent {
     }
   }
 
+  /** The originals of a rule that is gone become ordinary files, which the log names. Its other files stay. Never rejects. */
+  async #tidyFormerRules(): Promise<void> {
+    await Promise.allSettled(this.#former.map(async (each) => (await filesOf(each)).keepSpares([])));
+    await Promise.allSettled([this.#followRenames()]);
+    const keepOriginals = async (context: RuleContext): Promise<void> => {
+      const { keeper, record } = await filesOf(context);
+      await keeper.keepOriginals(record.originals, { onlyNew: true });
+    };
+    await Promise.allSettled([...this.#former.map(keepOriginals), this.#nameLeftBehind()]);
+  }
+
   /** Resolves when no file is being changed. An attempt that was aborted first puts the previous files back. */
   async idle(): Promise<void> {
     await this.#keeping;
@@ -83,13 +103,11 @@ export class Agent {
   }
 }
 
-/** No rule will put these originals back, so they become ordinary files that the log names. The other files stay. */
-async function retire(context: RuleContext): Promise<void> {
+async function filesOf(context: RuleContext): Promise<SiteFiles> {
   const { scope = { files: [] } } = await readRecord(context.folder, []);
   const site = new SiteFiles(scope, context);
   await site.readRecord();
-  site.keepSpares([]);
-  await site.keeper.keepOriginals(site.record.originals, { onlyNew: true });
+  return site;
 }
 
 export function handlerFor(managed: ManagedFiles): RenderingHandler {

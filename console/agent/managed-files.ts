@@ -26,15 +26,17 @@ export class ManagedFiles {
   readonly #parts: RuleParts;
   /** An aborted call may still be restoring the previous files. */
   readonly #queue = new SerialQueue();
+  readonly #isReady: () => Promise<unknown>;
   #isOpen = false;
 
-  /** @throws QuorateError `invalid-config` */
-  constructor(rule: ApplyRule, context: RuleContext) {
+  /** @param isReady resolves when the record may be read. @throws QuorateError `invalid-config` */
+  constructor(rule: ApplyRule, context: RuleContext, isReady: () => Promise<unknown> = async () => undefined) {
     const [site, commands] = [new SiteFiles(scopeOf(rule), context), new RuleCommands(rule, context)];
     this.rule = rule;
     this.types = rule.types;
     this.editsFolder = site.keeper.folder;
     this.#context = context;
+    this.#isReady = isReady;
     this.#parts = { rule, site, commands, program: new Program(site, commands, context) };
   }
 
@@ -52,6 +54,7 @@ export class ManagedFiles {
     return this.#inTurn(async () => {
       call.signal.throwIfAborted();
       program.refuseReturn(call);
+      await site.followLinks();
       if (data === undefined) return this.#release(call);
       const saved = call.passed.includes(call.key) ? site.saved(call.key, data) : undefined;
       return saved === undefined ? change(this.#parts, data, call) : program.restore(call.key, saved, call);
@@ -132,7 +135,7 @@ export class ManagedFiles {
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
     const { site } = this.#parts;
     const opened = async (): Promise<Result> => {
-      if (!this.#isOpen) await site.open();
+      if (!this.#isOpen) await this.#isReady().then(() => site.open());
       this.#isOpen = true;
       return work();
     };

@@ -8,7 +8,7 @@ import * as z from 'zod';
 import { isNotFound, replaceFile } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { parseOrUndefined, tryOr } from '../../messaging/util/try-or.js';
-import { type FileSet, fileVersionSchema, readNamed, readSet, sha256Of } from './file-version.js';
+import { type FileSet, type FileVersion, fileVersionSchema, readNamed, readSet, sha256Of } from './file-version.js';
 import { legacyRecordName, upgradeRecord } from './upgrade-record.js';
 
 export const inlineBytesMax = 64 * 1024;
@@ -144,6 +144,13 @@ export function withContents(folder: string, files: FileSet): FileSet {
     const found = sources.map((source) => tryOr(() => readNamed(source), null));
     return { ...version, bytes: found.find((each) => each?.sha256 === version.sha256)?.bytes };
   });
+}
+
+/** Whether data has given the file these contents. A set without a revision was read from the disk, and proves nothing. */
+export function hasRendered({ sets }: RuleRecord, path: string, version: FileVersion | null = null): boolean {
+  return (
+    version !== null && Object.values(sets).some((set) => set.revision && set.files[path]?.sha256 === version.sha256)
+  );
 }
 
 export function lostPath(files: FileSet): string | undefined {

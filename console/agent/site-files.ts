@@ -3,6 +3,7 @@
  * that going back depends on neither `render` nor `check`, nor on what is in the program's folder. The caller names the set.
  */
 import { existsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { tryOr } from '../../messaging/util/try-or.js';
@@ -10,11 +11,21 @@ import { type FilesContext, succeeds } from './commands.js';
 import { Installation, type Keeping, type WayBack } from './disk.js';
 import { EditKeeper } from './edit-keeper.js';
 import { FileReader } from './file-reader.js';
-import { differingPaths, type FileSet, hasOtherContents, linkAt, readSet, realPathOf } from './file-version.js';
+import {
+  differingPaths,
+  type FileSet,
+  hasOtherContents,
+  linkAt,
+  readNamed,
+  readSet,
+  realPathOf,
+} from './file-version.js';
 import { isAsMade, isBelow, type Layout, missingFolders } from './folder.js';
+import { inheritedOriginals } from './handover.js';
 import { Holdings } from './holdings.js';
 import {
   emptyRecord,
+  hasRendered,
   lostPath,
   type RuleRecord,
   readRecord,
@@ -64,12 +75,17 @@ export class SiteFiles {
 
   /** Changes nothing. */
   async readRecord(): Promise<void> {
-    const { folder, ruleFiles = [], ruleFolders = [] } = this.#context;
-    const stored = await readRecord(folder, this.#scope.files);
-    const files = [...this.#scope.files, ...ruleFiles].map(realPathOf);
+    const stored = await readRecord(this.#context.folder, this.#scope.files);
+    this.#record = this.holdings.adopt(stored, (path) => isRelinked(stored, path) || this.#isClaimed(realPathOf(path)));
+  }
+
+  /** Whether a rule has this real path, under whatever name. */
+  #isClaimed(real: string): boolean {
+    const { ruleFiles = [], ruleFolders = [] } = this.#context;
     const folders = [this.#scope.folder ?? [], ruleFolders].flat().map(realPathOf);
-    const isClaimed = (real: string): boolean => files.includes(real) || folders.some((each) => isBelow(each, real));
-    this.#record = this.holdings.adopt(stored, (path) => isRelinked(stored, path) || isClaimed(realPathOf(path)));
+    return (
+      [...this.#scope.files, ...ruleFiles].map(realPathOf).includes(real) || folders.some((each) => isBelow(each, real))
+    );
   }
 
   /** If the previous process was killed before the end of a reload, the set that was loaded last returns. */
@@ -112,10 +128,15 @@ export class SiteFiles {
     const isFirst = isFirstConfig(passed) && record.sets[noConfig.key] === undefined;
     const previousKey = isFirst ? noConfig.key : (record.loaded ?? noConfig.key);
     const { loaded } = this;
-    const previous = loaded ? this.#withContents(loaded) : { revision: '', files: pick(present, this.#scope.files) };
+    const added = this.#scope.files.filter((path) => record.originals[path] === undefined);
+    const inherited = await inheritedOriginals(this.#context.folder, pick(present, added));
+    const found = pick(present, loaded ? Object.keys(inherited) : this.#scope.files);
+    const earlier = loaded ? this.#withContents(loaded) : { revision: '', files: {} };
+    const previous = { ...earlier, files: { ...earlier.files, ...found } };
+    const originals = { ...inherited, ...record.originals };
     const sets = { ...setsToKeep(record, passed), [previousKey]: previous, [key]: set };
     const links = { ...Object.fromEntries(this.#scope.files.map((path) => [path, linkAt(path)])), ...record.links };
-    await this.#switch(set, present, { ...record, ...fields, links, sets, loaded: previousKey }, wayBack);
+    await this.#switch(set, present, { ...record, ...fields, originals, links, sets, loaded: previousKey }, wayBack);
     return previousKey;
   }
 
@@ -146,10 +167,44 @@ export class SiteFiles {
     const { originals, sets, loaded } = this.#record;
     if (Object.keys(originals).length === 0 && (loaded === null || this.#scope.folder === undefined)) return undefined;
     const paths = new Set(this.paths);
-    const relinked = this.#scope.files.filter((path) => isRelinked(this.#record, path));
-    const homeless = Object.keys(originals).filter((path) => !paths.has(path) || relinked.includes(path));
-    await this.keeper.keepOriginals(pick(originals, homeless));
-    return (hasFailed ? sets[noConfig.key] : undefined) ?? { revision: '', files: readSet(relinked) };
+    await this.keeper.keepOriginals(
+      pick(
+        originals,
+        Object.keys(originals).filter((path) => !paths.has(path)),
+      ),
+    );
+    return (hasFailed ? sets[noConfig.key] : undefined) ?? { revision: '', files: {} };
+  }
+
+  /**
+   * If somebody has pointed a path at another file, that one is taken over. The file that the path has left gets its original
+   * back with the next write, as long as it has the agent's contents.
+   */
+  async followLinks(): Promise<void> {
+    for (const [path, before] of Object.entries(this.#record.links ?? {})) {
+      const { record } = this;
+      const [link, original] = [linkAt(path), record.originals[path]];
+      if (link === before || original === undefined || !this.#scope.files.includes(path)) continue;
+      const left = realPathOf(resolve(realPathOf(dirname(path)), before));
+      const isOurs = (each: string): boolean =>
+        hasRendered(
+          record,
+          path,
+          tryOr(() => readNamed(each), null),
+        );
+      const returns = before !== '' && !this.#isClaimed(left) && isOurs(left);
+      const isOther = link !== '' && !isOurs(path);
+      if (isOther && !returns) await this.keeper.keepOriginals({ [path]: original });
+      const { [noConfig.key]: _found, ...rendered } = record.sets;
+      const sets = isOther && record.loaded !== noConfig.key ? rendered : record.sets;
+      await this.save({
+        ...record,
+        links: { ...record.links, [path]: link },
+        originals: { ...record.originals, ...(returns && { [left]: original }), ...(isOther && readSet([path])) },
+        sets,
+        ...(returns && { held: [...record.held, left], dropped: { ...record.dropped, [left]: '' } }),
+      });
+    }
   }
 
   /** Call this when the originals are back. The guard may still return to the sets that have passed. */
@@ -204,7 +259,12 @@ export class SiteFiles {
     if (wayBack === 'required') this.#record = await writeRecord(this.#context.folder, taken);
     else await this.save(taken);
     try {
-      await this.#install(wanted, present, { wayBack, previous, takenOver }, editsIn(present, wanted, [before, taken]));
+      await this.#install(
+        wanted,
+        present,
+        { wayBack, previous, takenOver },
+        editsIn(pick(present, Object.keys(wanted)), [wanted, pick(present, takenOver)], [before, taken]),
+      );
     } catch (error) {
       // If the earlier files cannot return either, the record must keep saying that the disk is in between.
       const undo = async () => this.#install(present, this.read(Object.keys(present)));
@@ -246,15 +306,17 @@ export const isFirstConfig = (passed: readonly string[]): boolean => passed.ever
 const isRelinked = ({ links }: RuleRecord, path: string): boolean =>
   !['', links?.[path] ?? linkAt(path)].includes(linkAt(path));
 
-/** The files to be replaced whose contents no record has. A set without a revision was read from the disk, and proves nothing. */
-function editsIn(present: FileSet, wanted: FileSet, records: readonly RuleRecord[]): FileSet {
-  const known = records.flatMap(({ originals, sets }) => [
-    originals,
-    ...Object.values(sets).flatMap(({ revision, files }) => (revision ? [files] : [])),
-  ]);
+/** The files to be replaced whose contents are neither recorded nor among the `known` ones. */
+function editsIn(present: FileSet, known: readonly FileSet[], records: readonly RuleRecord[]): FileSet {
+  const all = [...known, ...records.map(({ originals }) => originals)];
   const isEdit = (path: string): boolean =>
-    Boolean(present[path]) && [wanted, ...known].every((files) => files[path]?.sha256 !== present[path]?.sha256);
-  return pick(present, Object.keys(wanted).filter(isEdit));
+    Boolean(present[path]) &&
+    all.every((files) => files[path]?.sha256 !== present[path]?.sha256) &&
+    // A file that a link has left has the contents that the record knows under the link's path.
+    !records.some((record) =>
+      [path, ...Object.keys(record.links ?? {})].some((each) => hasRendered(record, each, present[path])),
+    );
+  return pick(present, Object.keys(present).filter(isEdit));
 }
 
 /** Sets from an upgraded record have no revision and other keys, so they stay while a content that has passed lacks its own set. */

@@ -49,7 +49,7 @@ fs.mkdirSync(at('conf.d'));
 fs.writeFileSync(at('agent.json'), JSON.stringify({ cluster: cluster.name, nats: cluster.natsUrl, router }));
 describe({ main: 'one' });
 await until('the first set-up', async () => (await quorate('apply -f fleet.json')).code === 0);
-const agent = await startQuorate(['router', '--config', 'agent.json'], { cwd });
+let agent = await startQuorate(['router', '--config', 'agent.json'], { cwd });
 await until('the files', async () => (await quorate('diff -f fleet.json --routers')).code === 0);
 test.after.always(async () => {
   await agent.stop();
@@ -102,4 +102,31 @@ test.serial('a site is flagged only if none of its programs has a config', async
   t.deepEqual([await flagged(), (await quorate('status')).code], [false, 0]);
   await change({ main: 'four' }, 'one', []);
   await until('the flag', flagged);
+});
+
+test.serial('a renamed rule, and a file that moves to another rule, still get their originals back', async (t) => {
+  t.timeout(5 * timeoutMs);
+  const restart = async (rules: object): Promise<void> => {
+    await agent.stop();
+    const config = { cluster: cluster.name, nats: cluster.natsUrl, router: { ...router, apply: rules } };
+    fs.writeFileSync(at('agent.json'), JSON.stringify(config));
+    agent = await startQuorate(['router', '--config', 'agent.json'], { cwd });
+    await agent.waitForLog('router.program.state', timeoutMs);
+  };
+  const moving = (field: string) => ({ 'moved.conf': { field }, 'made.conf': { field } });
+  const dns = (files: object) => ({ ...common, files: { 'dns.conf': { field: 'text' }, ...files } });
+  for (const name of ['moved.conf', 'conf.d/main']) fs.writeFileSync(at(name), 'by hand');
+  await restart({ ...apply, 'dns.v1': dns(moving('text')) });
+  await change({ main: 'five' });
+  await restart({
+    renamed: { ...apply['web.v1'], types: ['web.v1'], field: 'web.v1.files' },
+    'dns.v1': dns(moving('text')),
+  });
+  await restart({
+    renamed: { ...apply['web.v1'], types: ['web.v1'], field: 'web.v1.files', files: moving('web.v1.files.main') },
+    'dns.v1': dns({}),
+  });
+  await change({ main: 'five' }, 'one', []);
+  const texts = ['moved.conf', 'conf.d/main'].map((name) => fs.readFileSync(at(name), 'utf8'));
+  t.deepEqual([texts, fs.existsSync(at('made.conf'))], [['by hand', 'by hand'], false]);
 });

@@ -378,3 +378,22 @@ test('the undo of an undone deletion deletes a file that was taken over again', 
   await settle({ b: 'one' }, true);
   t.deepEqual(listingOf(site.at('etc')), { b: '644 one' });
 });
+
+for (const [title, repoint] of Object.entries({
+  'is pointed elsewhere': (link: string) => fs.symlinkSync('two', link),
+  'is replaced by a file': (link: string) => fs.writeFileSync(link, 'edit'),
+}))
+  test(`if a link ${title}, no hand-written file keeps the agent's contents after the removal`, async (t) => {
+    const site = new GuardedSite((at) => ({ files: [{ path: at('etc/link'), field: 'text' }] }));
+    for (const name of ['one', 'two']) site.put(`etc/${name}`, name);
+    fs.symlinkSync('one', site.at('etc/link'));
+    await site.give({ text: 'first' });
+    await site.pass(probationMs);
+    fs.rmSync(site.at('etc/link'));
+    repoint(site.at('etc/link'));
+    t.truthy(await site.give({ text: 'fails health' }));
+    site.stop();
+    await site.give(null);
+    const { link: _link, ...files } = listingOf(site.at('etc'), { withHidden: true });
+    t.deepEqual([files, site.loaded['two']], [{ one: '644 one', two: '644 two' }, '644 two']);
+  });
