@@ -28,7 +28,9 @@ export class Spares {
   /** @param root as for {@link reach} */
   constructor(root: string | undefined, parent: string, rule: string) {
     this.#root = root;
-    this.#path = join(parent, spareFolderOf(rule));
+    // The agent may have got another user during a probation, and cannot enter the folder of the earlier one.
+    const user = process.geteuid?.();
+    this.#path = join(parent, spareFolderOf(user ? `${rule}-${user}` : rule));
   }
 
   /** The kept file that has exactly this version. */

@@ -1,13 +1,13 @@
 /** The agent keeps what belongs to a file besides its text, and reloads only for a write that has happened. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { attributesWarning, copyAttributes } from '../../../console/agent/attributes.js';
 import { sha256Of } from '../../../console/agent/file-version.js';
 import { Agent } from '../../../console/agent/index.js';
-import { spareFolderOf } from '../../../console/model-files/formats/file-names.js';
+import { isSpareFolder } from '../../../console/model-files/formats/file-names.js';
 import { noConfig } from '../../../messaging/clients/router/config/guard-state.js';
 import type { RouterClient } from '../../../messaging/index.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -56,7 +56,7 @@ test('a write that fails causes no reload, for new data and for data that has pa
   const { start, loads, file } = machine();
   const agent = start();
   for (const word of ['one', 'two']) await agent.apply(word);
-  const obstacle = path.join(path.dirname(file), spareFolderOf('site.v1'));
+  const obstacle = path.join(path.dirname(file), readdirSync(path.dirname(file)).find(isSpareFolder) ?? '');
   await agent.managed.keepReady([]);
   writeFileSync(obstacle, '');
   for (const word of ['one', 'three']) {
