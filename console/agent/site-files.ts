@@ -194,7 +194,7 @@ export class SiteFiles {
         );
       const returns = before !== '' && !this.#isClaimed(left) && isOurs(left);
       const isOther = link !== '' && !isOurs(path);
-      if (isOther && !returns) await this.keeper.keepOriginals({ [path]: original });
+      if (isOther) await this.keeper.keepOriginals({ [path]: original });
       const { [noConfig.key]: _found, ...rendered } = record.sets;
       const sets = isOther && record.loaded !== noConfig.key ? rendered : record.sets;
       await this.save({
