@@ -13,12 +13,6 @@ import { lackSentence, lacksOf } from '../../messaging/nats/credentials/security
 import { ownFirst } from '../../messaging/nats/dial/server-order.js';
 import { denialOf, exceededLimitOf } from '../../messaging/nats/failure.js';
 import { limitRemedies } from '../../messaging/nats/needs.js';
-import {
-  isOpenToNetwork,
-  openServerRemedy,
-  openServerText,
-  untestedServerText,
-} from '../../messaging/nats/probes/open-server.js';
 import { LogOutput } from '../../messaging/util/log-output.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
@@ -42,6 +36,7 @@ import { Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
 import { Observer } from './observe/index.js';
 import { natsStatusOf } from './publish/nats-status.js';
+import { testServer, testUntilKnown, warnOfInsecurity } from './start/open-server.js';
 import { returnHome, serversOfPod } from './start/preferred-nats-server.js';
 import { openWhenAccepted } from './start/refused-key.js';
 import { decideStartMode, type StartMode } from './start/start-mode.js';
@@ -169,7 +164,13 @@ async function start(
   const connections = await connectAll(given, log, observer, () => routersOnline());
   if (natsStatusOf(connections, [])?.raftServers !== undefined)
     log.warn('nats-scattered', 'the connections are on different NATS servers', {});
-  const hasOpenServer = await checkServer(given, log, connections);
+  const options = connectionOptions(given, 'probe');
+  const serverTest = { connection: connections.service, options, log, isAllowed: given.insecure === true };
+  const isOpen = await testServer(serverTest).catch(async (error: unknown) => {
+    await closeAll(connections);
+    throw error;
+  });
+  const hasOpenServer = isOpen !== false && serverTest.isAllowed;
   const config = { ...withAdvertised(given, connections.service.getServer()), hasOpenServer };
   const { promise: closed, resolve, reject } = Promise.withResolvers<void>();
   // Callers need not await `closed`, so an unhandled rejection must not end the process.
@@ -223,9 +224,15 @@ async function start(
   }
   answerAsNatsService(connections.service, config, softwareVersion);
   keepHome(config, connections, controller, log);
+  const running = new AbortController();
+  if (isOpen === 'unknown')
+    testUntilKnown(serverTest, running.signal).catch((error: unknown) => {
+      if (!running.signal.aborted) controller.failed(error);
+    });
   log.info('started', { how, version: softwareVersion, incarnation: storage.raft.incarnation() });
 
   async function stop(): Promise<void> {
+    running.abort();
     process.off('uncaughtException', onUncaught);
     await controller.stop();
     await observer.close();
@@ -237,30 +244,6 @@ async function start(
   }
   let stopping: Promise<void> | undefined;
   return { stop: () => (stopping ??= stop()), closed };
-}
-
-function warnOfInsecurity(log: Log, because: string): void {
-  log.warn('insecure', 'others can read and send messages on the connection to NATS', { because });
-}
-
-/** Returns whether the server is open to the network. @throws QuorateError `insecure` unless the settings allow that */
-async function checkServer(config: ControllerConfig, log: Log, connections: Connections): Promise<boolean> {
-  const { service } = connections;
-  const isOpen = await isOpenToNetwork(service, connectionOptions(config, 'probe'));
-  // A server that restarts or is at a limit must not keep a controller from starting.
-  if (isOpen === 'unknown') log.warn('nats-login-untested', untestedServerText(service.getServer()));
-  if (isOpen !== true) return false;
-  const found = openServerText(service.getServer());
-  if (config.insecure === true) {
-    warnOfInsecurity(log, found);
-    return true;
-  }
-  await closeAll(connections);
-  throw new QuorateError(
-    'insecure',
-    found,
-    `${openServerRemedy} If nobody else can reach it, give --insecure instead.`,
-  );
 }
 
 function withServerOrder(config: ControllerConfig): ControllerConfig {

@@ -271,7 +271,7 @@ function roundTripFinding({ url, connection }: ServerFacts, { role }: NatsFacts)
 function loginFinding({ url, connection }: ServerFacts): readonly Finding[] {
   if (!connection?.ok || !connection.isOpen) return [];
   return connection.isOpen === 'unknown'
-    ? [warn('nats-login', untestedServerText(url), 'Check the limits of connections, and `no_auth_user`.')]
+    ? [fail('nats-login', untestedServerText(url), 'Check the limits of connections, and `no_auth_user`.')]
     : [fail('nats-login', openServerText(url), openServerRemedy)];
 }
 

@@ -51,7 +51,7 @@ export const logCodes = {
   },
   'nats-login-untested': {
     meaning:
-      'The NATS server asks for no login, and it is unknown whether clients without one can reach the controller.',
+      'The NATS server asks for no login, and it is unknown whether clients without one can reach the controller. The controller repeats its test, and stops if they can.',
     remedy: 'Run `quorate check nats`.',
   },
   'http-no-port': {

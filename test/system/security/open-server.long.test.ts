@@ -12,34 +12,46 @@ import { eventually } from '../../support/wait.js';
 const login = { QUORATE_USER: 'quorate', QUORATE_PASSWORD: 'secret' };
 const users = '{user: quorate, password: secret}';
 const guest = '{user: guest, password: guest}';
+const sharedAccount = `authorization {users: [${users}, ${guest}]}\nno_auth_user: guest`;
 
 async function startServer(t: ExecutionContext, config: string, env: Readonly<Record<string, string>>) {
   const folder = temporaryDirectory('server');
   const port = await reservePort();
-  writeFileSync(path.join(folder, 'nats.conf'), `port: ${port}\n${config}\n`);
+  const write = (text: string): void => writeFileSync(path.join(folder, 'nats.conf'), `port: ${port}\n${text}\n`);
+  write(config);
   const server = await startProcess(toolPath('nats-server'), ['-c', 'nats.conf'], { name: 'nats', cwd: folder });
   t.teardown(() => server.stop());
   await eventually(() => server.logs().includes('Server is ready'), { what: 'the server' });
   const options = { env: { ...env, QUORATE_NATS: `nats://127.0.0.1:${port}`, QUORATE_CLUSTER: 'lab' } };
   const node = ['node', '--id', 'ctrl1', '--data-dir', path.join(folder, 'data'), '--bootstrap', '--http', 'off'];
-  /** Starts a controller, and returns the text of the status. */
-  async function statusWith(...flags: string[]): Promise<string> {
+  async function start(...flags: string[]) {
     const controller = await startQuorate([...node, ...flags], { ...options, name: 'ctrl1' });
     t.teardown(() => controller.stop());
+    return controller;
+  }
+  function reload(text: string): void {
+    write(text);
+    process.kill(server.pid, 'SIGHUP');
+  }
+  /** Starts a controller, and returns the text of the status. */
+  async function statusWith(...flags: string[]): Promise<string> {
+    await start(...flags);
     const status = () => callQuorate(['status'], options).then(({ stdout }) => /leader/.test(stdout) && stdout);
     return eventually(status, { what: 'a leader' });
   }
-  return { check: () => callQuorate(['check', 'nats'], options), refuse: () => runQuorate(node, options), statusWith };
+  return {
+    check: () => callQuorate(['check', 'nats'], options),
+    refuse: () => runQuorate(node, options),
+    start,
+    reload,
+    statusWith,
+  };
 }
 
 for (const [title, config, env] of [
   ['a plain server', '', {}],
   ['a plain server, which ignores a login', '', login],
-  [
-    'a server with guests in the same account',
-    `authorization {users: [${users}, ${guest}]}\nno_auth_user: guest`,
-    login,
-  ],
+  ['a server with guests in the same account', sharedAccount, login],
 ] as const)
   test.serial(`${title} is refused, unless the controller has --insecure`, async (t) => {
     const { check, refuse, statusWith } = await startServer(t, config, env);
@@ -65,10 +77,21 @@ for (const [title, config, env] of [
     t.notRegex(await statusWith(), /INSECURE/);
   });
 
-test.serial('a server that has no room for the anonymous client is not called safe', async (t) => {
-  const config = `authorization {users: [${users}, ${guest}]}\nno_auth_user: guest\nmax_connections: 1`;
-  const { check } = await startServer(t, config, login);
+test.serial('a server that has no room for the anonymous client fails the check', async (t) => {
+  const { check } = await startServer(t, `${sharedAccount}\nmax_connections: 1`, login);
   // The check's earlier connection may still count.
-  await eventually(async () => /could\s+not\s+test\s+what/.test((await check()).stdout), { what: 'the finding' });
-  t.pass();
+  const found = await eventually(
+    () => check().then((each) => /✖.*could\s+not\s+test\s+what/s.test(each.stdout) && each),
+    { what: 'the finding' },
+  );
+  t.is(found.code, 1);
+});
+
+test.serial('a controller starts on a server that is full, and stops once an anonymous client gets in', async (t) => {
+  const { start, reload } = await startServer(t, `${sharedAccount}\nmax_connections: 3`, login);
+  const controller = await start();
+  await eventually(() => /nats-login-untested.*started/s.test(controller.logs()), { what: 'the start' });
+  reload(sharedAccount);
+  t.is((await controller.waitForExit()).code, 1);
+  t.regex(controller.logs(), /needs no login.*nats-server -a 127\.0\.0\.1/s);
 });
