@@ -84,6 +84,9 @@ export interface YamlTree {
   readonly documents: readonly Document.Parsed[];
 }
 
+/** How far above a remark the name of its secret setting is looked for. */
+const secretLinesMax = 100;
+
 const compose = (text: string, lines: LineCounter) =>
   new Composer(options).compose(new Parser(lines.addNewLine).parse(text));
 
@@ -104,7 +107,9 @@ export function* yamlDocuments(
   const mayHaveData = /data|schema/.test(text);
   const mayHaveFiles = mayHaveFileTags(text);
   const leaks = ({ line, message }: YamlWarning): boolean => {
-    const [before = 0, from = 0, to = text.length, after] = [-2, -1, 0, 1].map((by) => lines.lineStarts[line + by]);
+    const [before = 0, from = 0, to = text.length, after] = [-secretLinesMax, -1, 0, 1].map(
+      (by) => lines.lineStarts[line + by],
+    );
     return quotesSecret(message, text.slice(before, after), from - before, to - before);
   };
   const withoutSecret = (each: YamlWarning): YamlWarning =>

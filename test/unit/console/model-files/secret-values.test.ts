@@ -33,9 +33,10 @@ test('no remark on a file or on --set quotes a drawn password', async (t) => {
   };
   const property = fc.property(password, (value) => {
     const said = [
-      ...[`password: ${value}`, `password:\n    ${value}`, `db: {token: ${value}, user: app}`].map((setting) =>
-        remarksOn(`data:\n  ${setting}\n  port: 1\n`),
+      ...['', '\n    ', '\n    > ', '[a,\n    b,\n    ', 'a\n    b\n    #'].map((start) =>
+        remarksOn(`data:\n  password: ${start}${value}\n  port: 1\n`),
       ),
+      remarksOn(`data:\n  db: {token: ${value}, user: app}\n  port: 1\n`),
       ...[`data.password=${value}`, `data={secret: ${value}}`, `data=user: app\npassword: ${value}\n`].map(errorOf),
     ];
     t.notRegex(said.join('\n'), /hunter2/);
@@ -46,5 +47,6 @@ test('no remark on a file or on --set quotes a drawn password', async (t) => {
 test('a remark on another value near a secret still quotes that value', (t) => {
   t.regex(remarksOn('data: {password: hunter2, motto: *wide}'), /\*wide refers to no anchor/);
   t.regex(remarksOn('data:\n  password: wide\n  motto: *wide\n'), /\*wide refers to no anchor/);
+  t.regex(remarksOn('data:\n  secret:\n    name: a\n    motto: *wide\n'), /\*wide refers to no anchor/);
   t.notRegex(remarksOn('data:\n  password: !file pw.txt\n'), /this secret/);
 });
