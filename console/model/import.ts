@@ -87,10 +87,10 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
       ...Iterator.from(phase).filter((each) => each.kind !== 'router' && holdsKey(each)),
     ]);
     const isCopy = source.isWholeModel === true || source.isPart === true;
-    // Routers that come from another timeline follow only after their adoption, which is the next step.
-    const awaitsAdoption = ![undefined, leader.position?.timeline.id].includes(source.routersTimeline);
-    await runWrite(context, session, { ...given, wait: awaitsAdoption ? false : given.wait }, async () => ({
+    const { routersTimeline } = source;
+    await runWrite(context, session, given, async () => ({
       ...(await intentToCreate(client, settings, [...routers, ...holders.map(creationOf)], isCopy)),
+      unadopted: routersTimeline === leader.position?.timeline.id ? undefined : routersTimeline,
       preview() {
         const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];
         if (out.json) out.printJson(planJson(source, plan));

@@ -55,6 +55,8 @@ export interface Write {
   /** Null if no check applies to the write. No request is then sent before it. */
   readonly state: RolloutState | null;
   readonly intent: Intent;
+  /** See `Awaited`. */
+  readonly unadopted?: string | undefined;
   /** Prints the result of a dry run. */
   preview?(plan: WritePlan): void;
   /** Prints the plan before anything is written. @returns the confirmation that the plan needs, if any */
@@ -164,7 +166,8 @@ async function writeAtOnce({ context, session: { client }, given }: Run, write: 
     const described =
       waits && position === null && entities ? await describedIn(client, [...entities]) : describedBy(intent);
     if (position === null && described === undefined) return undefined;
-    return (await waitForRouters(context, client, settings, { position, described, stopping: plan.stopping }))?.routers;
+    const awaited = { position, described, stopping: plan.stopping, unadopted: write.unadopted };
+    return (await waitForRouters(context, client, settings, awaited))?.routers;
   };
   await write.writeAtOnce(plan, awaitRouters, waits);
 }

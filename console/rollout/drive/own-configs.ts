@@ -3,11 +3,9 @@ import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import type { RouterConfig } from '../../../messaging/rules/rollout/command-verdict.js';
 import { obstacleOf } from '../../../messaging/rules/rollout/config-obstacle.js';
 import { reportOf } from '../../../messaging/rules/rollout/programs.js';
-import { applyStateOf } from '../../../messaging/rules/rollout/reports.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { type ConfigCause, isCurrent, type RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
 import { allOfKind, allRouters } from '../../model-access/read-routers.js';
 import { allRunningConfigs } from '../../model-access/read-running.js';
@@ -74,28 +72,4 @@ async function withCauses(client: ApiClient, configs: readonly RouterConfig[]): 
     return obstacleOf(reportOf(views.get(router)), type)?.cause ?? 'unproven';
   };
   return configs.map((each) => (lacksCause(each) ? { ...each, row: { ...each.row, cause: causeOf(each) } } : each));
-}
-
-/**
- * The routers whose progress on the whole model counts for a run without changes. A router that is busy with something
- * else, or rejects something else, is judged only by its configs. `foreign` names the latter.
- */
-export async function routersOfFiles(client: ApiClient, described: Described) {
-  const keys = new Set(described.entities.map(entityKey));
-  const isOpen = described.entities.some(({ kind }) => !['router', 'config', 'configType'].includes(kind));
-  const usesOthers = (view: RouterView): boolean => isOpen && reportOf(view)?.isAgent !== true;
-  const fleet = await allRouters(client, { missing: true });
-  const views = fleet.filter((view) => described.configs.has(view.id) || usesOthers(view));
-  const isForeign = (view: RouterView): boolean => {
-    const rejected = reportOf(view)?.rejected ?? [];
-    const isOwn = ({ kind, id }: (typeof rejected)[number]): boolean =>
-      keys.has(entityKey({ kind, id })) || (kind === 'config' && described.configs.get(view.id)?.isWhole === true);
-    return view.online && rejected.length > 0 && !rejected.some(isOwn);
-  };
-  const behind = views.filter((view) => view.online && !usesOthers(view) && applyStateOf(view) === 'pending');
-  const configs = behind.length === 0 ? [] : await readConfigs(client, [], described);
-  const lacking = new Set(configs.flatMap(({ router, row, isOwn }) => (isOwn && !isCurrent(row) ? router : [])));
-  const foreign = fleet.filter(isForeign).map(({ id }) => id);
-  const leftOut = new Set([...foreign, ...behind.flatMap(({ id }) => (lacking.has(id) ? [] : id))]);
-  return { routers: views.flatMap(({ id }) => (leftOut.has(id) ? [] : id)), foreign };
 }

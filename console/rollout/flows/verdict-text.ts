@@ -119,11 +119,12 @@ interface Exemptions {
   readonly excused?: readonly string[] | undefined;
   /** The routers that reject only entities that are not in the command's files. */
   readonly foreign: readonly string[];
+  readonly unadopted: readonly string[];
 }
 
 export function warningsOf(
   { verdict, summary, configs }: WriteOutcome,
-  { position, excused = [], foreign }: Exemptions,
+  { position, excused = [], foreign, unadopted }: Exemptions,
 ): readonly string[] {
   const { outcome, faults, unproven, earlier } = verdict;
   const { superseded } = summary.counts;
@@ -134,6 +135,11 @@ export function warningsOf(
   return [
     ...(foreign.length > 0
       ? [`not waiting for routers that reject what these files do not describe: ${namesText(foreign, foreign.length)}`]
+      : []),
+    ...(unadopted.length > 0
+      ? [
+          `not waiting for routers that follow only after \`quorate routers adopt\`: ${namesText(unadopted, unadopted.length)}`,
+        ]
       : []),
     ...notCurrentTexts(earlier).slice(0, earlierShownMax),
     ...(tolerated.length > 0
@@ -147,7 +153,9 @@ export function warningsOf(
     ...(unread.length > 0
       ? [`the new data of ${unread.join(', ')} has changed no file on any online router; check that a rule reads it`]
       : []),
-    ...(outcome === 'unconfirmed' ? [`nobody has confirmed the change: ${silenceText(summary)}`] : []),
+    ...(outcome === 'unconfirmed' && unadopted.length === 0
+      ? [`nobody has confirmed the change: ${silenceText(summary)}`]
+      : []),
   ];
 }
 

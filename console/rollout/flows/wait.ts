@@ -10,9 +10,10 @@ import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
 import { clean } from '../../presentation/text.js';
 import { type CommandContext, followUp } from '../../terminal/context.js';
 import { StatusLine } from '../../terminal/progress.js';
+import { AwaitedRouters } from '../drive/awaited-routers.js';
 import { Baseline } from '../drive/baseline.js';
 import { type FollowOptions, followWrite, type WriteOutcome } from '../drive/follow-write.js';
-import { type Described, readConfigs, routersOfFiles } from '../drive/own-configs.js';
+import { type Described, readConfigs } from '../drive/own-configs.js';
 import { undoWrite } from '../drive/undo-write.js';
 import { failureOf, warningsOf } from './verdict-text.js';
 
@@ -42,6 +43,8 @@ export interface Awaited {
   readonly described?: Described | undefined;
   /** The online routers that the change stops. They are not counted as applied. */
   readonly stopping?: readonly string[] | undefined;
+  /** The id of another timeline. Its routers follow only after `routers adopt`, so they are named, and not awaited. */
+  readonly unadopted?: string | undefined;
   /** See `routers.rollout`. */
   readonly lostAfter?: Position | undefined;
   /** The routers that a rollout has found to be within the tolerance. */
@@ -107,19 +110,17 @@ export async function waitForRouters(
   const timeoutMs = given.waitTimeoutMs ?? (given.undoOnReject ? undoWaitDefaultMs : waitDefaultMs);
   const baseline = baselines.get(client);
   baselines.delete(client);
-  let foreign: readonly string[] = [];
-  const select = async (files: Described): Promise<readonly string[]> => {
-    const found = await routersOfFiles(client, files);
-    foreign = found.foreign;
-    return found.routers;
-  };
+  const files = position === null ? described : undefined;
+  const selection = new AwaitedRouters(client, files, awaited.unadopted);
+  const written = awaited.parts ?? (position === null ? [] : [position]);
   const options = {
     position,
     timeoutMs,
     tolerate: given.tolerate,
     excused,
-    readConfigs: () => readConfigs(client, awaited.parts ?? (position === null ? [] : [position]), described),
-    ...(position === null && described && { routers: () => select(described), pauseMinMs: selectingPauseMinMs }),
+    readConfigs: async () =>
+      (await readConfigs(client, written, described)).filter(({ router }) => !selection.unadopted.has(router)),
+    ...(selection.isPartial && { routers: () => selection.read(), pauseMinMs: selectingPauseMinMs }),
     ...(!hasPassedStages && { baseline, lost: 'unconfirmed' as const, lostAfter }),
   };
   const following = () => follow(context, client, options, awaited);
@@ -132,7 +133,13 @@ export async function waitForRouters(
         following,
       ));
   const { verdict, summary: routers } = outcome;
-  for (const warning of warningsOf(outcome, { ...awaited, foreign })) context.out.warn(clean(warning));
+  for (const warning of warningsOf(outcome, {
+    position,
+    excused,
+    foreign: selection.foreign,
+    unadopted: [...selection.unadopted],
+  }))
+    context.out.warn(clean(warning));
   if (verdict.outcome !== 'failed') return { routers, isConfirmed: verdict.outcome === 'confirmed' };
   const { code, message, remedies } = failureOf(context, outcome, { timeoutMs, isEarlier: position === null });
   const details = { position, routers, faults: verdict.faults.slice(0, faultsListedMax), undone: null };
