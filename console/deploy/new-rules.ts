@@ -6,16 +6,32 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import type { AgentProgram } from './agent-unit.js';
 import { units } from './layout.js';
 import { type Patience, silence, whileRunning } from './started.js';
-import { logOf, unitState, withLog } from './system.js';
+import { logOf, type UnitState, unitState, withLog } from './system.js';
 
 export interface Watched extends Pick<AgentProgram, 'name' | 'types'> {
   /** Only a changed rule is to blame if the running config no longer gives usable files. */
   readonly isChanged: boolean;
 }
 
+const stateCode = 'router.program.state' satisfies RouterLogCodeName;
+
+/** The last state of each program in the log of one run of the agent. */
+function loggedStates(run: UnitState) {
+  const lines = logOf(run, 1_000)
+    .split('\n')
+    .filter((line) => hasLogField(line, 'code', stateCode));
+  return ({ types }: Pick<AgentProgram, 'types'>) => {
+    const line = lines.findLast((text) => hasLogField(text, 'type', types[0] ?? ''));
+    return line && (['running', 'unhealthy', 'refused'] as const).find((state) => hasLogField(line, 'state', state));
+  };
+}
+
+/** The agent is asked first, because a `health` may need the user or the variables of the unit. */
 export async function healthyOf(programs: readonly AgentProgram[]): Promise<readonly AgentProgram[]> {
+  const run = unitState(units.router);
+  const stateOf = run.isActive ? loggedStates(run) : undefined;
   const healthy: AgentProgram[] = [];
-  for (const each of programs) if (await each.isHealthy()) healthy.push(each);
+  for (const each of programs) if (stateOf?.(each) === 'running' || (await each.isHealthy())) healthy.push(each);
   return healthy;
 }
 
@@ -33,23 +49,18 @@ export function successorsOf(healthy: readonly AgentProgram[], next: readonly Ag
  */
 export async function awaitPrograms(watched: readonly Watched[], patience: Patience): Promise<void> {
   const unit = units.router;
-  const state = unitState(unit);
-  const code = 'router.program.state' satisfies RouterLogCodeName;
+  const run = unitState(unit);
   const look = () => {
-    const lines = logOf(state, 1_000)
-      .split('\n')
-      .filter((line) => hasLogField(line, 'code', code));
-    const found = watched.flatMap((each) => {
-      const line = lines.findLast((text) => hasLogField(text, 'type', each.types[0] ?? ''));
-      return line === undefined ? [] : { ...each, is: (name: string) => hasLogField(line, 'state', name) };
-    });
-    return found.length === watched.length ? found : undefined;
+    const stateOf = loggedStates(run);
+    const found = watched.map((each) => ({ ...each, state: stateOf(each) }));
+    const failed = found.find(({ state, isChanged }) => state === 'unhealthy' || (isChanged && state === 'refused'));
+    return failed || found.every(({ state }) => state) ? { failed } : undefined;
   };
-  const found = await whileRunning([unit], patience, look);
-  if (found === undefined) throw silence('the agent has not finished the first checks of its programs', unit);
-  const failed = found.find(({ is, isChanged }) => is('unhealthy') || (isChanged && is('refused')));
+  const outcome = await whileRunning([unit], patience, look);
+  if (outcome === undefined) throw silence('the agent has not finished the first checks of its programs', unit);
+  const { failed } = outcome;
   if (failed === undefined) return;
-  const what = failed.is('unhealthy') ? 'is unhealthy' : 'refuses the files of its running config';
+  const what = failed.state === 'unhealthy' ? 'is unhealthy' : 'refuses the files of its running config';
   throw new QuorateError('operation-failed', `the program of the rule ${failed.name} ${what}`, {
     remedy: withLog(unit, 'Correct the rule, and run the same command again.'),
   });

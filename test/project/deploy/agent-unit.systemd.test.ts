@@ -21,6 +21,7 @@ const rule = {
   health: 'test -s /etc/app.d/zones/db',
   probation: '1s',
 };
+const second = { files: { '/etc/other/text': { field: 'text' } } };
 
 async function deploy(changes: object, flags = '') {
   await write('agent.yaml', { router: { apply: { 'app.v1': { ...rule, ...changes } } } });
@@ -55,7 +56,6 @@ step('a setgid folder gets a checked file in a new subfolder, with its group', a
 step('rules under which a healthy program fails are taken back, and harmless ones stay', async (t) => {
   t.timeout(600_000);
   const before = await host.succeed('cat /etc/quorate/router.yaml');
-  const second = { files: { '/etc/other/text': { field: 'text' } } };
   for (const [changes, cause] of [
     [{ health: 'test -s /etc/app.d/typo' }, 'is unhealthy'],
     [{ ...second, check: 'false' }, 'refuses the files'],
@@ -68,6 +68,26 @@ step('rules under which a healthy program fails are taken back, and harmless one
   }
   t.like(await deploy(second), { code: 0 });
   t.is(await host.succeed('cat /etc/other/text'), 'one');
+});
+
+step('they are also taken back if only the unit can see the health, or if its log omits the level info', async (t) => {
+  t.timeout(600_000);
+  const dropIn = '/etc/systemd/system/quorate-router.service.d/variable.conf';
+  const giveUnit = (variable: string) =>
+    host.succeed(`mkdir -p "$(dirname ${dropIn})"; printf '[Service]\\nEnvironment=${variable}\\n' >${dropIn}
+      systemctl daemon-reload; systemctl reset-failed; systemctl restart quorate-router`);
+  const harm = async (flags: string): Promise<void> => {
+    const before = await host.succeed('cat /etc/quorate/router.yaml');
+    t.regex((await deploy({ ...second, health: 'false' }, flags)).said, /is unhealthy.*earlier rules are back/);
+    t.is(await host.succeed('cat /etc/quorate/router.yaml'), before);
+  };
+  await giveUnit('APP_PORT=80');
+  t.like(await deploy({ ...second, health: 'test -n "$APP_PORT"' }), { code: 0 });
+  await harm('');
+  t.like(await deploy(second), { code: 0 });
+  await giveUnit('QUORATE_LOG_LEVEL=warn');
+  await harm('--timeout 10s');
+  await giveUnit('APP_PORT=80');
 });
 
 step('the unit lets the agent delete a file that its rule has dropped', async (t) => {

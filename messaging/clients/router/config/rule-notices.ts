@@ -41,7 +41,8 @@ export class RuleNotices {
     if (standing === undefined || standing.state === this.#state) return;
     this.#state = standing.state;
     const code = 'router.program.state' satisfies RouterLogCodeName;
-    this.#outlets.log('info', sentences[standing.state], { code, type: this.#types[0], ...standing });
+    const level = standing.state === 'running' ? 'info' : 'warn';
+    this.#outlets.log(level, sentences[standing.state], { code, type: this.#types[0], ...standing });
   }
 
   /** An edit that a change or a start replaces before any look has found it gets only the second event. */
