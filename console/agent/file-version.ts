@@ -1,7 +1,6 @@
 /** A version of a file that the agent manages: its contents, its mode and its owner. */
 import { hash } from 'node:crypto';
 import {
-  closeSync,
   constants,
   existsSync,
   fstatSync,
@@ -14,6 +13,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
+import { withDescriptor } from '../../messaging/files/atomic-file.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { outputBytesMax } from './shell.js';
 
@@ -49,16 +49,13 @@ export const openUnfollowed = (entry: string): number =>
 /** Null for all but a regular file. @param path the name for an error */
 export function readEntry(entry: string, path = entry): FileVersion | null {
   if (lstatSync(entry, { throwIfNoEntry: false })?.isFile() !== true) return null;
-  const file = openUnfollowed(entry);
-  try {
+  return withDescriptor(openUnfollowed(entry), (file) => {
     const found = fstatSync(file);
     if (!found.isFile()) return null;
     if (found.size > outputBytesMax) throw tooLarge(path);
     const bytes = readFileSync(file);
     return { sha256: sha256Of(bytes), bytes, mode: found.mode & 0o7777, uid: found.uid, gid: found.gid };
-  } finally {
-    closeSync(file);
-  }
+  });
 }
 
 /** Reads a file that a rule names. If the path is a symbolic link, its target counts. */

@@ -3,7 +3,7 @@
  * meanwhile. Each name is therefore opened relative to its parent's descriptor, and no link is ever followed.
  */
 import assert from 'node:assert';
-import { closeSync, constants, fchmodSync, fstatSync, lstatSync, openSync, readdirSync, statSync } from 'node:fs';
+import { constants, fchmodSync, fstatSync, lstatSync, openSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
 import { withDescriptor } from '../../messaging/files/atomic-file.js';
@@ -75,13 +75,10 @@ export const isAbsence = (error: unknown): boolean =>
  * already is left alone, because the shipped unit forbids every mode with the setgid bit, which the folder may have inherited.
  */
 export function openToProgram(entry: string): void {
-  const folder = openFolder(entry);
-  try {
+  withDescriptor(openFolder(entry), (folder) => {
     const { mode } = fstatSync(folder);
     if ((mode & 0o555) !== 0o555) fchmodSync(folder, folderMode | (mode & setgidBit));
-  } finally {
-    closeSync(folder);
-  }
+  });
 }
 
 export function makeReadableFolder(path: string): void {
