@@ -45,6 +45,8 @@ class Script {
   readonly #edits: string[] = [];
   readonly #modes = new Map<string, string>();
   #count = 0;
+  /** No later health check has cleared the program, so the agent reloads it once to see whether it runs. */
+  #wasIllWithoutData = false;
 
   constructor(byHand: Tree, modes: readonly string[]) {
     this.originals = byHand;
@@ -69,6 +71,7 @@ class Script {
   async enter(state: State, how: Parameters<GuardedSite['give']>[1] = {}): Promise<void> {
     assert.equal(await this.site.give(state.data, how), null);
     this.state = state;
+    this.#wasIllWithoutData &&= state.data === null;
     this.isOnProbation = state.data !== null;
     if (state.data === null) this.good = null;
     this.replacesEdit();
@@ -76,7 +79,10 @@ class Script {
 
   async change(files: Tree, isStaged = false): Promise<void> {
     this.past.push(this.state);
+    const { calls } = this.site;
+    const [earlier, mayProbe] = [calls.length, this.#wasIllWithoutData];
     await this.enter(this.next(files), { isStaged });
+    assert.match(calls.slice(earlier).join(), mayProbe ? /^check,reload(,reload)?$/ : /^check,reload$/);
   }
 
   async undo(): Promise<void> {
@@ -87,6 +93,7 @@ class Script {
   /** The site goes back by itself, and the change is then undone. */
   async fail(files: Tree, step: string): Promise<void> {
     assert.ok(await this.site.give(this.next(files, `fails ${step}`).data), 'a rejection');
+    this.#wasIllWithoutData ||= step.startsWith('health') && this.state.data === null;
     if (!['check', 'nothing'].includes(step)) this.replacesEdit();
     this.compare();
     assert.equal(await this.site.give(this.state.data, { isUndo: true }), null);
@@ -127,6 +134,18 @@ class Script {
     if (site.calls.includes('reload')) assert.deepEqual(site.loaded, listing(texts));
     const copies = Object.values(listingOf(site.at('data/edits'))).flatMap((each) => /edit \d+/.exec(each) ?? []);
     assert.deepEqual([copies.length, new Set(copies)], [this.#edits.length, new Set(this.#edits)]);
+  }
+
+  /** A hand-written file that a change has deleted for good has a copy. */
+  findOriginals(): void {
+    const { originals, site, state } = this;
+    const copies = Object.entries(listingOf(site.at('data/originals')));
+    for (const [name, text] of Object.entries(originals))
+      if (!(name in state.byHand || name in filesOf(state.data)))
+        assert.ok(
+          copies.some(([path, copy]) => path.endsWith(`etc/${name}`) && copy.endsWith(text)),
+          `a copy of ${name}`,
+        );
   }
 }
 
@@ -220,6 +239,7 @@ test('after any changes, undos, aborts, edits, restarts, kills and a full disk, 
       }
       await script.endProbation();
       script.compare();
+      script.findOriginals();
     } finally {
       if (canMount) execFileSync('umount', [script.site.directory]);
     }
