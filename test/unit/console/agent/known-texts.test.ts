@@ -62,3 +62,12 @@ test('the messages of a private script and the label of a key stay, and the pass
   const said = (one: string, other: string) => `curl: wrong revision of the private key ${one} for ${other}`;
   t.is(withoutPrivateText(said('abcd', 'hunter2'), known), said('[hidden]', '[hidden]'));
 });
+
+test('a secret stays hidden if `render` has copied it into a readable file', (t) => {
+  const directory = temporaryDirectory('site');
+  writeFileSync(join(directory, 'phrase'), 'swordfish', { mode: 0o600 });
+  const bytes = Buffer.from('login as admin with swordfish');
+  const rendered = { '/main.conf': { sha256: '', bytes, mode: 0o644, uid: -1, gid: -1 } };
+  const sources = { data: {}, rendered, paths: [], commands: ['cat ./phrase'], directory, ownFolder: '/none' };
+  t.is(withoutPrivateText('bad swordfish', knownTexts('', sources)), 'bad [hidden]');
+});
