@@ -27,7 +27,7 @@ function summaryOf(statuses: readonly NodeStatus[]) {
   const named = reasons.flatMap(({ code, node, remedy }) =>
     node === null ? [] : `${node} ${code} ${stepsIn(remedy).map((step) => Object.values(step).join(' '))}`,
   );
-  return { level, takesWrites, reasons: new Set(named) };
+  return { level, takesWrites, reasons: named.toSorted() };
 }
 
 test.serial('simulated controllers get the advice of the statuses that are built by hand', async (t) => {
