@@ -170,12 +170,14 @@ test('the value of an entry is hidden by its name', (t) => {
   t.deepEqual(
     withMasks<unknown>({
       password: 'a b',
+      use_token: 'yes',
       Token: 1234,
       files: { 'db-password': 'hunter2\n' },
       old: { field: 'tags.secret', before: 'hunter2' },
     }),
     {
       password: 'a b',
+      use_token: 'yes',
       Token: '[secret 1]',
       files: { 'db-password': '[secret 2]\n' },
       old: { field: 'tags.secret', before: '[secret 2]' },
