@@ -14,7 +14,15 @@ const given = readOptions(
     purpose: 'How long each reading verb keeps the leader from anything else. The aim is 50 ms.',
     examples: [['--sites 100', 'a quick look']],
   },
-  { sites: { type: 'string', number: 'whole', default: '1000', describe: 'each with 45 KB of structured data' } },
+  {
+    sites: { type: 'string', number: 'whole', default: '1000', describe: 'each with a config of structured data' },
+    rules: {
+      type: 'string',
+      number: 'whole',
+      default: '700',
+      describe: 'in each config; 700 have 45 KB, and 3,500 have 238 KB',
+    },
+  },
 );
 const timeoutMs = 600_000;
 const cluster = await startCluster({ controllers: 1 });
@@ -24,7 +32,7 @@ const create = (kind: string, id: string, spec: Record<string, unknown>) =>
 
 await create('configType', 'acl.v1', { schema: {} });
 for (let site = 0; site < Number(given.sites); site += 1) {
-  const rules = Array.from({ length: 700 }, (_, at) => ({
+  const rules = Array.from({ length: Number(given.rules) }, (_, at) => ({
     from: `10.${site % 256}.${at % 256}.0/24`,
     port: 1_000 + at,
     proto: 'tcp',
@@ -40,7 +48,12 @@ await outputOf(quorate('restore', file, '--yes', '--i-understand', cluster.name)
 
 /** The largest questions of the verbs that have parameters. Every other verb is asked without any. */
 const questions: { readonly [Verb in ApiVerb]?: readonly ApiParams<Verb>[] } = {
-  'routers.list': [{ configs: {}, limit: 1_000 }, { verdicts: true, limit: 1_000 }, { limit: 1_000 }],
+  'routers.list': [
+    { configs: {}, limit: 1_000 },
+    { configs: { causes: true }, limit: 1_000 },
+    { verdicts: true, limit: 1_000 },
+    { limit: 1_000 },
+  ],
   'model.get': [{ kind: 'config', id: 's1' }],
   'model.list': [
     { kind: 'config', limit: 1_000 },
