@@ -16,6 +16,7 @@ import { messageOf } from '../../faults/fuzz/sender.js';
 import { callQuorate, callWorkflow, quorateWith } from '../../support/cli.js';
 import { steadyLeader } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
+import { reservePort } from '../../support/ports.js';
 import { startQuorate } from '../../support/process.js';
 import { seededRandom } from '../../support/random.js';
 import { makeStore, type SecuredServer, startSecuredServer } from '../../support/secured.js';
@@ -115,6 +116,14 @@ test('auth rotate refuses a key that was generated elsewhere, and the commands t
     t.regex((await run(...(revoked ?? []), '--yes')).stdout, /may still work/, 'no server runs');
     t.is((await run(...(added ?? []))).code, 0);
   }
+});
+
+test('with static keys, a script needs --yes to revoke a controller that the cluster may need', async (t) => {
+  const here = ['--dir', path.join(temporaryDirectory('revoke'), 'auth')];
+  await run('auth', 'init', '--mode', 'static', '--nats-port', `${await reservePort()}`, ...here);
+  const revoke = (...flags: string[]) => run('auth', 'revoke', 'controller', 'ctrl1', ...here, ...flags);
+  t.regex((await revoke()).stderr, /not known whether the cluster needs ctrl1.*not-confirmed/s);
+  t.regex((await revoke('--yes')).stdout, /may still work/);
 });
 
 test('concurrent auth commands on one deployment all take effect', async (t) => {
