@@ -12,7 +12,7 @@ import { tryOr } from '../../messaging/util/try-or.js';
 import type { ApplyStep } from '../../messaging/wire/schemas/rollout.js';
 import { filesOfField, textOfField } from './field.js';
 import { FileNotes } from './file-notes.js';
-import { type FileSet, type FileVersion, sha256Of } from './file-version.js';
+import { type Access, type FileSet, type FileVersion, sha256Of } from './file-version.js';
 import { filesBelow, isBelow, type Layout, type Leaving, refuseObstacles } from './folder.js';
 import { knownTexts, type Sources } from './known-texts.js';
 import { checkFileRule, type Owner, ownerOf } from './machine-check.js';
@@ -118,26 +118,25 @@ export class RuleCommands {
     this.#newest = { data, rendered };
     const beganAt = performance.now();
     const deleted = new FileNotes(this.#context.recordFolder ?? this.#context.folder, 'deleted');
-    const add = (file: FileRule & Owner, bytes: Buffer): void => {
+    const add = (path: string, bytes: Buffer): void => {
       const sha256 = sha256Of(bytes);
-      const kept = earlier.map((each) => each?.[file.path]).find(Boolean);
-      const held = kept ?? deleted.versionOf(file.path);
-      const isNewKey = file.mode === undefined && !kept && held?.sha256 !== sha256 && holdsKey(bytes);
-      rendered[file.path] = {
-        sha256,
-        bytes,
-        // Contents from the model never inherit a setuid or setgid bit.
-        mode: file.mode ?? (isNewKey ? 0o600 : (held?.mode ?? 0o644) & 0o777),
-        uid: file.uid ?? held?.uid ?? -1,
-        gid: file.gid ?? held?.gid ?? -1,
-      };
+      const kept = earlier.map((each) => each?.[path]).find(Boolean);
+      const held = kept ?? deleted.versionOf(path);
+      const isNewKey = !kept && held?.sha256 !== sha256 && holdsKey(bytes);
+      rendered[path] = { sha256, bytes, ...this.accessOf(path, { ...held, ...(isNewKey && { mode: 0o600 }) }) };
     };
-    for (const [path, text] of this.folderTexts(data))
-      add({ path, mode: this.#rule.folder?.mode, ...this.#folderOwner }, Buffer.from(text));
-    for (const file of this.#files) add(file, await this.#renderOne(file, data, call));
+    for (const [path, text] of this.folderTexts(data)) add(path, Buffer.from(text));
+    for (const file of this.#files) add(file.path, await this.#renderOne(file, data, call));
     this.#lastInput = [data, call.revision];
     this.#lastRenderMs = performance.now() - beganAt;
     return rendered;
+  }
+
+  /** The mode and the owner of a file that replaces `held`. Contents from the model never inherit a setuid or setgid bit. */
+  accessOf(path: string, held: Partial<Access>): Access {
+    const named = this.#files.find((each) => each.path === path);
+    const { mode, uid, gid } = named ?? { mode: this.#rule.folder?.mode, ...this.#folderOwner };
+    return { mode: mode ?? (held.mode ?? 0o644) & 0o777, uid: uid ?? held.uid ?? -1, gid: gid ?? held.gid ?? -1 };
   }
 
   /** A time limit for a `render` that may hang because of the very change that is being taken back. */

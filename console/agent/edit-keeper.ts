@@ -50,7 +50,7 @@ export class EditKeeper {
       if (onlyNew && existsSync(copy)) continue;
       await replaceFile(copy, [version.bytes]);
       const code = 'router.file.original' satisfies RouterLogCodeName;
-      log('warn', `the original of ${path} was not put back, and is kept as ${copy}`, { code, type: name });
+      log('warn', `the original of ${path} is kept as ${copy}`, { code, type: name });
     }
   }
 }

@@ -69,6 +69,8 @@ export function readSet(paths: Iterable<string>, read: (path: string) => FileVer
 }
 
 /** Where the path points; empty if it is no link. */
+export type Access = Pick<FileVersion, 'mode' | 'uid' | 'gid'>;
+
 export const linkAt = (path: string): string => tryOr(() => readlinkSync(path), '');
 
 /** Follows symbolic links, even to a file that does not exist yet. */

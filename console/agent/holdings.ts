@@ -72,7 +72,10 @@ export class Holdings {
     const earlier = scope && new Holdings(scope);
     const mayReturn = union(record.held, ...Object.values(sets).map(renderedIn));
     const dropped = mayReturn.flatMap((path) => {
-      if (earlier === undefined || this.#named.has(path) || this.isInFolder(path)) return [];
+      if (earlier === undefined || this.#named.has(path)) return [];
+      // A file that the rule has named is dropped until the data of its folder has it.
+      if (this.isInFolder(path))
+        return earlier.#named.has(path) || record.dropped?.[path] === '' ? [[path, ''] as const] : [];
       const isKnown = earlier.#named.has(path) || earlier.#mayHold(record, path);
       return isKnown && !staysAsItIs(path) ? [[path, earlier.rootOf(record, path) ?? ''] as const] : [];
     });
@@ -90,9 +93,9 @@ export class Holdings {
   takenOver(record: RuleRecord, files: FileSet, good: Files) {
     const held = new Set(record.held);
     const goodFiles = good?.revision ? good.files : {};
+    const isFolders = (path: string): boolean => this.isInFolder(path) && record.dropped?.[path] === undefined;
     const settled = Object.keys(record.originals).filter(
-      (path) =>
-        record.originals[path] && this.isInFolder(path) && !files[path] && (!held.has(path) || path in goodFiles),
+      (path) => record.originals[path] && isFolders(path) && !files[path] && (!held.has(path) || path in goodFiles),
     );
     const digest = settled.length > 0 ? this.#digestOf(files) : '';
     const { deleted = [], undecided = [] } = Object.groupBy(settled, (path) =>
@@ -123,6 +126,11 @@ export class Holdings {
       held: union(record.held, added),
       made: union(record.made, made),
     };
+  }
+
+  /** The dropped files, without those that this new set delivers through the folder. */
+  droppedBeside({ dropped = {} }: RuleRecord, set: SavedSet) {
+    return filtered(dropped, (path) => !set.files[path]);
   }
 
   /** The originals that loading the set deletes for good. */

@@ -54,7 +54,6 @@ export class ManagedFiles {
     return this.#inTurn(async () => {
       call.signal.throwIfAborted();
       program.refuseReturn(call);
-      await site.followLinks();
       if (data === undefined) return this.#release(call);
       const saved = call.passed.includes(call.key) ? site.saved(call.key, data) : undefined;
       return saved === undefined ? change(this.#parts, data, call) : program.restore(call.key, saved, call);
@@ -102,7 +101,7 @@ export class ManagedFiles {
         throw error;
       });
       const sets = [{ ...site.filesOf({ revision, files }), ...files }, site.filesOf(site.loaded)];
-      const isTakeover = Object.keys(files).some((path) => !loaded[path]);
+      const isTakeover = Object.keys(files).some((path) => !loaded[path] || site.record.dropped?.[path] !== undefined);
       if (!isTakeover && sets.every((each) => differingPaths(each, present).length === 0)) return;
       // This hash is stored. With another form, a rendering that was given up would be tried again.
       const encoded = ({ sha256, bytes, ...access }: FileVersion) => ({ base64: bytes?.toString('base64'), ...access });
@@ -133,9 +132,11 @@ export class ManagedFiles {
   }
 
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    const { site } = this.#parts;
+    const { site, commands } = this.#parts;
     const opened = async (): Promise<Result> => {
-      if (!this.#isOpen) await this.#isReady().then(() => site.open());
+      if (!this.#isOpen) await this.#isReady().then(() => site.readRecord());
+      await site.followLinks((path, present) => commands.accessOf(path, present));
+      if (!this.#isOpen) await site.finishInterrupted();
       this.#isOpen = true;
       return work();
     };

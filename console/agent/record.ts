@@ -33,7 +33,9 @@ export type Scope = Readonly<z.infer<typeof scopeSchema>>;
 const recordSchema = z.object({
   /** Each file before the agent first changed it. It returns when the router has no config for the rule. */
   originals: fileSetSchema,
-  /** Where each of those paths pointed at that time; empty if it was no link. */
+  /** The real path of each file and of the folder that the rule names. Absent before 0.13.0. */
+  places: z.record(z.string(), z.string()).optional(),
+  /** Where each of those files pointed; empty if it was no link. */
   links: z.record(z.string(), z.string()).optional(),
   /** By the key of their content. */
   sets: z.record(z.string(), savedSetSchema),
@@ -161,6 +163,6 @@ async function writeIfOther(path: string, bytes: Buffer): Promise<void> {
   if (!(await promises.readFile(path).catch(() => undefined))?.equals(bytes)) await replaceFile(path, [bytes]);
 }
 
-function mapValues<From, To>(all: Readonly<Record<string, From>>, map: (value: From, key: string) => To) {
+export function mapValues<From, To>(all: Readonly<Record<string, From>>, map: (value: From, key: string) => To) {
   return Object.fromEntries(Object.entries(all).map(([key, value]) => [key, map(value, key)]));
 }

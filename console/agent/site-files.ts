@@ -3,7 +3,6 @@
  * that going back depends on neither `render` nor `check`, nor on what is in the program's folder. The caller names the set.
  */
 import { existsSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
 import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { tryOr } from '../../messaging/util/try-or.js';
@@ -11,18 +10,11 @@ import { type FilesContext, succeeds } from './commands.js';
 import { Installation, type Keeping, type WayBack } from './disk.js';
 import { EditKeeper } from './edit-keeper.js';
 import { FileReader } from './file-reader.js';
-import {
-  differingPaths,
-  type FileSet,
-  hasOtherContents,
-  linkAt,
-  readNamed,
-  readSet,
-  realPathOf,
-} from './file-version.js';
+import { differingPaths, type FileSet, hasOtherContents, readSet, realPathOf } from './file-version.js';
 import { isAsMade, isBelow, type Layout, missingFolders } from './folder.js';
 import { inheritedOriginals } from './handover.js';
 import { Holdings } from './holdings.js';
+import { followLinks, hasPlaces, leadsElsewhere, placesOf, type Surroundings, withPresentPaths } from './links.js';
 import {
   emptyRecord,
   hasRendered,
@@ -75,8 +67,11 @@ export class SiteFiles {
 
   /** Changes nothing. */
   async readRecord(): Promise<void> {
-    const stored = await readRecord(this.#context.folder, this.#scope.files);
-    this.#record = this.holdings.adopt(stored, (path) => isRelinked(stored, path) || this.#isClaimed(realPathOf(path)));
+    const stored = withPresentPaths(await readRecord(this.#context.folder, this.#scope.files), this.#scope);
+    this.#record = this.holdings.adopt(
+      stored,
+      (path) => leadsElsewhere(stored, path) || this.#isClaimed(realPathOf(path)),
+    );
   }
 
   /** Whether a rule has this real path, under whatever name. */
@@ -89,8 +84,7 @@ export class SiteFiles {
   }
 
   /** If the previous process was killed before the end of a reload, the set that was loaded last returns. */
-  async open(): Promise<void> {
-    await this.readRecord();
+  async finishInterrupted(): Promise<void> {
     const due = this.#record.isReloadDue ? this.#complete(this.loaded) : undefined;
     if (due !== undefined) await this.write(due);
   }
@@ -135,8 +129,8 @@ export class SiteFiles {
     const previous = { ...earlier, files: { ...earlier.files, ...found } };
     const originals = { ...inherited, ...record.originals };
     const sets = { ...setsToKeep(record, passed), [previousKey]: previous, [key]: set };
-    const links = { ...Object.fromEntries(this.#scope.files.map((path) => [path, linkAt(path)])), ...record.links };
-    await this.#switch(set, present, { ...record, ...fields, originals, links, sets, loaded: previousKey }, wayBack);
+    const next = { ...record, ...fields, ...placesOf(record, this.#scope), originals, sets, loaded: previousKey };
+    await this.#switch(set, present, { ...next, dropped: this.holdings.droppedBeside(record, set) }, wayBack);
     return previousKey;
   }
 
@@ -155,7 +149,17 @@ export class SiteFiles {
 
   /** Call this when the program has the files of this set. */
   async markLoaded(key: string): Promise<void> {
-    const set = this.#record.sets[key];
+    const { sets, dropped = {} } = this.#record;
+    const set = sets[key];
+    // The record is about to forget the files that links have left.
+    const left = Object.keys(dropped).filter((path) => Object.values(sets).every(({ files }) => !files[path]));
+    if (left.length > 0)
+      removeSpares(
+        this.#context.name,
+        this.layout,
+        left,
+        Object.values(sets).map((each) => this.filesOf(each)),
+      );
     // The original is still in the record if its copy fails.
     const isKept = await succeeds(this.keeper.keepOriginals(this.holdings.displacedBy(this.#record, set)));
     const record = isKept ? this.holdings.release(this.#record, set, existsSync) : this.#record;
@@ -176,35 +180,13 @@ export class SiteFiles {
     return (hasFailed ? sets[noConfig.key] : undefined) ?? { revision: '', files: {} };
   }
 
-  /**
-   * If somebody has pointed a path at another file, that one is taken over. The file that the path has left gets its original
-   * back with the next write, as long as it has the agent's contents.
-   */
-  async followLinks(): Promise<void> {
-    for (const [path, before] of Object.entries(this.#record.links ?? {})) {
-      const { record } = this;
-      const [link, original] = [linkAt(path), record.originals[path]];
-      if (link === before || original === undefined || !this.#scope.files.includes(path)) continue;
-      const left = realPathOf(resolve(realPathOf(dirname(path)), before));
-      const isOurs = (each: string): boolean =>
-        hasRendered(
-          record,
-          path,
-          tryOr(() => readNamed(each), null),
-        );
-      const returns = before !== '' && !this.#isClaimed(left) && isOurs(left);
-      const isOther = link !== '' && !isOurs(path);
-      if (isOther) await this.keeper.keepOriginals({ [path]: original });
-      const { [noConfig.key]: _found, ...rendered } = record.sets;
-      const sets = isOther && record.loaded !== noConfig.key ? rendered : record.sets;
-      await this.save({
-        ...record,
-        links: { ...record.links, [path]: link },
-        originals: { ...record.originals, ...(returns && { [left]: original }), ...(isOther && readSet([path])) },
-        sets,
-        ...(returns && { held: [...record.held, left], dropped: { ...record.dropped, [left]: '' } }),
-      });
-    }
+  /** If somebody has pointed a path elsewhere, the next write takes that file over, and gives the former one back. */
+  async followLinks(accessOf: Surroundings['accessOf']): Promise<void> {
+    if (this.#record.loaded === null || hasPlaces(this.#record, this.#scope)) return;
+    const isClaimed = (real: string): boolean => this.#isClaimed(real);
+    const { record, replaced } = followLinks(this.#record, this.#scope, { isClaimed, accessOf });
+    await this.keeper.keepOriginals(replaced, { onlyNew: true });
+    await this.save(record);
   }
 
   /** Call this when the originals are back. The guard may still return to the sets that have passed. */
@@ -302,22 +284,24 @@ export class SiteFiles {
 
 export const isFirstConfig = (passed: readonly string[]): boolean => passed.every((each) => each === noConfig.key);
 
-/** A path that has become a link to another file no longer names the one that the agent took over. */
-const isRelinked = ({ links }: RuleRecord, path: string): boolean =>
-  !['', links?.[path] ?? linkAt(path)].includes(linkAt(path));
-
 /** The files to be replaced whose contents are neither recorded nor among the `known` ones. */
 function editsIn(present: FileSet, known: readonly FileSet[], records: readonly RuleRecord[]): FileSet {
   const all = [...known, ...records.map(({ originals }) => originals)];
+  const isLeft = (path: string): boolean => records.some(({ dropped = {} }) => path in dropped);
+  // A file that a link has left has contents that the record knows under the link's path.
+  const rendered = new Set(Object.keys(present).some(isLeft) ? records.flatMap(renderedHashes) : []);
   const isEdit = (path: string): boolean =>
     Boolean(present[path]) &&
     all.every((files) => files[path]?.sha256 !== present[path]?.sha256) &&
-    // A file that a link has left has the contents that the record knows under the link's path.
-    !records.some((record) =>
-      [path, ...Object.keys(record.links ?? {})].some((each) => hasRendered(record, each, present[path])),
-    );
+    !records.some((record) => hasRendered(record, path, present[path])) &&
+    !(isLeft(path) && rendered.has(present[path]?.sha256));
   return pick(present, Object.keys(present).filter(isEdit));
 }
+
+const renderedHashes = ({ sets }: RuleRecord) =>
+  Object.values(sets).flatMap(({ revision, files }) =>
+    revision ? Object.values(files).map((each) => each?.sha256) : [],
+  );
 
 /** Sets from an upgraded record have no revision and other keys, so they stay while a content that has passed lacks its own set. */
 function setsToKeep({ sets }: RuleRecord, passed: readonly string[]): RuleRecord['sets'] {

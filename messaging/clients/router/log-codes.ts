@@ -103,7 +103,7 @@ export const routerLogCodes = {
   },
   'router.file.original': {
     meaning:
-      'The agent cannot put back a file that it took over: the rule was deleted, the file has left the data of its folder, or its link points elsewhere.',
+      'The agent may be unable to put back a file that it took over: the rule was deleted, the file has left the data of its folder, or its link points elsewhere.',
     remedy: 'If you need the original, copy it from the path in the log line.',
   },
   'router.file.left': {

@@ -399,21 +399,20 @@ test('the undo of an undone deletion deletes a file that was taken over again', 
   t.deepEqual(listingOf(site.at('etc')), { b: '644 one' });
 });
 
-for (const [title, repoint] of Object.entries({
-  'is pointed elsewhere': (link: string) => fs.symlinkSync('two', link),
-  'is replaced by a file': (link: string) => fs.writeFileSync(link, 'edit'),
-}))
-  test(`if a link ${title}, no hand-written file keeps the agent's contents after the removal`, async (t) => {
-    const site = new GuardedSite((at) => ({ files: [{ path: at('etc/link'), field: 'text' }] }));
-    for (const name of ['one', 'two']) site.put(`etc/${name}`, name);
-    fs.symlinkSync('one', site.at('etc/link'));
-    await site.give({ text: 'first' });
+test('a file that moves into the folder of its rule gets its original back, unless the data has it', async (t) => {
+  for (const [files, expected] of [
+    [{}, { a: '600 by hand' }],
+    [{ a: 'one' }, {}],
+  ] as const) {
+    const site = new GuardedSite((at) => ({ files: [{ path: at('etc/a'), field: 'text' }] }));
+    site.put('etc/a', 'by hand', 0o600);
+    await site.give({ text: 'one', files });
     await site.pass(probationMs);
-    fs.rmSync(site.at('etc/link'));
-    repoint(site.at('etc/link'));
-    t.truthy(await site.give({ text: 'fails health' }));
+    site.rule = { ...site.rule, files: [], folder: { path: site.at('etc'), field: 'files' } };
     site.stop();
-    await site.give(null);
-    const { link: _link, ...files } = listingOf(site.at('etc'), { withHidden: true });
-    t.deepEqual([files, site.loaded['two']], [{ one: '644 one', two: '644 two' }, '644 two']);
-  });
+    await site.pass(0);
+    await site.pass(probationMs);
+    await site.give({ files: {} });
+    t.deepEqual(listingOf(site.at('etc')), expected);
+  }
+});

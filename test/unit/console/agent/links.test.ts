@@ -1,0 +1,147 @@
+/** An original belongs to the real file, whichever links lead to it. */
+import assert from 'node:assert';
+import * as fs from 'node:fs';
+import test from 'ava';
+import * as fc from 'fast-check';
+import { drawn } from '../../../support/texts.js';
+import { GuardedSite, listingOf, probationMs } from './guarded-site.js';
+
+const releases = { r1: { a: 0o640 }, r2: { a: 0o600, b: 0o604 }, r3: {} };
+type Release = keyof typeof releases;
+
+/** How a rule reaches the files `a` and `b` of a release through `links`, or without it. */
+const forms = {
+  'linked files': { links: (to: string) => ({ a: `${to}/a`, b: `${to}/b` }), through: '', hasFolder: false },
+  'files in a linked folder': { links: (to: string) => ({ current: to }), through: '/current', hasFolder: false },
+  'a linked folder': { links: (to: string) => ({ current: to }), through: '/current', hasFolder: true },
+};
+
+class LinkedSite {
+  readonly site = new GuardedSite(() => ({}));
+  release: Release = 'r1';
+  #text = 'none';
+  #count = 0;
+  readonly #before: ReturnType<typeof listingOf>;
+
+  constructor(readonly form: (typeof forms)[keyof typeof forms]) {
+    for (const [release, files] of Object.entries(releases)) {
+      fs.mkdirSync(this.site.at(`etc/${release}`), { recursive: true });
+      for (const [name, mode] of Object.entries(files)) this.site.put(`etc/${release}/${name}`, release + name, mode);
+    }
+    fs.mkdirSync(this.site.at('links'));
+    this.#before = this.#listing();
+    this.point('r1');
+    this.name(`links${form.through}`);
+  }
+
+  #listing() {
+    return listingOf(this.site.at('etc'), { withHidden: true });
+  }
+
+  point(release: Release): void {
+    this.release = release;
+    for (const [name, target] of Object.entries(this.form.links(`../etc/${release}`))) {
+      fs.rmSync(this.site.at(`links/${name}`), { force: true });
+      fs.symlinkSync(target, this.site.at(`links/${name}`));
+    }
+  }
+
+  name(folder: string): void {
+    const { site, form } = this;
+    const files = ['a', 'b'].map((name) => ({ path: site.at(`${folder}/${name}`), field: 'text' }));
+    site.rule = {
+      ...site.rule,
+      ...(form.hasFolder ? { folder: { path: site.at(folder), field: 'files' } } : { files }),
+    };
+    site.stop();
+  }
+
+  give(text: string) {
+    return this.site.give({ text, files: { a: text, b: text } });
+  }
+
+  async change(): Promise<void> {
+    this.#text = `data ${++this.#count}`;
+    assert.equal(await this.give(this.#text), null);
+    await this.site.pass(probationMs);
+    this.compare();
+  }
+
+  async fail(): Promise<void> {
+    assert.ok(await this.give(`fails health ${++this.#count}`));
+    await this.give(this.#text);
+    await this.site.pass(probationMs);
+    this.compare();
+  }
+
+  /** Only the files that the rule reaches have the data, and they have their own modes. */
+  compare(): void {
+    const own = ['a', 'b'].map((name) => `${this.release}/${name}`);
+    const delivered = own.map((path) => [path, `${this.#before[path]?.slice(0, 3) ?? '\\d+'} ${this.#text}`] as const);
+    const found = this.#listing();
+    for (const [path, pattern] of delivered) assert.match(found[path] ?? '', new RegExp(`^${pattern}$`), path);
+    assert.deepEqual(found, { ...this.#before, ...Object.fromEntries(own.map((path) => [path, found[path]])) });
+  }
+
+  async remove(): Promise<void> {
+    assert.equal(await this.site.give(null), null);
+    assert.deepEqual([this.#listing(), listingOf(this.site.at('data/edits'))], [this.#before, {}]);
+  }
+}
+
+const steps: Readonly<Record<string, (site: LinkedSite, release: Release) => unknown>> = {
+  point: (site, release) => site.point(release),
+  'point, and let the agent look': (site, release) => {
+    site.point(release);
+    return site.site.pass(probationMs);
+  },
+  change: (site) => site.change(),
+  fail: (site) => site.fail(),
+  restart: ({ site }) => {
+    site.stop();
+    return site.pass(0).then(() => site.pass(probationMs));
+  },
+  'name the real path, and the link again': async (site) => {
+    await site.change();
+    site.name(`etc/${site.release}`);
+    await site.fail();
+    site.name(`links${site.form.through}`);
+    await site.change();
+  },
+};
+
+for (const [title, form] of Object.entries(forms))
+  test(`with ${title}, every file that the agent has left is as it was`, async (t) => {
+    t.timeout(120_000);
+    const unseen = new Set(Object.keys(steps));
+    const step = fc.tuple(fc.constantFrom(...unseen), fc.constantFrom<Release>('r1', 'r2', 'r3'));
+    const property = fc.asyncProperty(fc.array(step, { maxLength: 6, size: 'max' }), async (script) => {
+      const site = new LinkedSite(form);
+      await site.change();
+      for (const [name, release] of script) {
+        await steps[name]?.(site, release);
+        unseen.delete(name);
+      }
+      await site.remove();
+    });
+    await fc.assert(property, drawn(20)).catch((error: Error) => t.fail(`${error.message}\n${error.cause}`));
+    t.deepEqual([...unseen], []);
+  });
+
+for (const [title, edit, expected] of [
+  ['is deleted, it stays absent', undefined, {}],
+  ["is replaced by an editor's copy, that gets the original", 'edit', { a: '644 r1a' }],
+] as const)
+  test(`if a link ${title}`, async (t) => {
+    const site = new GuardedSite((at) => ({ files: [{ path: at('enabled/a'), field: 'text' }] }));
+    site.put('etc/a', 'r1a');
+    fs.mkdirSync(site.at('enabled'));
+    fs.symlinkSync('../etc/a', site.at('enabled/a'));
+    await site.give({ text: 'one' });
+    await site.pass(probationMs);
+    fs.rmSync(site.at('enabled/a'));
+    if (edit) site.put('enabled/a', edit);
+    await site.give(null);
+    const found = ['enabled', 'etc'].map((name) => listingOf(site.at(name), { withHidden: true }));
+    t.deepEqual(found, [expected, { a: '644 r1a' }]);
+  });
