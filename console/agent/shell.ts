@@ -1,7 +1,7 @@
 /** Runs one of the agent's commands in a shell, with limits on its time and on the output that is kept. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { addAbortListener, once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
@@ -71,13 +71,14 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
     if (!output.add(chunk) && input !== undefined) stop.resolve({ type: 'overflow' });
   });
   const interrupt = (): void => stop.resolve({ type: 'interrupted' });
-  signal?.addEventListener('abort', interrupt);
+  // Unlike a plain listener, this one is also called if the signal has aborted during the start.
+  const listening = signal && addAbortListener(signal, interrupt);
   const timer = setTimeout(() => stop.resolve({ type: 'timeout', afterMs: timeoutMs }), timeoutMs);
 
   // The result of a command with input is complete only at the end of its output.
   const stoppedFor = await Promise.race([input === undefined ? exited : closed, stop.promise]);
   clearTimeout(timer);
-  signal?.removeEventListener('abort', interrupt);
+  listening?.[Symbol.dispose]();
   if (stoppedFor !== undefined) {
     signalSession(child, 'SIGTERM');
     await closedWithin(terminateMaxMs);

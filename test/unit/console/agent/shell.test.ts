@@ -29,6 +29,13 @@ test('neither stream crowds out the other, and no room is wasted', async (t) => 
   await t.notThrowsAsync(fc.assert(shares, { seed: testSeed() }));
 });
 
+test('a command ends if it is interrupted while it starts', async (t) => {
+  const stop = new AbortController();
+  const running = runShell('sleep 300', { env: process.env, timeoutMs: 10_000, signal: stop.signal });
+  stop.abort();
+  t.like(await running, { ending: { type: 'interrupted' } });
+});
+
 const lasting = `sh -c 'trap "" TERM; echo $$ >"$PID_FILE"; exec sleep 300'`;
 
 for (const [title, line, isStopped] of [
