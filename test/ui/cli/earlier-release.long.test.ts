@@ -53,6 +53,7 @@ for (const [what, options] of [
       t.like(await quorate(line), { code: 0 }, line);
 
     await cluster.restart('n1', {});
+    if (what === 'leader') await cluster.leader();
     await outputOf(quorate('model create service --name new'));
   });
 
