@@ -3,6 +3,7 @@
  * follows when a path leads elsewhere, or when the rule reaches the same place by another path.
  */
 import { basename, dirname, join, resolve } from 'node:path';
+import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { FileReader } from './file-reader.js';
 import { type Access, type FileSet, type FileVersion, linkAt, realPathOf } from './file-version.js';
@@ -131,9 +132,8 @@ export function followLinks(record: RuleRecord, scope: Scope, { isClaimed, acces
       return version && original ? { ...version, ...accessOf(path, original) } : version;
     });
   // The files that a first config has found are those of the former places.
-  const isCurrent = (key: string): boolean =>
-    Boolean(record.sets[key]?.revision) || key === record.loaded || Object.keys(takenOver).length === 0;
-  const sets = Object.fromEntries(Object.entries(record.sets).filter(([key]) => isCurrent(key)));
+  const withFound = (files: FileSet): FileSet =>
+    mapValues(files, (found, path) => (path in takenOver ? (takenOver[path] ?? null) : found));
   return {
     replaced: mapValues(takenOver, (_version, path) => record.originals[path] ?? null),
     record: {
@@ -141,7 +141,10 @@ export function followLinks(record: RuleRecord, scope: Scope, { isClaimed, acces
       places,
       links,
       originals: { ...originals, ...takenOver },
-      sets: mapValues(sets, (set) => ({ ...set, files: withAccess(set.files) })),
+      sets: mapValues(record.sets, (set, key) => ({
+        ...set,
+        files: (key === noConfig.key ? withFound : withAccess)(set.files),
+      })),
       dropped,
       held: [...held],
       made: [...new Set([...record.made, ...record.made.flatMap(moveOf).map(({ left }) => left)])],

@@ -26,8 +26,9 @@ export function listingOf(folder: string, { withHidden = false } = {}): Listing 
   const entries = fs.existsSync(folder) ? fs.readdirSync(folder, { recursive: true, withFileTypes: true }) : [];
   const listed = entries.map((each) => {
     const path = join(each.parentPath, each.name);
-    const mode = (fs.statSync(path).mode & 0o777).toString(8);
-    return [relative(folder, path), each.isFile() ? `${mode} ${fs.readFileSync(path, 'utf8')}` : mode] as const;
+    const found = fs.statSync(path);
+    const mode = (found.mode & 0o777).toString(8);
+    return [relative(folder, path), found.isFile() ? `${mode} ${fs.readFileSync(path, 'utf8')}` : mode] as const;
   });
   return Object.fromEntries(listed.filter(([name]) => withHidden || !name.includes('~')));
 }

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import test from 'ava';
 import * as fc from 'fast-check';
 import { drawn } from '../../../support/texts.js';
-import { GuardedSite, listingOf, probationMs } from './guarded-site.js';
+import { GuardedSite, type Listing, listingOf, probationMs } from './guarded-site.js';
 
 const releases = { r1: { a: 0o640 }, r2: { a: 0o600, b: 0o604 }, r3: {} };
 type Release = keyof typeof releases;
@@ -124,24 +124,100 @@ for (const [title, form] of Object.entries(forms))
       }
       await site.remove();
     });
-    await fc.assert(property, drawn(20)).catch((error: Error) => t.fail(`${error.message}\n${error.cause}`));
+    await fc
+      .assert(property, {
+        ...drawn(20),
+        examples: [
+          [
+            [
+              ['point', 'r2'],
+              ['fail', 'r1'],
+            ],
+          ],
+        ],
+      })
+      .catch((error: Error) => t.fail(`${error.message}\n${error.cause}`));
     t.deepEqual([...unseen], []);
   });
 
-for (const [title, edit, expected] of [
-  ['is deleted, it stays absent', undefined, {}],
-  ["is replaced by an editor's copy, that gets the original", 'edit', { a: '644 r1a' }],
-] as const)
-  test(`if a link ${title}`, async (t) => {
-    const site = new GuardedSite((at) => ({ files: [{ path: at('enabled/a'), field: 'text' }] }));
-    site.put('etc/a', 'r1a');
-    fs.mkdirSync(site.at('enabled'));
-    fs.symlinkSync('../etc/a', site.at('enabled/a'));
-    await site.give({ text: 'one' });
-    await site.pass(probationMs);
-    fs.rmSync(site.at('enabled/a'));
-    if (edit) site.put('enabled/a', edit);
-    await site.give(null);
-    const found = ['enabled', 'etc'].map((name) => listingOf(site.at(name), { withHidden: true }));
-    t.deepEqual(found, [expected, { a: '644 r1a' }]);
+/** The rule's files `enabled/a` and `enabled/b` are links to hand-written ones. */
+async function withLinks() {
+  const site = new GuardedSite((at) => ({
+    files: ['a', 'b'].map((name) => ({ path: at(`enabled/${name}`), field: 'text' })),
+  }));
+  const point = (name: string, target: string): void => {
+    fs.rmSync(site.at(`enabled/${name}`), { force: true });
+    fs.symlinkSync(`../etc/${target}`, site.at(`enabled/${name}`));
+  };
+  fs.mkdirSync(site.at('enabled'));
+  for (const name of ['a', 'b']) {
+    site.put(`etc/${name}`, name);
+    point(name, name);
+  }
+  await site.give({ text: 'one' });
+  const unlink = (): void => fs.rmSync(site.at('enabled/a'));
+  const listings = () => ['enabled', 'etc'].map((name) => listingOf(site.at(name), { withHidden: true }));
+  return { site, point, unlink, listings };
+}
+
+const [a, b] = ['644 a', '644 b'];
+const actions: Readonly<Record<string, [(linked: Awaited<ReturnType<typeof withLinks>>) => void, Listing, Listing]>> = {
+  'a deleted link stays absent': [({ unlink }) => unlink(), { b }, { a, b }],
+  "an editor's copy in the place of a link gets the original": [
+    ({ site, unlink }) => {
+      unlink();
+      site.put('enabled/a', 'edit');
+    },
+    { a, b },
+    { a, b },
+  ],
+  "a copy of the agent's file gets the original": [
+    ({ site, point }) => {
+      fs.copyFileSync(site.at('etc/a'), site.at('etc/copy'));
+      point('a', 'copy');
+    },
+    { a, b },
+    { a, b, copy: a },
+  ],
+  'an edit of the former target stays': [
+    ({ site, point }) => {
+      site.put('etc/a', 'edit');
+      point('a', 'new');
+      site.put('etc/new', 'new');
+    },
+    { a: '644 new', b },
+    { a: '644 edit', b, new: '644 new' },
+  ],
+  'two links may change places': [
+    ({ point }) => {
+      point('a', 'b');
+      point('b', 'a');
+    },
+    { a: b, b: a },
+    { a, b },
+  ],
+};
+
+for (const [title, [act, ...expected]] of Object.entries(actions))
+  test(`after the removal of the config, ${title}`, async (t) => {
+    const linked = await withLinks();
+    await linked.site.pass(probationMs);
+    act(linked);
+    if (fs.existsSync(linked.site.at('enabled/a'))) {
+      await linked.site.give({ text: 'two' });
+      t.deepEqual(linked.listings()[0]?.['a'], '644 two');
+    }
+    await linked.site.give(null);
+    t.deepEqual(linked.listings(), expected);
   });
+
+test('a first config that fails after its link was pointed elsewhere leaves both files as they were', async (t) => {
+  const site = new GuardedSite((at) => ({ files: [{ path: at('link'), field: 'text' }] }));
+  for (const name of ['a', 'b']) site.put(`etc/${name}`, name);
+  fs.symlinkSync('etc/a', site.at('link'));
+  await site.give({ text: 'kills the agent, and fails reload' });
+  fs.rmSync(site.at('link'));
+  fs.symlinkSync('etc/b', site.at('link'));
+  await site.give(null);
+  t.deepEqual(listingOf(site.at('etc'), { withHidden: true }), { a, b });
+});
