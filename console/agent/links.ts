@@ -34,13 +34,15 @@ export const hasPlaces = ({ places }: RuleRecord, scope: Scope): boolean =>
 const entryOf = (scope: Scope | undefined, path: string): string =>
   scope?.folder !== undefined && isBelow(scope.folder, path) && !scope.files.includes(path) ? scope.folder : path;
 
+/** Where a link with this text would lead if it lay at `path`. */
+const targetFrom = (path: string, link = ''): string => realPathOf(resolve(realPathOf(dirname(path)), link));
+
 /** A record without `places` knows only the last link of each file. */
 function formerPlace({ places, links }: RuleRecord, entry: string): string {
   const link = links?.[entry];
   if (places?.[entry] !== undefined) return places[entry];
   if (link === undefined || link === linkAt(entry)) return realPathOf(entry);
-  const parent = realPathOf(dirname(entry));
-  return link === '' ? join(parent, basename(entry)) : realPathOf(resolve(parent, link));
+  return link === '' ? join(realPathOf(dirname(entry)), basename(entry)) : targetFrom(entry, link);
 }
 
 /** Whether the path no longer leads to the file that the agent took over. */
@@ -115,8 +117,9 @@ export function followLinks(record: RuleRecord, scope: Scope, { isClaimed, acces
   const takenOver: Record<string, FileVersion | null> = {};
   for (const { path, entry, root, left, reached } of moves) {
     const present = read(path, root && entry);
-    // An editor has saved its copy in the place of the link.
-    const isEdit = present !== null && Boolean(record.links?.[path]) && links[path] === '';
+    // An editor has saved its copy in the place of the link, whose folder is still the same.
+    const link = record.links?.[path];
+    const isEdit = present !== null && links[path] === '' && Boolean(link) && targetFrom(path, link) === left;
     if (known.has(reached)) {
       takenOver[path] = known.get(reached) ?? null;
       if (reached !== path && held.delete(reached)) delete originals[reached];

@@ -221,3 +221,19 @@ test('a first config that fails after its link was pointed elsewhere leaves both
   await site.give(null);
   t.deepEqual(listingOf(site.at('etc'), { withHidden: true }), { a, b });
 });
+
+test('a file of another folder is no edit, although the former folder had a link in its place', async (t) => {
+  const site = new GuardedSite((at) => ({ files: [{ path: at('current/main'), field: 'text' }] }));
+  site.put('etc/r1/a', 'a');
+  site.put('etc/r2/main', 'b');
+  fs.symlinkSync('a', site.at('etc/r1/main'));
+  const before = listingOf(site.at('etc'));
+  for (const release of ['r1', 'r2']) {
+    fs.rmSync(site.at('current'), { force: true });
+    fs.symlinkSync(`etc/${release}`, site.at('current'));
+    await site.give({ text: release });
+    await site.pass(probationMs);
+  }
+  await site.give(null);
+  t.deepEqual(listingOf(site.at('etc'), { withHidden: true }), before);
+});
