@@ -90,7 +90,7 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
     const { routersTimeline } = source;
     await runWrite(context, session, given, async () => ({
       ...(await intentToCreate(client, settings, [...routers, ...holders.map(creationOf)], isCopy)),
-      unadopted: routersTimeline === leader.position?.timeline.id ? undefined : routersTimeline,
+      otherTimeline: routersTimeline === leader.position?.timeline.id ? undefined : routersTimeline,
       preview() {
         const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];
         if (out.json) out.printJson(planJson(source, plan));

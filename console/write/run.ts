@@ -56,7 +56,7 @@ export interface Write {
   readonly state: RolloutState | null;
   readonly intent: Intent;
   /** See `Awaited`. */
-  readonly unadopted?: string | undefined;
+  readonly otherTimeline?: string | undefined;
   /** Prints the result of a dry run. */
   preview?(plan: WritePlan): void;
   /** Prints the plan before anything is written. @returns the confirmation that the plan needs, if any */
@@ -166,7 +166,7 @@ async function writeAtOnce({ context, session: { client }, given }: Run, write: 
     const described =
       waits && position === null && entities ? await describedIn(client, [...entities]) : describedBy(intent);
     if (position === null && described === undefined) return undefined;
-    const awaited = { position, described, stopping: plan.stopping, unadopted: write.unadopted };
+    const awaited = { position, described, stopping: plan.stopping, otherTimeline: write.otherTimeline };
     return (await waitForRouters(context, client, settings, awaited))?.routers;
   };
   await write.writeAtOnce(plan, awaitRouters, waits);

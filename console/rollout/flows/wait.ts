@@ -44,7 +44,7 @@ export interface Awaited {
   /** The online routers that the change stops. They are not counted as applied. */
   readonly stopping?: readonly string[] | undefined;
   /** The id of another timeline. Its routers follow only after `routers adopt`, so they are named, and not awaited. */
-  readonly unadopted?: string | undefined;
+  readonly otherTimeline?: string | undefined;
   /** See `routers.rollout`. */
   readonly lostAfter?: Position | undefined;
   /** The routers that a rollout has found to be within the tolerance. */
@@ -111,7 +111,7 @@ export async function waitForRouters(
   const baseline = baselines.get(client);
   baselines.delete(client);
   const files = position === null ? described : undefined;
-  const selection = new AwaitedRouters(client, files, awaited.unadopted);
+  const selection = new AwaitedRouters(client, files, awaited.otherTimeline);
   const written = awaited.parts ?? (position === null ? [] : [position]);
   const options = {
     position,

@@ -49,6 +49,7 @@ test("after all controller disks and backups are lost, the model is recovered fr
   await cluster.waitUntil(hasAlarm('routers-not-following'), 'the router to keep its model', slowMs);
   const imported = JSON.parse(await quorate('import', rescued, '--yes', '--wait', '--json'));
   t.regex(imported.warnings.join(), /only after `quorate routers adopt`: r1/);
+  t.regex(imported.warnings.join(), /nobody has confirmed the change: .* have not been adopted yet/);
   t.is(await hash(), before);
 
   const changes: unknown[] = [];
