@@ -4,11 +4,15 @@
  */
 import { groupsOf, type Range } from './key-forms.js';
 
+/** The endings of such names, as the source of a regular expression. */
+export const secretEnding = '(?:password|secret|token)';
+
 const isNoSecret = (value: string): boolean => /^(?:true|false|yes|no|on|off|0|1|null|none|[\W_]{0,2})$/i.test(value);
 
+const secretName = new RegExp(`${secretEnding}$`, 'i');
+
 /** The tags of Quorate hold only public keys. */
-export const isSecretName = (name: string): boolean =>
-  /(?:password|secret|token)$/i.test(name) && !/(?:^|\.)quorate\./.test(name);
+export const isSecretName = (name: string): boolean => secretName.test(name) && !/(?:^|\.)quorate\./.test(name);
 
 /** The secret in the value of a map's entry. It may be a file, whose line break stays. */
 export function secretOfEntry(name: string, value: string): Range | undefined {
@@ -17,7 +21,7 @@ export function secretOfEntry(name: string, value: string): Range | undefined {
 }
 
 /** A name, which may be in quotes. Those may be escaped, because a text may hold JSON. */
-const name = String.raw`(?:password|secret|token)(?:\\{0,4}["']\]?)?`;
+const name = String.raw`${secretEnding}(?:\\{0,4}["']\]?)?`;
 const assigned = String.raw`[ \t]*(?:=>|[:?+]=|[:=])[ \t]*`;
 /** A character of a value without quotes. In a connection string or a URL, the next setting ends the value. */
 const bare = String.raw`(?:(?![;&,][\w-]+=|\\n)\S)`;
@@ -25,7 +29,7 @@ const closers = String.raw`(?:\\{0,4}["']|[,;}]){0,8}`;
 const lineEnd = String.raw`(?=[ \t]*(?:$|\\n)|[ \t]+(?:#|;|//))`;
 const valueMax = '{1,4096}';
 /** Before a space, the end of a path is no name, and neither is a condition of HAProxy. And an address, a path or a variable after it is part of a directive. */
-const spacedName = String.raw`(?=password|secret|token)(?<!/[\w.-]{0,64}|\bacl[ \t]{1,32}[\w.-]{0,64}|[ \t](?:if|unless)[ \t][\w \t!|.-]{0,200})${name}[ \t]+(?!(?:[a-z]+://\S*|[\w.-]+:\d{1,5}|/[a-z/_.-]*|\$[a-z_]+|publickey|keyboard-interactive)(?![^\s;]))`;
+const spacedName = String.raw`(?=${secretEnding})(?<!/[\w.-]{0,64}|\bacl[ \t]{1,32}[\w.-]{0,64}|[ \t](?:if|unless)[ \t][\w \t!|.-]{0,200})${name}[ \t]+(?!(?:[a-z]+://\S*|[\w.-]+:\d{1,5}|/[a-z/_.-]*|\$[a-z_]+|publickey|keyboard-interactive)(?![^\s;]))`;
 const pattern = (source: string): RegExp => new RegExp(source, 'dgim');
 
 const patterns: readonly RegExp[] = [
@@ -57,8 +61,8 @@ const patterns: readonly RegExp[] = [
   // A block of YAML, a variable of Kubernetes, XML, and the login in a URL
   pattern(String.raw`${name}:[ \t]*[|>][-+]?[ \t]*\r?\n[ \t]+(\S+)${lineEnd}`),
   pattern(String.raw`name: [^\s]{0,200}?${name}\s{1,64}value: ["']?([^\s"']+)["']?${lineEnd}`),
-  pattern(String.raw`(?:password|secret|token)>\s{0,256}(?:<!\[CDATA\[([^\s<>]+)\]\]>)\s{0,256}</`),
-  pattern(String.raw`(?:password|secret|token)>\s{0,256}([^\s<>]+)\s{0,256}</`),
+  pattern(String.raw`${secretEnding}>\s{0,256}(?:<!\[CDATA\[([^\s<>]+)\]\]>)\s{0,256}</`),
+  pattern(String.raw`${secretEnding}>\s{0,256}([^\s<>]+)\s{0,256}</`),
   // The user and the password may have an @, and the password a slash. A port and a path are no password.
   pattern(String.raw`://[^\s/:"'\[]{0,200}:(?!\d{1,5}[/?,;]|[$%{][^\s/@]{0,64}/)((?:(?!://)[^\s"']){1,512})@`),
   // In YAML, a value on the next line, or after an anchor or a tag

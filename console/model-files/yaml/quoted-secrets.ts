@@ -1,12 +1,19 @@
 /** Errors and warnings reach a pipeline's log, so they must not quote the value of a secret setting. Pure. */
+import { secretEnding } from '../../../messaging/util/secret-settings.js';
 
 export const misreadSecret = 'YAML may not read this secret as it is meant';
 export const quoteSecret = 'Put it between straight quotes.';
 
 /** The value may stand in the next line, unless a map begins there. The path of a `!file` is no secret. */
-const settings = /(?:password|secret|token)["']?[:=](?:[ \t]*|\s+(?![\w-]+:\s))(?!!file\s)(?<value>\S+(?: #\S+)?)/gi;
+const settings = new RegExp(
+  String.raw`${secretEnding}["']?[:=](?:[ \t]*|\s+(?![\w-]+:\s))(?!!file\s)(?<value>\S+(?: #\S+)?)`,
+  'gi',
+);
 /** The further lines of such a value, which are indented more than its name. */
-const continued = /^( *)[^\s:]*(?:password|secret|token)["']?:(?!\s+[\w-]+:\s).*(?<value>(?:\r?\n\1 .*)+)/gim;
+const continued = new RegExp(
+  String.raw`^( *)[^\s:]*${secretEnding}["']?:(?!\s+[\w-]+:\s).*(?<value>(?:\r?\n\1 .*)+)`,
+  'gim',
+);
 
 /**
  * YAML may split a value anywhere, so a part of it counts too.
