@@ -122,7 +122,7 @@ export class RuleCommands {
       const sha256 = sha256Of(bytes);
       const kept = earlier.map((each) => each?.[path]).find(Boolean);
       const held = kept ?? deleted.versionOf(path);
-      const isNewKey = !kept && held?.sha256 !== sha256 && holdsKey(bytes);
+      const isNewKey = !kept && this.#ownAccess(path).mode === undefined && held?.sha256 !== sha256 && holdsKey(bytes);
       rendered[path] = { sha256, bytes, ...this.accessOf(path, { ...held, ...(isNewKey && { mode: 0o600 }) }) };
     };
     for (const [path, text] of this.folderTexts(data)) add(path, Buffer.from(text));
@@ -134,9 +134,13 @@ export class RuleCommands {
 
   /** The mode and the owner of a file that replaces `held`. Contents from the model never inherit a setuid or setgid bit. */
   accessOf(path: string, held: Partial<Access>): Access {
-    const named = this.#files.find((each) => each.path === path);
-    const { mode, uid, gid } = named ?? { mode: this.#rule.folder?.mode, ...this.#folderOwner };
+    const { mode, uid, gid } = this.#ownAccess(path);
     return { mode: mode ?? (held.mode ?? 0o644) & 0o777, uid: uid ?? held.uid ?? -1, gid: gid ?? held.gid ?? -1 };
+  }
+
+  /** What the rule says about the mode and the owner of a file. */
+  #ownAccess(path: string): Owner & Pick<FileRule, 'mode'> {
+    return this.#files.find((each) => each.path === path) ?? { mode: this.#rule.folder?.mode, ...this.#folderOwner };
   }
 
   /** A time limit for a `render` that may hang because of the very change that is being taken back. */
