@@ -33,12 +33,13 @@ const suspectsMax = 64;
 
 export async function change(parts: RuleParts, data: unknown, call: Call): Promise<void> {
   const { site, commands, program } = parts;
+  const hasMoved = site.watchPlaces();
   const first = await draftOf(site, commands, data, call);
   if (first.isNew) await checkDraft(site, commands, first, call);
   const effects = await findEffects(parts, first, call);
   const hadFiles = Object.values(site.loaded ? site.filesOf(site.loaded) : first.present).some(Boolean);
   const probe = first.isNew ? await program.probe(hadFiles, call) : { wasRunning: false };
-  const draft = await renderLast(parts, first, call);
+  const draft = await renderLast(parts, first, hasMoved(), call);
   const attempt = { ...probe, hadFiles, ...(await install(parts, draft, effects, probe, call)) };
   await reload(parts, attempt, call).catch(async (error: unknown) => {
     throw await afterFailure(parts, attempt, error, call);
@@ -54,12 +55,16 @@ async function findEffects({ rule, site, commands }: RuleParts, { set, rendered,
   return effectsOf({ types, data, previous: call.previousData ?? null, hasNewFiles: isNew, differs }, site.loaded);
 }
 
-/** A `render` may write further files, so the last one before a check or a reload has the data that is being loaded. */
-async function renderLast({ site, commands }: RuleParts, first: Draft, call: Call): Promise<Draft> {
+/**
+ * A `render` may write further files, so the last one before a check or a reload has the data that is being loaded.
+ * @param hasMoved whether a link was switched meanwhile, so that the first draft is about other files
+ */
+async function renderLast({ site, commands }: RuleParts, first: Draft, hasMoved: boolean, call: Call): Promise<Draft> {
   const { data, revision } = first.set;
-  if (commands.hasRenderedLast(data, revision)) return first;
+  if (!hasMoved && commands.hasRenderedLast(data, revision)) return first;
+  await site.followLinks();
   const draft = await draftOf(site, commands, data, call);
-  if (hasOtherContents(draft.wanted, first.wanted)) await checkDraft(site, commands, draft, call);
+  if (hasMoved || hasOtherContents(draft.wanted, first.wanted)) await checkDraft(site, commands, draft, call);
   return { ...draft, isNew: first.isNew || draft.isNew };
 }
 

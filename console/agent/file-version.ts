@@ -68,9 +68,9 @@ export function readSet(paths: Iterable<string>, read: (path: string) => FileVer
   return Object.fromEntries(Array.from(paths, (path) => [path, read(path)]));
 }
 
-/** Where the path points; empty if it is no link. */
 export type Access = Pick<FileVersion, 'mode' | 'uid' | 'gid'>;
 
+/** Where the path points; empty if it is no link. */
 export const linkAt = (path: string): string => tryOr(() => readlinkSync(path), '');
 
 /** Follows symbolic links, even to a file that does not exist yet. */

@@ -6,7 +6,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { FileReader } from './file-reader.js';
-import { type Access, type FileSet, type FileVersion, linkAt, realPathOf } from './file-version.js';
+import { type Access, type FileSet, type FileVersion, linkAt, readSet, realPathOf } from './file-version.js';
 import { isBelow } from './folder.js';
 import { hasRendered, mapValues, type RuleRecord, type Scope } from './record.js';
 
@@ -27,7 +27,7 @@ export const placesOf = (record: RuleRecord, scope: Scope) => ({
   links: { ...record.links, ...mapOf(scope.files, linkAt) },
 });
 
-export const hasPlaces = ({ places }: RuleRecord, scope: Scope): boolean =>
+export const hasPlaces = ({ places }: Pick<RuleRecord, 'places'>, scope: Scope): boolean =>
   entriesOf(scope).every((entry) => places?.[entry] === realPathOf(entry));
 
 /** The file or the folder of the rule through which a path is reached. */
@@ -89,72 +89,97 @@ export function withPresentPaths(record: RuleRecord, scope: Scope): RuleRecord {
   };
 }
 
+/** A file of the rule whose path has led to `left`, and now leads to `reached`. */
+interface Move {
+  readonly path: string;
+  readonly left: string;
+  readonly reached: string;
+  /** The real folder through which `left` is reached; empty for a file that the rule names. */
+  readonly root: string;
+}
+
 /**
  * The record after somebody has pointed paths elsewhere. The files that they lead to now are taken over. Those that they have
  * left count as dropped by the rule, as long as they have the agent's contents.
- * @returns `replaced`, the originals that their paths no longer have
+ * @returns also `replaced`, the originals that their paths no longer have, and `adapted`, which gives the files of a set of
+ * this key their form at the new places
  */
 export function followLinks(record: RuleRecord, scope: Scope, { isClaimed, accessOf }: Surroundings) {
   const { places, links } = placesOf(record, scope);
   const former = mapOf(entriesOf(scope), (entry) => formerPlace(record, entry));
-  const moveOf = (path: string) => {
+  const moveOf = (path: string): Move | [] => {
     const entry = entryOf(scope, path);
-    const [from, to] = [former[entry], places[entry]];
-    if (from === undefined || from === to) return [];
-    const rest = path.slice(entry.length);
-    return { path, entry, root: rest && from, left: from + rest, reached: to + rest };
+    const [from, to, rest] = [former[entry], places[entry], path.slice(entry.length)];
+    return from === undefined || from === to ? [] : { path, root: rest && from, left: from + rest, reached: to + rest };
   };
   const moves = [...new Set([...scope.files, ...record.held])]
     .filter((path) => path in record.originals)
     .flatMap(moveOf);
-  const [originals, dropped] = [{ ...record.originals }, { ...record.dropped }];
-  const held = new Set(record.held);
-  // A link may return to a file that it has left, or take the place of another link.
-  const known = new Map([
-    ...record.held.filter((path) => path in dropped).map((path) => [path, originals[path] ?? null] as const),
-    ...moves.map(({ path, left }) => [left, originals[path] ?? null] as const),
-  ]);
-  const takenOver: Record<string, FileVersion | null> = {};
-  for (const { path, entry, root, left, reached } of moves) {
-    const present = read(path, root && entry);
-    // An editor has saved its copy in the place of the link, whose folder is still the same.
-    const link = record.links?.[path];
-    const isEdit = present !== null && links[path] === '' && Boolean(link) && targetFrom(path, link) === left;
-    if (known.has(reached)) {
-      takenOver[path] = known.get(reached) ?? null;
-      if (reached !== path && held.delete(reached)) delete originals[reached];
-    } else if (!isEdit && !hasRendered(record, path, present)) takenOver[path] = present;
-    if (isClaimed(realPathOf(left)) || !hasRendered(record, path, read(left, root))) continue;
-    originals[left] = record.originals[path] ?? null;
-    dropped[left] = root;
-    held.add(left);
-  }
-  const withAccess = (files: FileSet): FileSet =>
+  const { takenOver, regained } = takeoversOf(record, scope, moves);
+  const found = readAll(new Map(moves.map(({ left, root }) => [left, root])));
+  const leftBehind = moves.filter(
+    ({ path, left }) => !isClaimed(realPathOf(left)) && hasRendered(record, path, found[left]),
+  );
+  const forLeft = <Value>(valueFor: (move: Move) => Value) =>
+    Object.fromEntries(leftBehind.map((move) => [move.left, valueFor(move)]));
+  const kept = Object.entries(record.originals).filter(([path]) => !regained.has(path));
+  const adapted = (key: string, files: FileSet): FileSet =>
     mapValues(files, (version, path) => {
       const original = takenOver[path];
+      // The files that a first config has found are those of the former places.
+      if (key === noConfig.key) return original === undefined ? version : original;
       return version && original ? { ...version, ...accessOf(path, original) } : version;
     });
-  // The files that a first config has found are those of the former places.
-  const withFound = (files: FileSet): FileSet =>
-    mapValues(files, (found, path) => (path in takenOver ? (takenOver[path] ?? null) : found));
   return {
+    adapted,
     replaced: mapValues(takenOver, (_version, path) => record.originals[path] ?? null),
     record: {
       ...record,
       places,
       links,
-      originals: { ...originals, ...takenOver },
-      sets: mapValues(record.sets, (set, key) => ({
-        ...set,
-        files: (key === noConfig.key ? withFound : withAccess)(set.files),
-      })),
-      dropped,
-      held: [...held],
+      originals: {
+        ...Object.fromEntries(kept),
+        ...forLeft(({ path }) => record.originals[path] ?? null),
+        ...takenOver,
+      },
+      sets: mapValues(record.sets, (set, key) => ({ ...set, files: adapted(key, set.files) })),
+      dropped: { ...record.dropped, ...forLeft(({ root }) => root) },
+      held: [...new Set([...record.held.filter((path) => !regained.has(path)), ...leftBehind.map(({ left }) => left)])],
       made: [...new Set([...record.made, ...record.made.flatMap(moveOf).map(({ left }) => left)])],
     },
   };
 }
 
-/** Something that cannot be read is in the way of every write, so it is never replaced. */
-const read = (path: string, root: string): FileVersion | null =>
-  tryOr(() => new FileReader().read(new Set([path]), () => root || undefined)[path] ?? null, null);
+/** The new originals of the paths that have moved, and the real files that the record knew under a path of their own. */
+function takeoversOf(record: RuleRecord, scope: Scope, moves: readonly Move[]) {
+  const { originals, dropped = {} } = record;
+  // A link may return to a file that it has left, or take the place of another link.
+  const known = new Map([
+    ...record.held.filter((path) => path in dropped).map((path) => [path, originals[path] ?? null] as const),
+    ...moves.map(({ path, left }) => [left, originals[path] ?? null] as const),
+  ]);
+  const found = readAll(new Map(moves.map(({ path, root }) => [path, root && entryOf(scope, path)])));
+  const originalOf = ({ path, left, reached }: Move): FileVersion | null | undefined => {
+    if (known.has(reached)) return known.get(reached);
+    const [present = null, link] = [found[path], record.links?.[path]];
+    // An editor has saved its copy in the place of the link, whose folder is still the same.
+    const isEdit = present !== null && Boolean(link) && linkAt(path) === '' && targetFrom(path, link) === left;
+    return isEdit || hasRendered(record, path, present) ? undefined : present;
+  };
+  const takenOver: FileSet = Object.fromEntries(
+    moves.flatMap((move) => {
+      const original = originalOf(move);
+      return original === undefined ? [] : [[move.path, original] as const];
+    }),
+  );
+  const held = new Set(record.held);
+  const returning = moves.filter(({ path, reached }) => known.has(reached) && reached !== path && held.has(reached));
+  return { takenOver, regained: new Set(returning.map(({ reached }) => reached)) };
+}
+
+/** Something that cannot be read is in the way of every write, so it is never replaced. @param roots by path; see `Move` */
+function readAll(roots: ReadonlyMap<string, string>): FileSet {
+  const reader = new FileReader();
+  const read = (path: string) => reader.read(new Set([path]), () => roots.get(path) || undefined)[path] ?? null;
+  return readSet(roots.keys(), (path) => tryOr(() => read(path), null));
+}

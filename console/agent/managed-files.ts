@@ -31,7 +31,8 @@ export class ManagedFiles {
 
   /** @param isReady resolves when the record may be read. @throws QuorateError `invalid-config` */
   constructor(rule: ApplyRule, context: RuleContext, isReady: () => Promise<unknown> = async () => undefined) {
-    const [site, commands] = [new SiteFiles(scopeOf(rule), context), new RuleCommands(rule, context)];
+    const commands = new RuleCommands(rule, context);
+    const site = new SiteFiles(scopeOf(rule), context, (path, present) => commands.accessOf(path, present));
     this.rule = rule;
     this.types = rule.types;
     this.editsFolder = site.keeper.folder;
@@ -132,10 +133,10 @@ export class ManagedFiles {
   }
 
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    const { site, commands } = this.#parts;
+    const { site } = this.#parts;
     const opened = async (): Promise<Result> => {
       if (!this.#isOpen) await this.#isReady().then(() => site.readRecord());
-      await site.followLinks((path, present) => commands.accessOf(path, present));
+      await site.followLinks();
       if (!this.#isOpen) await site.finishInterrupted();
       this.#isOpen = true;
       return work();

@@ -3,6 +3,7 @@
  * that going back depends on neither `render` nor `check`, nor on what is in the program's folder. The caller names the set.
  */
 import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { tryOr } from '../../messaging/util/try-or.js';
@@ -38,10 +39,13 @@ export class SiteFiles {
   readonly keeper: EditKeeper;
   readonly #scope: Scope;
   readonly #context: FilesContext;
+  readonly #accessOf: Surroundings['accessOf'];
   readonly #reader = new FileReader();
   #record = emptyRecord;
 
-  constructor(scope: Scope, context: FilesContext) {
+  /** @param accessOf only for a caller that writes */
+  constructor(scope: Scope, context: FilesContext, accessOf: Surroundings['accessOf'] = (_path, present) => present) {
+    this.#accessOf = accessOf;
     this.#scope = scope;
     this.#context = context;
     this.holdings = new Holdings(scope, context.ruleFiles);
@@ -68,19 +72,22 @@ export class SiteFiles {
   /** Changes nothing. */
   async readRecord(): Promise<void> {
     const stored = withPresentPaths(await readRecord(this.#context.folder, this.#scope.files), this.#scope);
-    this.#record = this.holdings.adopt(
-      stored,
-      (path) => leadsElsewhere(stored, path) || this.#isClaimed(realPathOf(path)),
-    );
+    const isClaimed = this.#claims();
+    this.#record = this.holdings.adopt(stored, (path) => leadsElsewhere(stored, path) || isClaimed(realPathOf(path)));
   }
 
-  /** Whether a rule has this real path, under whatever name. */
-  #isClaimed(real: string): boolean {
+  /** Returns a test of whether a rule has a real path, under whatever name. */
+  #claims(): Surroundings['isClaimed'] {
     const { ruleFiles = [], ruleFolders = [] } = this.#context;
     const folders = [this.#scope.folder ?? [], ruleFolders].flat().map(realPathOf);
-    return (
-      [...this.#scope.files, ...ruleFiles].map(realPathOf).includes(real) || folders.some((each) => isBelow(each, real))
-    );
+    const files = new Set([...this.#scope.files, ...ruleFiles].map(realPathOf));
+    return (real) => files.has(real) || folders.some((each) => isBelow(each, real));
+  }
+
+  /** Returns a test of whether a path of the rule leads elsewhere than it does now. */
+  watchPlaces(): () => boolean {
+    const now = placesOf(emptyRecord, this.#scope);
+    return () => !hasPlaces(now, this.#scope);
   }
 
   /** If the previous process was killed before the end of a reload, the set that was loaded last returns. */
@@ -115,7 +122,8 @@ export class SiteFiles {
    * @param passed the keys of the sets that the guard may return to
    * @returns the key of the previous set
    */
-  async begin(key: string, set: SavedSet, passed: readonly string[], fields: Partial<RuleRecord>, wayBack: WayBack) {
+  async begin(key: string, given: SavedSet, passed: readonly string[], fields: Partial<RuleRecord>, wayBack: WayBack) {
+    const set = await this.#atPresentPlaces(given, key);
     const record = this.#record;
     const present = this.read(this.holdings.deliveredBy(record, set));
     // A first config goes back to the files that it found.
@@ -135,7 +143,8 @@ export class SiteFiles {
   }
 
   /** Installs a recorded set, also if the record cannot be written. */
-  returnTo(key: string, set: SavedSet, isReloadDue: boolean, wayBack: Exclude<WayBack, 'required'>): Promise<void> {
+  async returnTo(key: string, given: SavedSet, isReloadDue: boolean, wayBack: Exclude<WayBack, 'required'>) {
+    const set = await this.#atPresentPlaces(given, key);
     const record = this.#record;
     const next = { ...record, sets: { ...record.sets, [key]: set }, loaded: key };
     const present = this.read(this.holdings.deliveredBy(record, set));
@@ -143,27 +152,30 @@ export class SiteFiles {
   }
 
   /** Installs a recorded set, and leaves the loaded one as it is. */
-  write(set: SavedSet | undefined): Promise<void> {
+  async write(given: SavedSet | undefined): Promise<void> {
+    const set = given && (await this.#atPresentPlaces(given, given.revision ? '' : noConfig.key));
     return this.#switch(set, this.read(this.holdings.deliveredBy(this.#record, set)), this.#record, 'none');
   }
 
   /** Call this when the program has the files of this set. */
   async markLoaded(key: string): Promise<void> {
-    const { sets, dropped = {} } = this.#record;
-    const set = sets[key];
-    // The record is about to forget the files that links have left.
-    const left = Object.keys(dropped).filter((path) => Object.values(sets).every(({ files }) => !files[path]));
-    if (left.length > 0)
-      removeSpares(
-        this.#context.name,
-        this.layout,
-        left,
-        Object.values(sets).map((each) => this.filesOf(each)),
-      );
+    const set = this.#record.sets[key];
+    this.#removeLeftSpares();
     // The original is still in the record if its copy fails.
     const isKept = await succeeds(this.keeper.keepOriginals(this.holdings.displacedBy(this.#record, set)));
     const record = isKept ? this.holdings.release(this.#record, set, existsSync) : this.#record;
     await this.save({ ...record, loaded: key, isReloadDue: false });
+  }
+
+  /** The record is about to forget the files that links have left. Files that the rule still has may lie beside them. */
+  #removeLeftSpares(): void {
+    const [sets, { dropped = {} }] = [Object.values(this.#record.sets), this.#record];
+    const left = Object.keys(dropped).filter((path) => sets.every(({ files }) => !files[path]));
+    if (left.length === 0) return;
+    const homes = [...new Set(left.map((path) => realPathOf(dropped[path] || dirname(path))))];
+    const isBeside = (path: string): boolean => homes.some((home) => isBelow(home, realPathOf(path)));
+    const kept = sets.map((set) => this.filesOf(set)).map((files) => pick(files, Object.keys(files).filter(isBeside)));
+    removeSpares(this.#context.name, this.layout, left, kept);
   }
 
   /** The files as they were before the agent, or before a first config that has failed. Undefined if it manages none. */
@@ -181,12 +193,18 @@ export class SiteFiles {
   }
 
   /** If somebody has pointed a path elsewhere, the next write takes that file over, and gives the former one back. */
-  async followLinks(accessOf: Surroundings['accessOf']): Promise<void> {
-    if (this.#record.loaded === null || hasPlaces(this.#record, this.#scope)) return;
-    const isClaimed = (real: string): boolean => this.#isClaimed(real);
-    const { record, replaced } = followLinks(this.#record, this.#scope, { isClaimed, accessOf });
-    await this.keeper.keepOriginals(replaced, { onlyNew: true });
-    await this.save(record);
+  async followLinks() {
+    if (this.#record.loaded === null || hasPlaces(this.#record, this.#scope)) return undefined;
+    const followed = followLinks(this.#record, this.#scope, { isClaimed: this.#claims(), accessOf: this.#accessOf });
+    await this.keeper.keepOriginals(followed.replaced, { onlyNew: true });
+    await this.save(followed.record);
+    return followed;
+  }
+
+  /** Call this before each write, because a link may have been switched while a command ran. */
+  async #atPresentPlaces(set: SavedSet, key: string): Promise<SavedSet> {
+    const followed = await this.followLinks();
+    return followed ? { ...set, files: followed.adapted(key, set.files) } : set;
   }
 
   /** Call this when the originals are back. The guard may still return to the sets that have passed. */

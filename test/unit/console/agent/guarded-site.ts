@@ -41,6 +41,8 @@ export class GuardedSite {
   readonly calls: string[] = [];
   /** A file without which the program is unhealthy. */
   needed: string | undefined;
+  /** What somebody else does on the site while a command runs, once. */
+  meanwhile: Partial<Record<string, () => void>> = {};
   rule: ApplyRule;
   ruleFiles: readonly string[] = [];
   #nowMs = 0;
@@ -110,6 +112,8 @@ export class GuardedSite {
   /** The texts of the files say how the program behaves. */
   readonly #shell = async (line: string, { env }: { readonly env: NodeJS.ProcessEnv }): Promise<ShellResult> => {
     if (line !== 'health') this.calls.push(line);
+    this.meanwhile[line]?.();
+    delete this.meanwhile[line];
     if (line === 'reload') this.loaded = listingOf(this.at('etc'));
     const seen = line === 'check' ? listingOf(env['QUORATE_DIR'] ?? '') : this.loaded;
     const says = (words: string): boolean => Object.values(seen).some((text) => text.includes(words));

@@ -95,6 +95,14 @@ const steps: Readonly<Record<string, (site: LinkedSite, release: Release) => unk
     site.point(release);
     return site.site.pass(probationMs);
   },
+  'point during a check': (site, release) => {
+    site.site.meanwhile = { check: () => site.point(release) };
+    return site.change();
+  },
+  'point during the reload of a change that fails': (site, release) => {
+    site.site.meanwhile = { reload: () => site.point(release) };
+    return site.fail();
+  },
   change: (site) => site.change(),
   fail: (site) => site.fail(),
   restart: ({ site }) => {
@@ -126,7 +134,7 @@ for (const [title, form] of Object.entries(forms))
     });
     await fc
       .assert(property, {
-        ...drawn(20),
+        ...drawn(30),
         examples: [
           [
             [
@@ -220,6 +228,12 @@ test('a first config that fails after its link was pointed elsewhere leaves both
   fs.symlinkSync('etc/b', site.at('link'));
   await site.give(null);
   t.deepEqual(listingOf(site.at('etc'), { withHidden: true }), { a, b });
+});
+
+test('a first config has the mode of the file that its link has reached during the check', async (t) => {
+  const site = new LinkedSite(forms['linked files']);
+  await t.notThrowsAsync(async () => steps['point during a check']?.(site, 'r2'));
+  await site.remove();
 });
 
 test('a file of another folder is no edit, although the former folder had a link in its place', async (t) => {
