@@ -25,7 +25,7 @@ export const folderMode = 0o755;
 export const setgidBit = 0o2000;
 
 export const isBelow = (folder: string, path: string): boolean =>
-  path.startsWith(folder.endsWith(sep) ? folder : folder + sep);
+  path.startsWith(folder) && (path[folder.length] === sep || folder.endsWith(sep));
 
 export const entryAt = (path: string) => tryOr(() => lstatSync(path, { throwIfNoEntry: false }), undefined);
 

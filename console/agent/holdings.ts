@@ -3,13 +3,13 @@
  * other belongs to it from just before it is first written, until a set without it has been loaded. Pure.
  */
 import { byText } from '../../messaging/util/words.js';
-import { type FileSet, sha256Of } from './file-version.js';
+import { type FileSet, type FileVersion, sha256Of } from './file-version.js';
 import { isBelow } from './folder.js';
 import type { RuleRecord, SavedSet, Scope } from './record.js';
 
 type Files = Pick<SavedSet, 'revision' | 'files'> | undefined;
 
-const union = (...lists: readonly (readonly string[])[]): string[] => [...new Set(lists.flat())];
+const union = (...lists: readonly (readonly string[])[]): string[] => [...new Set(([] as string[]).concat(...lists))];
 const filtered = <Value>(all: Readonly<Record<string, Value>>, isKept: (path: string) => boolean) =>
   Object.fromEntries(Object.entries(all).filter(([path]) => isKept(path)));
 
@@ -54,11 +54,12 @@ export class Holdings {
 
   /** A path that the set lacks has its original. */
   filesOf(record: RuleRecord, set: Files): FileSet {
-    const known = this.paths(record, set).flatMap((path) => {
+    const known: Record<string, FileVersion | null> = {};
+    for (const path of this.paths(record, set)) {
       const version = set?.files[path] === undefined ? record.originals[path] : set.files[path];
-      return version === undefined && this.#named.has(path) ? [] : [[path, version ?? null] as const];
-    });
-    return Object.fromEntries(known);
+      if (version !== undefined || !this.#named.has(path)) known[path] = version ?? null;
+    }
+    return known;
   }
 
   /**
