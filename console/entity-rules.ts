@@ -1,8 +1,10 @@
 /** The rules that controllers apply to each entity, so that a whole file can be checked before its first entity is written. */
 
+import { expandData, schemaView } from '../messaging/contents/expand.js';
 import { invalidData, invalidSchema } from '../messaging/rules/model/config-refusal.js';
 import type { SchemaChecker } from '../messaging/rules/model/json-schema.js';
 import { checkLabels, checkPatchedLabels } from '../messaging/rules/model/labels.js';
+import { readsTexts } from '../messaging/rules/model/schema-reach.js';
 import { compiled } from '../messaging/util/compiled-schema.js';
 import { softwareVersion } from '../messaging/version.js';
 import { QuorateError, validate } from '../messaging/wire/errors.js';
@@ -10,6 +12,7 @@ import { isJsonMap } from '../messaging/wire/kinds/document.js';
 import { findKind, kindNamed, type Spec } from '../messaging/wire/kinds/index.js';
 import { type Entity, type EntityPatch, entityDraftSchema } from '../messaging/wire/schemas/model.js';
 import type { NodeStatus } from '../messaging/wire/schemas/status.js';
+import { hasAllFiles, knownBlocks } from './contents/known.js';
 
 /** An entity to create. If it has no id, the leader assigns one. */
 export interface Draft {
@@ -67,7 +70,10 @@ export async function entityRules(leader: Pick<NodeStatus, 'version'>, kinds: It
       return parsed(kind, patch.spec ?? {}, 'parsePatch');
     },
     checkData({ name, spec: { schema } }, data, stored) {
-      const problem = isJsonMap(schema) ? schemas?.checkData(schema, data, stored) : null;
+      // Files that only the cluster has are left to the leader.
+      if (!isJsonMap(schema) || !hasAllFiles(data)) return;
+      const files = expandData(data, knownBlocks, schemaView, (path) => readsTexts(schema, path));
+      const problem = schemas?.checkData(schema, files, stored);
       if (problem != null) throw invalidData(name, problem);
     },
   };

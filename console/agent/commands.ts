@@ -1,18 +1,23 @@
 /** Runs the commands of one rule. Each method throws an error whose message is the reason for a rejection. */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
 import type { RouterLog } from '../../messaging/clients/router/index.js';
+import { expandData } from '../../messaging/contents/expand.js';
+import { type Blocks, noBlocks } from '../../messaging/contents/read.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { isKeyInDer } from '../../messaging/util/key-forms.js';
 import { keysIn } from '../../messaging/util/masks.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { ApplyStep } from '../../messaging/wire/schemas/rollout.js';
-import { filesOfField, textOfField } from './field.js';
+import { contentsOf, type DeliveredFile, type Delivery, deliveryOf, modeOf, withExecute } from './delivery.js';
+import { fileOfField } from './field.js';
 import { FileNotes } from './file-notes.js';
-import { type Access, type FileSet, type FileVersion, sha256Of } from './file-version.js';
+import { type Access, type FileSet, type FileVersion, linkVersion, sha256Of } from './file-version.js';
+import type { Arriving } from './folder.js';
 import { filesBelow, isBelow, type Layout, type Leaving, refuseObstacles } from './folder.js';
 import { knownTexts, type Sources } from './known-texts.js';
 import { checkFileRule, type Owner, ownerOf } from './machine-check.js';
@@ -40,6 +45,8 @@ export interface FilesContext {
   readonly log: RouterLog;
   /** Runs the commands. Default: `/bin/sh`. */
   readonly shell?: Shell;
+  /** The router's stored contents. */
+  readonly blocks?: Blocks;
 }
 
 export interface RuleContext extends FilesContext {
@@ -97,36 +104,61 @@ export class RuleCommands {
     this.#directory = [...this.paths.map(dirname), rule.folder?.path ?? []].flat().reduce(commonFolder);
   }
 
-  /** The files that the data puts into the rule's folder. @throws StepError */
-  folderTexts(data: unknown): ReadonlyMap<string, string> {
-    const { folder, types } = this.#rule;
-    return new Map(
-      folder && filesOfField(data, folder.field, types).map(([name, text]) => [join(folder.path, name), text]),
-    );
+  get #blocks(): Blocks {
+    return this.#context.blocks ?? noBlocks;
   }
 
   /** @throws StepError */
-  refuseObstacles(paths: readonly string[], leaving: Leaving): void {
-    const { folder } = this.#rule;
-    if (folder) refuseObstacles(folder.path, paths, leaving, [...this.paths, ...(this.#context.ruleFiles ?? [])]);
+  deliveryOf(data: unknown): Delivery {
+    return deliveryOf(this.#rule, data, this.#blocks);
   }
 
-  /** Unless the rule sets them, a file keeps the mode and the owner of the first `earlier` set that has it, or else its last ones. */
+  /** The mode and the owner of the subfolders that the agent creates. */
+  get folderAccess(): Access {
+    const { uid = -1, gid = -1 } = this.#folderOwner;
+    return { mode: withExecute(this.#rule.folder?.mode ?? 0o644) | 0o700, uid, gid };
+  }
+
+  /** @throws StepError */
+  refuseObstacles({ files, emptyFolders }: Delivery, leaving: Leaving): void {
+    const { folder } = this.#rule;
+    if (folder === undefined) return;
+    const arrivals: Arriving[] = [
+      ...Array.from(files, ([path, { type }]) => ({ path, type: type === 'link' ? type : ('file' as const) })),
+      ...emptyFolders.map((name) => ({ path: join(folder.path, name), type: 'folder' as const })),
+    ];
+    refuseObstacles(folder.path, arrivals, leaving, [...this.paths, ...(this.#context.ruleFiles ?? [])]);
+  }
+
+  /**
+   * Unless the rule sets them, a file keeps the mode and the owner of the first `earlier` set that has it, or else its last ones.
+   * @param earlier the present files, the loaded ones, and those of any further sets
+   */
   async render(data: unknown, earlier: readonly (FileSet | undefined)[], call: Call): Promise<FileSet> {
     const rendered: Record<string, FileVersion> = {};
     this.#lastInput = undefined;
     this.#newest = { data, rendered };
     const beganAt = performance.now();
     const deleted = new FileNotes(this.#context.recordFolder ?? this.#context.folder, 'deleted');
-    const add = (path: string, bytes: Buffer): void => {
-      const sha256 = sha256Of(bytes);
-      const kept = earlier.map((each) => each?.[path]).find(Boolean);
+    const add = (
+      path: string,
+      contents: ReturnType<typeof contentsOf>,
+      type: DeliveredFile['type'] = 'plain',
+    ): void => {
+      const kept = earlier.map((each) => each?.[path]).find((each) => each && each.link === undefined);
       const held = kept ?? deleted.versionOf(path);
-      const isNewKey = !kept && this.#ownAccess(path).mode === undefined && held?.sha256 !== sha256 && holdsKey(bytes);
-      rendered[path] = { sha256, bytes, ...this.accessOf(path, { ...held, ...(isNewKey && { mode: 0o600 }) }) };
+      const isModeFree = this.#ownAccess(path).mode === undefined;
+      const isNewKey = !kept && isModeFree && held?.sha256 !== contents.sha256 && holdsKey(contents.bytes);
+      const access = this.accessOf(path, { ...held, ...(isNewKey && { mode: 0o600 }) });
+      rendered[path] = { ...contents, ...access, ...(isModeFree && modeOf(access.mode, type, earlier[1]?.[path])) };
     };
-    for (const [path, text] of this.folderTexts(data)) add(path, Buffer.from(text));
-    for (const file of this.#files) add(file.path, await this.#renderOne(file, data, call));
+    for (const [path, file] of this.deliveryOf(data).files)
+      if (file.type === 'link') rendered[path] = linkVersion(file.target, this.accessOf(path, {}));
+      else add(path, contentsOf(path, file, earlier, this.#blocks), file.type);
+    for (const file of this.#files) {
+      const bytes = await this.#renderOne(file, data, call);
+      add(file.path, { sha256: sha256Of(bytes), bytes });
+    }
     this.#lastInput = [data, call.revision];
     this.#lastRenderMs = performance.now() - beganAt;
     return rendered;
@@ -159,20 +191,37 @@ export class RuleCommands {
 
   /** Whether `data` renders to something other than `files`, or is refused. Running out of time shows neither. */
   async rendersOther(data: unknown, files: FileSet, call: Call): Promise<boolean> {
-    const texts = tryOr(() => [...this.folderTexts(data)], undefined);
-    if (texts?.length !== Object.keys(files).length - this.paths.length) return true;
-    if (texts.some(([path, text]) => sha256Of(text) !== files[path]?.sha256)) return true;
+    if (tryOr(() => this.#deliversOther(data, files), true)) return true;
     for (const { path, render, field } of this.#files) {
-      if (field !== undefined && tryOr(() => sha256Of(textOfField(data, field)), null) === files[path]?.sha256)
+      if (
+        field !== undefined &&
+        tryOr(() => sha256Of(fileOfField(data, field, this.#blocks)), null) === files[path]?.sha256
+      )
         continue;
       if (render === undefined) return true;
       if (call.signal?.aborted) return false;
       this.#lastInput = undefined;
-      const result = await this.#shell(render, { ...call, file: path, input: `${JSON.stringify(data)}\n` });
+      const input = tryOr(() => this.#inputOf(data), undefined);
+      if (input === undefined) return true;
+      const result = await this.#shell(render, { ...call, file: path, input });
       if (!result.isOk) return result.ending.type === 'exit';
       if (sha256Of(result.output) !== files[path]?.sha256) return true;
     }
     return false;
+  }
+
+  #deliversOther(data: unknown, files: FileSet): boolean {
+    const delivered = [...this.deliveryOf(data).files];
+    const isOther = ([path, file]: readonly [string, DeliveredFile]): boolean =>
+      file.type === 'link'
+        ? file.target !== files[path]?.link
+        : contentsOf(path, file, [files], this.#blocks).sha256 !== files[path]?.sha256 ||
+          modeOf(files[path].mode, file.type, files[path]).mode !== files[path].mode;
+    return delivered.length !== Object.keys(files).length - this.paths.length || delivered.some(isOther);
+  }
+
+  #inputOf(data: unknown, indent?: number): string {
+    return `${JSON.stringify(expandData(data, this.#blocks), null, indent)}\n`;
   }
 
   /** The unchecked files stay out of the program's folder, where a restart would load them. */
@@ -185,7 +234,7 @@ export class RuleCommands {
     remove();
     try {
       makeDirectory(work, 0o700);
-      if (unshare === undefined) await this.#checkCopies(check, files, { ...call, directory: work });
+      if (unshare === undefined) await this.#checkCopies(check, files, layout, { ...call, directory: work });
       else
         await this.#run('check', withRealPaths(check, files, { work, layout, unshare }), {
           ...call,
@@ -207,16 +256,27 @@ export class RuleCommands {
     return unshare;
   }
 
-  async #checkCopies(line: string, files: FileSet, call: Call & { readonly directory: string }): Promise<void> {
+  async #checkCopies(
+    line: string,
+    files: FileSet,
+    layout: Layout,
+    call: Call & { readonly directory: string },
+  ): Promise<void> {
     const copyOf = (path: string): string => join(call.directory, relative(this.#directory, path));
     const makeFolder = (path: string) => mkdirSync(path, { recursive: true, mode: 0o700 });
     if (this.#rule.folder !== undefined) makeFolder(copyOf(this.#rule.folder.path));
+    for (const path of layout.emptyFolders) makeFolder(copyOf(path));
+    const links: [target: string, path: string][] = [];
     for (const [path, version] of Object.entries(files)) {
       // A file that the rule has dropped may lie elsewhere.
       if (version === null || !isBelow(this.#directory, path)) continue;
       makeFolder(dirname(copyOf(path)));
-      writeFileSync(copyOf(path), version.bytes ?? '', { mode: 0o600 });
+      if (version.link === undefined)
+        writeFileSync(copyOf(path), version.bytes ?? '', { mode: 0o600 | (version.mode & 0o100) });
+      else links.push([version.link, copyOf(path)]);
     }
+    // Links come last, so that nothing is written through one.
+    for (const [target, path] of links) symlinkSync(target, path);
     await this.#run('check', line, { ...call, file: copyOf(this.#firstPath), checkPaths: 'copies' });
   }
 
@@ -237,10 +297,10 @@ export class RuleCommands {
   }
 
   async #renderOne({ path, render, field }: FileRule, data: unknown, call: Call): Promise<Buffer> {
-    if (field !== undefined) return Buffer.from(textOfField(data, field));
-    if (render === undefined) return Buffer.from(`${JSON.stringify(data, null, 2)}\n`);
+    if (field !== undefined) return fileOfField(data, field, this.#blocks);
+    if (render === undefined) return Buffer.from(this.#inputOf(data, 2));
     const name = this.paths.length === 1 ? 'render' : `render of ${basename(path)}`;
-    const output = await this.#run('render', render, { ...call, file: path, input: `${JSON.stringify(data)}\n` }, name);
+    const output = await this.#run('render', render, { ...call, file: path, input: this.#inputOf(data) }, name);
     // A pipeline whose first command fails still exits with 0, and most programs accept an empty file.
     if (output.every((byte) => /\s/.test(String.fromCharCode(byte))))
       throw new StepError(`${name} printed nothing`, 'render');
@@ -278,6 +338,7 @@ export class RuleCommands {
     const { folder: ownFolder, ruleFiles = [] } = this.#context;
     const known = knownTexts(said, {
       ...this.#newest,
+      data: tryOr(() => expandData(this.#newest.data, this.#blocks), this.#newest.data),
       paths: [...this.paths, ...ruleFiles, ...(folder ? filesBelow(folder.path) : [])],
       commands: [...files.map(({ render }) => render), check, reload, health].flatMap((line) => line ?? []),
       directory: this.#directory,

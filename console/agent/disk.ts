@@ -8,18 +8,18 @@ import type { FilesContext } from './commands.js';
 import { differingPaths, type FileSet, isSameVersion, realPathOf } from './file-version.js';
 import { type Arrival, FileWriter, type Move, overwrite } from './file-writer.js';
 import {
+  type Arriving,
   entryAt,
-  folderMode,
   foldersOf,
   type Layout,
   makeReadableFolder,
   missingFolders,
   namingFile,
-  openToProgram,
   type Place,
   placeOf,
   reach,
   refuseObstacles,
+  setFolderAccess,
 } from './folder.js';
 import { SpareFolders, type Spares } from './spares.js';
 
@@ -66,17 +66,27 @@ export class Installation {
       }),
     );
     const isMount = mountTest();
-    const isInPlace = (move: Move): move is Arrival => move.wanted !== null && move.present !== null && isMount(move);
+    const isInPlace = (move: Move): move is Arrival =>
+      move.wanted !== null && move.wanted.link === undefined && move.present !== null && isMount(move);
     this.#inPlace = moves.filter(isInPlace);
     this.#moves = moves.filter((move) => !isInPlace(move));
-    const leaving = { files: new Set(moves.flatMap((move) => (move.wanted ? [] : move.path))), folders: this.#made };
-    this.#newFolders = [...Map.groupBy(this.#arrivals, ({ root }) => root)].flatMap(([root, arrivals]) => {
+    // The draft has refused the links of others. Going back replaces them too, so that they cannot prevent it.
+    const isLeaving = ({ wanted, present }: Move): boolean => wanted === null || present?.link !== undefined;
+    const leaving = { files: new Set(moves.filter(isLeaving).map(({ path }) => path)), folders: this.#made };
+    const arrivals = [
+      ...this.#arrivals.map(
+        ({ path, wanted }): Arriving => ({ path, type: wanted.link === undefined ? 'file' : 'link' }),
+      ),
+      ...layout.emptyFolders.map((path): Arriving => ({ path, type: 'folder' })),
+    ];
+    this.#newFolders = [...Map.groupBy(arrivals, ({ path }) => layout.rootOf(path))].flatMap(([root, below]) => {
       if (root === undefined) return [];
-      const paths = arrivals.map(({ path }) => path);
-      refuseObstacles(root, paths, leaving);
-      return missingFolders(root, paths).map((target) => ({ root, target }));
+      refuseObstacles(root, below, leaving);
+      const paths = below.map(({ path }) => path);
+      return missingFolders(root, paths, layout.emptyFolders).map((target) => ({ root, target }));
     });
-    const used = new Set(Object.keys(wanted).flatMap((path) => (wanted[path] ? foldersOf(path, layout) : [])));
+    const needed = [...Object.keys(wanted).filter((path) => wanted[path]), ...layout.emptyFolders];
+    const used = new Set([...needed.flatMap((path) => foldersOf(path, layout)), ...layout.emptyFolders]);
     this.#unusedFolders = layout.made
       .filter((folder) => !used.has(folder) && layout.rootOf(folder) !== undefined)
       .toSorted()
@@ -89,7 +99,9 @@ export class Installation {
   }
 
   async stage({ wayBack, previous, takenOver }: Keeping): Promise<void> {
-    for (const folder of new Set(this.#arrivals.map(({ root, target }) => root ?? dirname(target))))
+    for (const folder of new Set(
+      [...this.#arrivals, ...this.#newFolders].map(({ root, target }) => root ?? dirname(target)),
+    ))
       makeReadableFolder(folder);
     const missing = this.#arrivals.filter((move) => {
       const spare = this.#sparesOf(move).find(move.target, move.wanted);
@@ -136,8 +148,8 @@ export class Installation {
   #stageFolder(folder: Place): void {
     const entry = this.#sparesOf(folder).forFolder(folder.target, { creates: true });
     if (existsSync(entry)) return;
-    mkdirSync(entry, folderMode);
-    openToProgram(entry);
+    mkdirSync(entry, this.#layout.folderAccess.mode);
+    setFolderAccess(entry, this.#layout.folderAccess);
   }
 
   /** Returns whether the folder was empty. It is kept, because making it again would need space. */

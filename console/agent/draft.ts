@@ -29,11 +29,19 @@ const haveSameContents = (one: FileSet, other: FileSet): boolean =>
 export async function draftOf(site: SiteFiles, commands: RuleCommands, data: unknown, call: DraftCall): Promise<Draft> {
   const { revision, signal } = call;
   const { sets, held, loaded } = site.record;
-  const delivered = [...commands.folderTexts(data).keys()];
-  commands.refuseObstacles(delivered, { files: new Set(held), folders: new Set(site.layout.made) });
-  const present = site.read(delivered);
+  const delivery = commands.deliveryOf(data);
+  const { emptyFolders } = delivery;
+  const present = site.read([...delivery.files.keys()]);
+  // A link that somebody has put in the place of one of the agent's files is theirs.
+  const own = held.filter((path) => present[path]?.link === undefined || site.hasWrittenLink(path));
+  commands.refuseObstacles(delivery, { files: new Set(own), folders: new Set(site.layout.made) });
   const passed = call.passed.flatMap((key) => sets[key] ?? []).reverse();
-  const earlier = [present, site.loaded?.files, ...passed.map(({ files }) => files)];
+  const earlier = [
+    present,
+    site.loaded?.revision ? site.loaded.files : undefined,
+    site.loaded?.files,
+    ...passed.map(({ files }) => files),
+  ];
   const rendered = await commands.render(data, earlier, { signal, revision });
   const { deleted, undecided } = site.holdings.takenOver(site.record, rendered, sets[call.good ?? '']);
   // Only the certainty that a change is no undo deletes a file that somebody else has written.
@@ -41,12 +49,13 @@ export async function draftOf(site: SiteFiles, commands: RuleCommands, data: unk
   const files = { ...readSet([...deleted, ...(isRemoval ? undecided : [])], () => null), ...rendered };
   const wanted = site.filesOf({ revision, files });
   const running = loaded === noConfig.key ? {} : (site.loaded?.files ?? {});
+  const set = { data, revision, files, ...(emptyFolders.length > 0 && { emptyFolders: [...emptyFolders] }) };
   return {
     rendered,
-    set: { data, revision, files },
+    set,
     wanted,
     present,
-    isNew: differingPaths(wanted, present).length > 0 || hasOtherContents(wanted, running),
+    isNew: differingPaths(wanted, present).length > 0 || hasOtherContents(wanted, running) || site.hasOtherFolders(set),
     isReturn: passed.some((set) => set.revision && haveSameContents(wanted, site.filesOf(set))),
   };
 }
@@ -54,7 +63,7 @@ export async function draftOf(site: SiteFiles, commands: RuleCommands, data: unk
 /** Going back needs no free space, so files that have passed before go unchecked if there is no room to show them. */
 export async function checkDraft(site: SiteFiles, commands: RuleCommands, draft: Draft, call: DraftCall) {
   const { signal, revision } = call;
-  await commands.check(draft.wanted, { signal, revision }, site.layout).catch((error: unknown) => {
+  await commands.check(draft.wanted, { signal, revision }, site.layoutFor(draft.set)).catch((error: unknown) => {
     if (!draft.isReturn || systemFailureOf(error)?.code !== 'storage-full') throw error;
   });
 }

@@ -43,7 +43,7 @@ export async function previewRule(
   const files: RulePreview['files'][number][] = [];
   const preview = { rule: context.name, hasConfig: data !== null, error: null, files };
   if (data === null) return preview;
-  const site = new SiteFiles(scopeOf(rule), { ...context, folder: context.recordFolder });
+  const site = new SiteFiles(scopeOf(rule), { ...context, folder: context.recordFolder }, commands);
   await site.readRecord();
   const { loaded } = site.record;
   const { key } = contentOf(data);
@@ -80,6 +80,7 @@ async function diffOf(
   { folder, env }: PreviewContext,
 ): Promise<string> {
   if (before?.sha256 === after.sha256) return 'Only the mode or the owner differs.';
+  if (after.link !== undefined) return `It becomes a link to ${after.link}.`;
   if ([before, after].some((version) => version !== null && (version.mode & 0o004) === 0))
     return 'The contents are not shown, because other users may not read the file.';
   const textOf = (version: FileVersion | null): string => version?.bytes?.toString('latin1') ?? '';

@@ -44,7 +44,7 @@ export class EditKeeper {
   /** Copies originals that cannot return to their place. Unlike edits, they are never deleted. */
   async keepOriginals(files: FileSet, { onlyNew = false } = {}): Promise<void> {
     const { folder, log, name } = this.#context;
-    for (const [path, version] of Object.entries(withContents(folder, files))) {
+    for (const [path, version] of Object.entries(withContents(this.#context, files))) {
       if (version?.bytes === undefined) continue;
       const copy = join(folder, 'originals', version.sha256.slice(0, 12), path);
       if (onlyNew && existsSync(copy)) continue;

@@ -20,11 +20,16 @@ export function effectsOfOneType(type: string, set: SavedSet, hasNewFiles: boole
   if (isDeepStrictEqual(set.data, before?.data)) return { unchanged: before?.unchanged ?? [] };
   const isSame = (path: string): boolean => {
     const { bytes, sha256 } = set.files[path] ?? {};
-    if (!bytes?.includes(set.revision)) return before?.files[path]?.sha256 === sha256;
+    if (set.files[path]?.isExecutable !== before?.files[path]?.isExecutable) return false;
+    if (set.files[path]?.root !== undefined || !bytes?.includes(set.revision))
+      return before?.files[path]?.sha256 === sha256;
     const text = bytes.toString('latin1').replaceAll(set.revision, before?.revision ?? '');
     return before?.files[path]?.sha256 === sha256Of(Buffer.from(text, 'latin1'));
   };
-  return { unchanged: !hasNewFiles || Object.keys({ ...before?.files, ...set.files }).every(isSame) ? [type] : [] };
+  const isAllSame = () =>
+    isDeepStrictEqual(set.emptyFolders, before?.emptyFolders) &&
+    Object.keys({ ...before?.files, ...set.files }).every(isSame);
+  return { unchanged: !hasNewFiles || isAllSame() ? [type] : [] };
 }
 
 export async function effectsOf(change: Change, before: Effects = {}): Promise<Effects> {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { parseOrUndefined, tryOr } from '../../messaging/util/try-or.js';
 import { type FileVersion, fileVersionSchema, sha256Of } from './file-version.js';
 
-const notesMax = 4_000;
+const notesMax = 20_000;
 
 export class FileNotes {
   readonly #folder: string;

@@ -1,4 +1,4 @@
-/** Reads the files of a rule. A folder may have a thousand, so a file is read again only if its metadata has changed. */
+/** Reads the files of a rule. A folder may have thousands, so a file is read again only if its metadata has changed. */
 import { existsSync, lstatSync, realpathSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { type FileSet, type FileVersion, readEntry, refuseUnmanageable } from './file-version.js';
@@ -10,7 +10,7 @@ const settledAfterMs = 2_000;
 export class FileReader {
   readonly #known = new Map<string, { readonly stamp: string; readonly version: FileVersion | null }>();
 
-  /** Below a folder, all but a regular file counts as absent. */
+  /** Below a folder, all but a regular file and a link counts as absent. */
   read(paths: ReadonlySet<string>, rootOf: Layout['rootOf']): FileSet {
     const files: Record<string, FileVersion | null> = Object.fromEntries(Array.from(paths, (path) => [path, null]));
     for (const path of this.#known.keys()) if (!paths.has(path)) this.#known.delete(path);

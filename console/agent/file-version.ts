@@ -22,6 +22,12 @@ export interface FileVersion {
   readonly sha256: string;
   /** Absent if the contents are only in the data directory. */
   readonly bytes?: Buffer | undefined;
+  /** Present if the router's stored contents have the bytes under this root. */
+  readonly root?: string | undefined;
+  /** For a symbolic link, its target. The bytes then only describe the link. */
+  readonly link?: string | undefined;
+  /** Whether the execute bits come from the data. */
+  readonly isExecutable?: true | undefined;
   readonly mode: number;
   readonly uid: number;
   readonly gid: number;
@@ -31,6 +37,11 @@ export interface FileVersion {
 export type FileSet = Readonly<Record<string, FileVersion | null>>;
 
 export const sha256Of = (contents: Buffer | string): string => hash('sha256', contents);
+
+export function linkVersion(link: string, { uid, gid }: Pick<FileVersion, 'uid' | 'gid'>): FileVersion {
+  const bytes = Buffer.from(`a link to ${link}\n`);
+  return { sha256: sha256Of(bytes), bytes, link, mode: 0o777, uid, gid };
+}
 
 const tooLarge = (path: string): Error => new Error(`${path} is larger than ${outputBytesMax / 1024 / 1024} MiB`);
 
@@ -46,9 +57,11 @@ export function refuseUnmanageable(path: string): void {
 export const openUnfollowed = (entry: string): number =>
   openSync(entry, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
 
-/** Null for all but a regular file. @param path the name for an error */
+/** Null for all but a regular file and a link. @param path the name for an error */
 export function readEntry(entry: string, path = entry): FileVersion | null {
-  if (lstatSync(entry, { throwIfNoEntry: false })?.isFile() !== true) return null;
+  const seen = lstatSync(entry, { throwIfNoEntry: false });
+  if (seen?.isSymbolicLink()) return linkVersion(readlinkSync(entry), seen);
+  if (seen?.isFile() !== true) return null;
   return withDescriptor(openUnfollowed(entry), (file) => {
     const found = fstatSync(file);
     if (!found.isFile()) return null;
@@ -96,6 +109,7 @@ export function permittedOwner(uid: number, gid: number): { readonly uid: number
 /** Whether `present` has the contents, the permissions and the owner of `wanted`. */
 export function isSameVersion(wanted: FileVersion | null = null, present: FileVersion | null = null): boolean {
   if (wanted === null || present === null) return wanted === present;
+  if ((wanted.link ?? present.link) !== undefined) return wanted.link === present.link;
   if (wanted.sha256 !== present.sha256 || wanted.mode !== present.mode) return false;
   if (wanted.uid === present.uid && wanted.gid === present.gid) return true;
   const { uid, gid } = permittedOwner(wanted.uid, wanted.gid);
@@ -112,7 +126,16 @@ export function hasOtherContents(wanted: FileSet, present: FileSet): boolean {
 
 /** A version as a record stores it. */
 export const fileVersionSchema = z
-  .object({ sha256: z.hex().optional(), base64: z.string().optional(), mode: z.int(), uid: z.int(), gid: z.int() })
+  .object({
+    sha256: z.hex().optional(),
+    base64: z.string().optional(),
+    root: z.hex().optional(),
+    link: z.string().optional(),
+    isExecutable: z.literal(true).optional(),
+    mode: z.int(),
+    uid: z.int(),
+    gid: z.int(),
+  })
   .transform(({ sha256, base64, ...access }): FileVersion => {
     const bytes = base64 === undefined ? undefined : Buffer.from(base64, 'base64');
     return { sha256: sha256 ?? (bytes === undefined ? '' : sha256Of(bytes)), bytes, ...access };

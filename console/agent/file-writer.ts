@@ -1,4 +1,5 @@
 /** Writes files with their mode, their owner and the attributes of those that they replace. */
+
 import assert from 'node:assert';
 import {
   closeSync,
@@ -8,8 +9,10 @@ import {
   fstatSync,
   fsyncSync,
   ftruncateSync,
+  lchownSync,
   openSync,
   promises,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes.js';
@@ -56,7 +59,7 @@ export class FileWriter {
   /** Notes the present files at these paths, if there is room. */
   note(paths: readonly string[], of: 'deleted' | 'originals'): void {
     const notes = of === 'deleted' ? this.#deleted : this.#originals;
-    for (const batch of batchesOf(paths)) {
+    for (const batch of batchesOf(paths.filter((path) => this.#present[path]?.link === undefined))) {
       const open: number[] = [];
       const opened = (descriptor: number): number => {
         open.push(descriptor);
@@ -81,7 +84,9 @@ export class FileWriter {
   #openFormer({ root, path, target, wanted, present }: Arrival): number | undefined {
     const isOriginal = isSameVersion(wanted, this.#originals.versionOf(path));
     if (isOriginal && wanted.sha256 !== present?.sha256) return this.#originals.open(path);
-    return present ? reach(root, target, openUnfollowed) : (this.#deleted.open(path) ?? this.#originals.open(path));
+    return present && present.link === undefined
+      ? reach(root, target, openUnfollowed)
+      : (this.#deleted.open(path) ?? this.#originals.open(path));
   }
 
   /** The shipped unit forbids the setuid and setgid bits, which must not keep an original from returning. */
@@ -95,7 +100,8 @@ export class FileWriter {
 
   /** The files of a batch share one run of `cp`, and are synced together. */
   async write(moves: readonly Arrival[], entryOf: (move: Arrival) => string): Promise<void> {
-    for (const batch of batchesOf(moves)) {
+    for (const move of moves) writeLink(move, entryOf);
+    for (const batch of batchesOf(moves.filter(({ wanted }) => wanted.link === undefined))) {
       const files: (readonly [Arrival, promises.FileHandle])[] = [];
       const heirs: Heir[] = [];
       try {
@@ -135,6 +141,19 @@ export class FileWriter {
     const files = `${first}${others.length > 0 ? ', or another file of the rule,' : ''}`;
     if (problem !== undefined)
       log('warn', `${files} may have lost its ACL or extended attributes: ${problem}`, { code, type: name });
+  }
+}
+
+/** Does nothing for a regular file. A link becomes durable with the folder into which it is renamed. */
+function writeLink(move: Arrival, entryOf: (move: Arrival) => string): void {
+  const { link, ...wanted } = move.wanted;
+  if (link === undefined) return;
+  try {
+    const [entry, { uid, gid }] = [entryOf(move), permittedOwner(wanted.uid, wanted.gid)];
+    symlinkSync(link, entry);
+    lchownSync(entry, uid, gid);
+  } catch (error) {
+    throw namingFile(error, move.target);
   }
 }
 

@@ -2,15 +2,17 @@
  * Reaches the files below a rule's folder. Their names come from the model, and other users may be able to change the folder
  * meanwhile. Each name is therefore opened relative to its parent's descriptor, and no link is ever followed.
  */
+
 import assert from 'node:assert';
-import { constants, fchmodSync, fstatSync, lstatSync, openSync, readdirSync, statSync } from 'node:fs';
+import type { Stats } from 'node:fs';
+import { constants, fchmodSync, fchownSync, fstatSync, lstatSync, openSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
 import { withDescriptor } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { tryOr } from '../../messaging/util/try-or.js';
-import { isSpareFolder } from '../model-files/formats/file-names.js';
-import { realPathOf } from './file-version.js';
+import { isSpareFolder } from '../contents/file-names.js';
+import { type Access, permittedOwner, realPathOf } from './file-version.js';
 
 const { O_RDONLY, O_DIRECTORY, O_NOFOLLOW } = constants;
 
@@ -19,9 +21,14 @@ export interface Layout {
   rootOf(path: string): string | undefined;
   /** The subfolders that the agent has created, or is about to. They go with their last file. */
   readonly made: readonly string[];
+  /** The subfolders that must exist although they have no file. */
+  readonly emptyFolders: readonly string[];
+  /** The mode and the owner of a new subfolder. */
+  readonly folderAccess: Access;
 }
 
 export const folderMode = 0o755;
+export const defaultFolderAccess: Access = { mode: folderMode, uid: -1, gid: -1 };
 export const setgidBit = 0o2000;
 
 export const isBelow = (folder: string, path: string): boolean =>
@@ -81,24 +88,43 @@ export function openToProgram(entry: string): void {
   });
 }
 
+/** As in {@link openToProgram}, the mode is set only if it differs. */
+export function setFolderAccess(entry: string, { mode, ...owner }: Access): void {
+  withDescriptor(openFolder(entry), (folder) => {
+    const { uid, gid } = permittedOwner(owner.uid, owner.gid);
+    const present = fstatSync(folder).mode;
+    if ((present & 0o777) !== mode) fchmodSync(folder, mode | (present & setgidBit));
+    if (uid !== -1 || gid !== -1) fchownSync(folder, uid, gid);
+  });
+}
+
 export function makeReadableFolder(path: string): void {
   for (const created of makeDirectory(path, folderMode)) openToProgram(created);
 }
 
 /** Whether a subfolder is missing, or as the agent makes it. One that somebody has protected or mounted is theirs, and stays. */
-export function isAsMade(folder: string): boolean {
+export function isAsMade(folder: string, access: Access): boolean {
   const own = entryAt(folder);
   if (!own?.isDirectory()) return true;
   const parent = statSync(dirname(folder));
-  const inherited = parent.mode & setgidBit;
-  const hasOwner = own.uid === process.geteuid?.() && [parent.gid, process.getegid?.()].includes(own.gid);
-  return own.dev === parent.dev && hasOwner && (own.mode & 0o7777 & ~inherited) === folderMode;
+  const has = ({ mode, uid, gid }: Access): boolean =>
+    own.uid === (uid === -1 ? process.geteuid?.() : uid) &&
+    (gid === -1 ? [parent.gid, process.getegid?.()] : [gid]).includes(own.gid) &&
+    (own.mode & 0o7777 & ~(parent.mode & setgidBit)) === mode;
+  return own.dev === parent.dev && [access, defaultFolderAccess].some(has);
 }
 
-/** The subfolders that writing these files would create, outermost first. */
-export function missingFolders(root: string, paths: readonly string[]): readonly string[] {
-  const all = new Set(paths.flatMap((path) => foldersTo(root, path)));
-  return [...all].filter((each) => entryAt(each)?.isDirectory() !== true);
+/** The subfolders that these files and empty folders lack, outermost first. What lies behind a link does not count. */
+export function missingFolders(
+  root: string,
+  paths: readonly string[],
+  emptyFolders: readonly string[] = [],
+): readonly string[] {
+  const empty = emptyFolders.filter((each) => isBelow(root, each)).flatMap((each) => [...foldersTo(root, each), each]);
+  const missing = new Set<string>();
+  for (const each of new Set([...paths.flatMap((path) => foldersTo(root, path)), ...empty]))
+    if (missing.has(dirname(each)) || entryAt(each)?.isDirectory() !== true) missing.add(each);
+  return [...missing];
 }
 
 /** All that is not a folder, without the agent's spares. Links are not followed. */
@@ -112,34 +138,49 @@ export function filesBelow(folder: string): readonly string[] {
 /** The files and the subfolders of the agent, which make room. */
 export type Leaving = Readonly<Record<'files' | 'folders', ReadonlySet<string>>>;
 
+export interface Arriving {
+  readonly path: string;
+  readonly type: 'file' | 'link' | 'folder';
+}
+
 /**
+ * A link that is not the agent's makes room only for another link.
  * @param ruleFiles the files that any rule names
  * @throws StepError if one of the paths meets a link, a file of a rule, or something else that the agent may not replace
  */
 export function refuseObstacles(
   root: string,
-  paths: readonly string[],
+  arrivals: readonly Arriving[],
   leaving: Leaving,
   ruleFiles: readonly string[] = [],
 ): void {
   const [real, taken] = [realPathOf(root), ruleFiles.map(realPathOf)];
+  const files = new Set(arrivals.flatMap(({ path, type }) => (type === 'folder' ? [] : path)));
   const isLeaving = (path: string): boolean =>
     entryAt(path)?.isDirectory()
       ? leaving.folders.has(path) && readdirSync(path).every((name) => isLeaving(join(path, name)))
       : leaving.files.has(path);
-  const obstacleAt = (step: string, isFile: boolean): string | undefined => {
-    const [entry, target] = [entryAt(step), join(real, step.slice(root.length))];
-    if (entry?.isSymbolicLink()) return 'a link';
-    if (taken.some((each) => each === target || (isFile && isBelow(target, each)))) return 'needed by a file of a rule';
-    if (entry === undefined || (isFile ? entry.isFile() : entry.isDirectory()) || isLeaving(step)) return undefined;
-    return isFile ? 'not a regular file' : 'not a folder';
+  const obstacleAt = (step: string, type: Arriving['type'], entry: Stats | undefined): string | undefined => {
+    const [isFolder, target] = [type === 'folder', join(real, step.slice(root.length))];
+    // An original that returns may be in the way of a subfolder.
+    if (isFolder && files.has(step)) return 'not a folder';
+    if (entry?.isSymbolicLink() && type !== 'link' && !isLeaving(step)) return 'a link';
+    if (taken.some((each) => each === target || (!isFolder && isBelow(target, each))))
+      return 'needed by a file of a rule';
+    if (entry === undefined || isLeaving(step)) return undefined;
+    if (isFolder) return entry.isDirectory() ? undefined : 'not a folder';
+    return entry.isFile() || entry.isSymbolicLink() ? undefined : 'not a regular file';
   };
-  for (const path of paths)
+  for (const { path, type } of arrivals) {
+    let isThere = true;
     for (const step of [...foldersTo(root, path), path]) {
-      const obstacle = obstacleAt(step, step === path);
+      const entry: Stats | undefined = isThere ? entryAt(step) : undefined;
+      const obstacle = obstacleAt(step, step === path ? type : 'folder', entry);
       if (obstacle !== undefined)
         throw new StepError(`cannot write ${path.slice(join(root, sep).length)}: ${step} is ${obstacle}`, 'render');
+      isThere = entry?.isDirectory() === true;
     }
+  }
 }
 
 export interface Place {

@@ -24,7 +24,7 @@ export async function inheritedOriginals(folder: string, present: FileSet): Prom
     for (const path of paths) {
       const original = other.record.originals[path];
       if (original === undefined || !hasRendered(other.record, path, present[path])) continue;
-      const complete = withContents(other.folder, { [path]: original });
+      const complete = withContents(other, { [path]: original });
       if (lostPath(complete) === undefined) Object.assign(found, complete);
     }
   return found;

@@ -77,11 +77,11 @@ export class Agent {
   attach(router: RouterClient): void {
     this.#keeping = this.#tidyFormerRules();
     for (const files of this.#managed) {
-      // A failure recurs in the first call of the handler, which reports it.
-      files.open().catch(() => undefined);
       const { types } = files.rule;
       if (typeof types === 'string') router.onConfig(types, handlerFor(files));
       else router.onConfig(types, handlerFor(files));
+      // A failure recurs in the first call of the handler, which reports it.
+      files.open().catch(() => undefined);
     }
   }
 

@@ -2,9 +2,11 @@
  * A rule names a file or a folder by a path, which may lead through links. An original belongs to the real file, so the record
  * follows when a path leads elsewhere, or when the rule reaches the same place by another path.
  */
+
 import { basename, dirname, join, resolve } from 'node:path';
 import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
 import { tryOr } from '../../messaging/util/try-or.js';
+import { withExecute } from './delivery.js';
 import { FileReader } from './file-reader.js';
 import { type Access, type FileSet, type FileVersion, linkAt, readSet, realPathOf } from './file-version.js';
 import { isBelow } from './folder.js';
@@ -128,7 +130,9 @@ export function followLinks(record: RuleRecord, scope: Scope, { isClaimed, acces
       const original = takenOver[path];
       // The files that a first config has found are those of the former places.
       if (key === noConfig.key) return original === undefined ? version : original;
-      return version && original ? { ...version, ...accessOf(path, original) } : version;
+      if (!version || !original || (version.link ?? original.link) !== undefined) return version;
+      const { mode, ...owner } = accessOf(path, original);
+      return { ...version, ...owner, mode: version.isExecutable ? withExecute(mode) : mode };
     });
   return {
     adapted,

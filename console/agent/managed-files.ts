@@ -2,8 +2,10 @@
  * The handler of one rule. The guard says which data is wanted, which is good, and which it may return to. This class turns each
  * such call into a new set of files (change.ts), or into the return to a recorded one (program.ts), one call at a time.
  */
+
 import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
 import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes.js';
+import { type Blocks, noBlocks } from '../../messaging/contents/read.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
@@ -12,6 +14,7 @@ import { change, type RuleParts } from './change.js';
 import { CommandError, RuleCommands, type RuleContext } from './commands.js';
 import { differingPaths, type FileVersion, sha256Of } from './file-version.js';
 import { type Call, Program } from './program.js';
+import { mapValues } from './record.js';
 import { type ApplyRule, scopeOf } from './rule.js';
 import { isFirstConfig, SiteFiles } from './site-files.js';
 
@@ -28,17 +31,24 @@ export class ManagedFiles {
   readonly #queue = new SerialQueue();
   readonly #isReady: () => Promise<unknown>;
   #isOpen = false;
+  #blocks: Blocks;
 
   /** @param isReady resolves when the record may be read. @throws QuorateError `invalid-config` */
-  constructor(rule: ApplyRule, context: RuleContext, isReady: () => Promise<unknown> = async () => undefined) {
+  constructor(rule: ApplyRule, given: RuleContext, isReady: () => Promise<unknown> = async () => undefined) {
+    this.#blocks = given.blocks ?? noBlocks;
+    const context: RuleContext = { ...given, blocks: (hash) => this.#blocks(hash) };
     const commands = new RuleCommands(rule, context);
-    const site = new SiteFiles(scopeOf(rule), context, (path, present) => commands.accessOf(path, present));
+    const site = new SiteFiles(scopeOf(rule), context, commands);
     this.rule = rule;
     this.types = rule.types;
     this.editsFolder = site.keeper.folder;
     this.#context = context;
     this.#isReady = isReady;
     this.#parts = { rule, site, commands, program: new Program(site, commands, context) };
+  }
+
+  readFrom(blocks: Blocks): void {
+    this.#blocks = blocks;
   }
 
   /** Reads the record. If the previous process was killed between two files, the set that was loaded last returns. */
@@ -95,7 +105,7 @@ export class ManagedFiles {
     const { site, commands } = this.#parts;
     return this.#inTurn(async () => {
       const { revision = '', files: loaded = {} } = site.loaded ?? {};
-      const present = site.read(tryOr(() => [...commands.folderTexts(data).keys()], []));
+      const present = site.read(tryOr(() => [...commands.deliveryOf(data).files.keys()], []));
       const files = await commands.render(data, [present, loaded], { signal, revision }).catch((error: unknown) => {
         const code = 'router.file.kept' satisfies RouterLogCodeName;
         this.#context.log('warn', `kept ${site.names}: ${reasonOf(error)}`, { code, type: this.#context.name });
@@ -103,10 +113,18 @@ export class ManagedFiles {
       });
       const sets = [{ ...site.filesOf({ revision, files }), ...files }, site.filesOf(site.loaded)];
       const isTakeover = Object.keys(files).some((path) => !loaded[path] || site.record.dropped?.[path] !== undefined);
-      if (!isTakeover && sets.every((each) => differingPaths(each, present).length === 0)) return;
+      if (
+        !isTakeover &&
+        !site.hasOtherFolders(site.loaded) &&
+        sets.every((each) => differingPaths(each, present).length === 0)
+      )
+        return;
       // This hash is stored. With another form, a rendering that was given up would be tried again.
-      const encoded = ({ sha256, bytes, ...access }: FileVersion) => ({ base64: bytes?.toString('base64'), ...access });
-      return sha256Of(JSON.stringify([revision, files], (_key, value) => (value?.bytes ? encoded(value) : value)));
+      const encoded = ({ sha256, bytes, ...access }: FileVersion) => ({
+        base64: access.root ? undefined : bytes?.toString('base64'),
+        ...access,
+      });
+      return sha256Of(JSON.stringify([revision, mapValues(files, (version) => version && encoded(version))]));
     });
   }
 

@@ -9,6 +9,8 @@ import { connectRouter, type RouterClient, type RouterOptions } from '../../mess
 import { routerLimits } from '../../messaging/clients/router/limits.js';
 import type { ModelView } from '../../messaging/clients/router/model-view.js';
 import { withScopeOfKey } from '../../messaging/clients/router/session/key-scope.js';
+import { PackFile, packFileName } from '../../messaging/contents/pack-file.js';
+import { verifiedBlocks } from '../../messaging/contents/read.js';
 import { makeTemporaryFolder } from '../../messaging/files/work-folder.js';
 import { type PollClock, pollUntil } from '../../messaging/util/poll.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
@@ -49,12 +51,15 @@ export async function dryRun(
   const previews: RulePreview[] = [];
   try {
     const model = await readModel(context, router, folder, timeoutMs);
+    const [fetched, saved] = [folder, router.dataDirectory].map((each) => new PackFile(join(each, packFileName)));
+    const blocks = verifiedBlocks((hash) => fetched?.packed(hash) ?? saved?.packed(hash));
     for (const [name, rule] of Object.entries(rules)) {
       const recordFolder = join(router.dataDirectory, 'agent', name);
       const about = {
         name,
         folder,
         recordFolder,
+        blocks,
         ...claimsOf(rules),
         routerId: router.id,
         env,

@@ -17,9 +17,9 @@ import {
 import { basename, dirname, join, sep } from 'node:path';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
 import { cached } from '../../messaging/util/memoize.js';
-import { isSpareFolder } from '../model-files/formats/file-names.js';
+import { isSpareFolder } from '../contents/file-names.js';
 import { type FileSet, type FileVersion, permittedOwner, realPathOf } from './file-version.js';
-import { entryAt, folderMode, isBelow, type Layout, setgidBit } from './folder.js';
+import { entryAt, isBelow, type Layout, setgidBit } from './folder.js';
 
 type Changes = ReadonlyMap<string, FileVersion | null>;
 type Mount = readonly [source: string, target: string];
@@ -67,13 +67,18 @@ export function withRealPaths(
     return { real: root === undefined ? top : join(top, path.slice(root.length)), top };
   };
   const changes = new Map(Object.entries(files).map(([path, version]) => [placeOf(path).real, version]));
-  const tops = new Map(Object.keys(files).map((path) => [placeOf(path).top, path]));
+  const tops = new Map([...Object.keys(files), ...layout.emptyFolders].map((path) => [placeOf(path).top, path]));
   // Only the stand-in of its folder can hide a file.
   const coverOf = (top: string): string => nearestExisting(changes.get(top) === null ? dirname(top) : top);
   const covered = [...new Set([...tops.keys()].map(coverOf))];
   if (covered.includes(sep))
     throw new StepError('check cannot show a new entry of /; create that folder first', 'check');
-  const standIns = new StandIns(changes, new Set(layout.made.map((folder) => placeOf(folder).real)));
+  const reals = (folders: readonly string[]) => folders.map((folder) => placeOf(folder).real);
+  const standIns = new StandIns(changes, {
+    ...layout,
+    made: reals(layout.made),
+    emptyFolders: reals(layout.emptyFolders),
+  });
   const outermost = covered.filter((path) => !covered.some((other) => isBelow(other, path)));
   const covers = outermost.map((path, at): Mount => [standIns.of(path, join(work, String(at))), path]);
   const escaped = (path: string) =>
@@ -102,15 +107,18 @@ class StandIns {
   /** For each folder, the names that lead to a change. */
   readonly #changed = new Map<string, Set<string>>();
   /** The folders below which a file will exist. */
-  readonly #needed = new Set<string>();
+  readonly #needed: Set<string>;
+  readonly #folderAccess: Layout['folderAccess'];
 
-  constructor(changes: Changes, made: ReadonlySet<string>) {
+  constructor(changes: Changes, { made, emptyFolders, folderAccess }: Layout) {
     this.#changes = changes;
-    this.#made = made;
-    for (const [path, version] of changes)
+    this.#made = new Set(made.filter((folder) => !emptyFolders.includes(folder)));
+    this.#folderAccess = folderAccess;
+    this.#needed = new Set(emptyFolders);
+    for (const path of [...changes.keys(), ...emptyFolders])
       for (let step = path; step !== sep; step = dirname(step)) {
         cached(this.#changed, dirname(step), () => new Set()).add(basename(step));
-        if (version) this.#needed.add(dirname(step));
+        if (changes.get(path) || this.#needed.has(path)) this.#needed.add(dirname(step));
       }
   }
 
@@ -122,7 +130,8 @@ class StandIns {
     const version = this.#changes.get(path);
     const changed = this.#changed.get(path);
     const entry = version || !exists ? undefined : entryAt(path);
-    if (version) {
+    if (version?.link !== undefined) symlinkSync(version.link, place);
+    else if (version) {
       writeFileSync(place, version.bytes ?? '');
       setAccess(place, version, version.gid === -1 ? group : version.gid);
     } else if (this.#needed.has(path) || (changed !== undefined && entry?.isDirectory())) {
@@ -131,10 +140,12 @@ class StandIns {
       const within = { exists: real !== undefined, group: real ? inheritedGroup(real) : group };
       for (const name of new Set([...(real ? readdirSync(path) : []), ...(changed ?? [])]))
         if (!isSpareFolder(name)) this.of(join(path, name), join(place, name), within);
-      setAccess(place, { mode: (real?.mode ?? folderMode) | 0o700, uid: real?.uid ?? -1 }, real?.gid ?? group);
+      const { mode, uid, gid } = real ?? this.#folderAccess;
+      setAccess(place, { mode: mode | 0o700, uid }, gid === -1 ? group : gid);
       if (this.#made.has(path) && readdirSync(place).length === 0) rmdirSync(place);
-    } else if (entry?.isSymbolicLink()) symlinkSync(readlinkSync(path), place);
-    else if (entry !== undefined && (version === undefined || !entry.isFile())) {
+    } else if (entry?.isSymbolicLink()) {
+      if (version === undefined) symlinkSync(readlinkSync(path), place);
+    } else if (entry !== undefined && (version === undefined || !entry.isFile())) {
       if (entry.isDirectory()) mkdirSync(place);
       else writeFileSync(place, '');
       this.mounts.push([path, place]);

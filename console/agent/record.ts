@@ -1,14 +1,18 @@
 /**
  * The sets of files that the agent may return to. Large contents are files, named by their hash. Small ones are in the
- * record itself, where they need no sync of their own.
+ * record itself, where they need no sync of their own. Those that the router has stored anyway are only named.
  */
+
 import { promises } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { type Blocks, noBlocks, readFile } from '../../messaging/contents/read.js';
+import { hasReferences } from '../../messaging/contents/references.js';
 import { isNotFound, replaceFile } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { parseOrUndefined, tryOr } from '../../messaging/util/try-or.js';
 import { type FileSet, type FileVersion, fileVersionSchema, readNamed, readSet, sha256Of } from './file-version.js';
+import { joinParts, splitParts } from './record-parts.js';
 import { legacyRecordName, upgradeRecord } from './upgrade-record.js';
 
 export const inlineBytesMax = 64 * 1024;
@@ -24,6 +28,8 @@ const savedSetSchema = z.object({
   unchanged: z.array(z.string()).optional(),
   /** Null stands for a file that was taken over, and is deleted. */
   files: fileSetSchema,
+  /** Relative to the rule's folder. */
+  emptyFolders: z.array(z.string()).optional(),
 });
 export type SavedSet = Readonly<z.infer<typeof savedSetSchema>>;
 
@@ -100,7 +106,7 @@ export async function readRecord(folder: string, paths: readonly string[]): Prom
     });
   const text = (await read('files.json')) ?? (await read(legacyRecordName));
   if (text === undefined) return emptyRecord;
-  const value = parseOrUndefined(text);
+  const value = tryOr(() => joinParts(parseOrUndefined(text), join(folder, 'contents')), undefined);
   const stored = recordSchema.safeParse(value).data ?? upgradeRecord(value, paths);
   // A damaged record may have said that a reload is due. The present files are then the only ones to return to.
   return stored ? fromStored(stored) : { ...emptyRecord, originals: readSet(paths), isReloadDue: true };
@@ -112,6 +118,7 @@ export async function writeRecord(folder: string, record: RuleRecord): Promise<R
   const large = new Map<string, Buffer | undefined>();
   const withoutLarge = (files: FileSet): FileSet =>
     mapValues(files, (version) => {
+      if (version?.root !== undefined) return version.bytes ? { ...version, bytes: undefined } : version;
       if (version === null || (version.bytes && version.bytes.length <= inlineBytesMax)) return version;
       large.set(version.sha256, version.bytes ?? large.get(version.sha256));
       return { ...version, bytes: undefined };
@@ -131,20 +138,30 @@ export async function writeRecord(folder: string, record: RuleRecord): Promise<R
   const stored = { ...record, ...withFiles(record, withoutLarge) };
   makeDirectory(contents, 0o700);
   for (const [name, bytes] of large) if (bytes !== undefined) await writeIfOther(join(contents, name), bytes);
-  const text = JSON.stringify({ ...toStored(stored), ...withFiles(stored, encoded) });
-  await writeIfOther(join(folder, 'files.json'), Buffer.from(text));
+  const whole = { ...toStored(stored), ...withFiles(stored, encoded) };
+  // Without references, the record keeps the form that 0.12.0 reads.
+  const isSplit = Object.values(record.sets).some(({ data }) => hasReferences(data));
+  const { main, parts } = isSplit ? await splitParts(whole, contents) : { main: whole, parts: new Set<string>() };
+  await writeIfOther(join(folder, 'files.json'), Buffer.from(JSON.stringify(main)));
   for (const name of await promises.readdir(contents))
-    if (!large.has(name)) await promises.rm(join(contents, name), { recursive: true });
+    if (!large.has(name) && !parts.has(name)) await promises.rm(join(contents, name), { recursive: true });
   return stored;
 }
 
 /** Takes the bytes of each file from its copy, or else from the file itself. They are absent unless their hash is right. */
-export function withContents(folder: string, files: FileSet): FileSet {
+export function withContents(
+  { folder, blocks = noBlocks }: { readonly folder: string; readonly blocks?: Blocks },
+  files: FileSet,
+): FileSet {
   return mapValues(files, (version, path) => {
     if (version === null || (version.bytes && sha256Of(version.bytes) === version.sha256)) return version;
-    const sources = [join(folder, 'contents', version.sha256), path].values();
-    const found = sources.map((source) => tryOr(() => readNamed(source), null));
-    return { ...version, bytes: found.find((each) => each?.sha256 === version.sha256)?.bytes };
+    const { root, sha256 } = version;
+    const sources = [
+      () => (root === undefined ? readNamed(join(folder, 'contents', sha256))?.bytes : readFile(blocks, root)),
+      () => readNamed(path)?.bytes,
+    ];
+    const found = sources.values().map((read) => tryOr(read, undefined));
+    return { ...version, bytes: found.find((bytes) => bytes && sha256Of(bytes) === sha256) };
   });
 }
 

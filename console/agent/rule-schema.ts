@@ -38,6 +38,7 @@ const fields = {
     .record(filePath, strictMap(fileFields, 'must be a map with field, render, mode or owner').nullable())
     .optional(),
   folder: path.optional(),
+  linksTo: list(path.refine((each) => each.startsWith('/'), 'must be an absolute path')).optional(),
   check: command.optional(),
   checkPaths: choice(['real', 'copies']).optional(),
   reload: command,
@@ -65,7 +66,7 @@ function strictMap<Shape extends z.ZodRawShape>(shape: Shape, error: string) {
 const rule = strictMap(
   fields,
   'must be a map with the keys file and reload, below the name of a config type',
-).transform(({ file, files, folder, render, field, mode, owner, ...others }, context) => {
+).transform(({ file, files, folder, linksTo, render, field, mode, owner, ...others }, context) => {
   const refuse = (key: string, message: string): void => context.addIssue({ code: 'custom', path: [key], message });
   const given = Object.entries(files ?? (file === undefined ? {} : { [file]: { render, ...(field && { field }) } }));
   if ((files ?? file ?? folder) === undefined) refuse('file', 'is missing');
@@ -81,6 +82,7 @@ const rule = strictMap(
   const ofFolder =
     folder && (field === undefined ? 'is missing; it names the map of files' : fieldProblem({ field }, others.types));
   if (ofFolder) refuse('field', ofFolder);
+  if (linksTo && !folder) refuse('linksTo', 'works only with folder');
   for (const [name, own] of given) {
     const message = fieldProblem(own ?? {}, others.types);
     if (message !== undefined)
@@ -89,7 +91,16 @@ const rule = strictMap(
   return {
     ...others,
     files: given.map(([name, own]) => ({ path: resolve(name), mode, owner, ...own })),
-    ...(folder && field && { folder: { path: resolve(folder), field, mode, owner } }),
+    ...(folder &&
+      field && {
+        folder: {
+          path: resolve(folder),
+          field,
+          mode,
+          owner,
+          ...(linksTo && { linksTo: linksTo.map((each) => resolve(each)) }),
+        },
+      }),
   };
 });
 

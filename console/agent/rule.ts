@@ -14,6 +14,8 @@ export interface FileRule {
 /** A folder whose files are the entries of a map in the data. */
 export interface FolderRule extends Omit<FileRule, 'render'> {
   readonly field: string;
+  /** The files and folders to which a delivered link may lead, besides the delivered ones. */
+  readonly linksTo?: readonly string[] | undefined;
 }
 
 /** How the configs of one program are applied: an entry of `router.apply` in the config file. Times are in milliseconds. */

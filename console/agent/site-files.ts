@@ -2,8 +2,9 @@
  * The files of one rule, and the record of the sets that they may return to. Each set is recorded before it is installed, so
  * that going back depends on neither `render` nor `check`, nor on what is in the program's folder. The caller names the set.
  */
+
 import { existsSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { noConfig } from '../../messaging/clients/router/config/guard-state.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { tryOr } from '../../messaging/util/try-or.js';
@@ -11,8 +12,9 @@ import { type FilesContext, succeeds } from './commands.js';
 import { Installation, type Keeping, type WayBack } from './disk.js';
 import { EditKeeper } from './edit-keeper.js';
 import { FileReader } from './file-reader.js';
+import type { FileVersion } from './file-version.js';
 import { differingPaths, type FileSet, hasOtherContents, readSet, realPathOf } from './file-version.js';
-import { isAsMade, isBelow, type Layout, missingFolders } from './folder.js';
+import { defaultFolderAccess, isAsMade, isBelow, type Layout, missingFolders } from './folder.js';
 import { inheritedOriginals } from './handover.js';
 import { Holdings } from './holdings.js';
 import { followLinks, hasPlaces, leadsElsewhere, placesOf, type Surroundings, withPresentPaths } from './links.js';
@@ -34,18 +36,21 @@ const pick = (files: FileSet, paths: readonly string[]): FileSet => readSet(path
 
 const keepingNothing: Keeping = { wayBack: 'none', previous: {}, takenOver: [] };
 
+type RuleAccess = Pick<Surroundings, 'accessOf'> & Pick<Layout, 'folderAccess'>;
+const keepingAccess: RuleAccess = { accessOf: (_path, present) => present, folderAccess: defaultFolderAccess };
+
 export class SiteFiles {
   readonly holdings: Holdings;
   readonly keeper: EditKeeper;
   readonly #scope: Scope;
   readonly #context: FilesContext;
-  readonly #accessOf: Surroundings['accessOf'];
+  readonly #access: RuleAccess;
   readonly #reader = new FileReader();
   #record = emptyRecord;
 
-  /** @param accessOf only for a caller that writes */
-  constructor(scope: Scope, context: FilesContext, accessOf: Surroundings['accessOf'] = (_path, present) => present) {
-    this.#accessOf = accessOf;
+  /** @param access only for a caller that writes */
+  constructor(scope: Scope, context: FilesContext, access = keepingAccess) {
+    this.#access = access;
     this.#scope = scope;
     this.#context = context;
     this.holdings = new Holdings(scope, context.ruleFiles);
@@ -113,8 +118,31 @@ export class SiteFiles {
   /** Whether the program must load this set, because the disk or the loaded set has something else. */
   isOther(set: SavedSet): boolean {
     const files = this.filesOf(set);
-    if (hasOtherContents(files, this.filesOf(this.loaded ?? set))) return true;
+    if (hasOtherContents(files, this.filesOf(this.loaded ?? set)) || this.hasOtherFolders(set)) return true;
     return differingPaths(files, this.read(Object.keys(files))).length > 0;
+  }
+
+  /** Whether the empty subfolders of this set are not those of the loaded one, or one of them is missing. */
+  hasOtherFolders(set: SavedSet | undefined): boolean {
+    const [wanted, loaded] = [set, this.loaded].map((each) => each?.emptyFolders?.join('\0') ?? '');
+    return wanted !== loaded || this.#missingEmptyFolders(set).length > 0;
+  }
+
+  #emptyFoldersOf(set: SavedSet | undefined): readonly string[] {
+    const { folder } = this.#scope;
+    return (folder !== undefined && set?.emptyFolders?.map((name) => join(folder, name))) || [];
+  }
+
+  #missingEmptyFolders(set: SavedSet | undefined): readonly string[] {
+    return missingFolders(this.#scope.folder ?? '', [], this.#emptyFoldersOf(set));
+  }
+
+  /** Whether the agent has put a link at this path, as part of a set or as an original that has returned. */
+  hasWrittenLink(path: string): boolean {
+    const { sets, originals } = this.#record;
+    return [originals, ...Object.values(sets).map(({ files }) => files)].some(
+      (files) => files[path]?.link !== undefined,
+    );
   }
 
   /**
@@ -133,7 +161,7 @@ export class SiteFiles {
     const added = this.#scope.files.filter((path) => record.originals[path] === undefined);
     const inherited = await inheritedOriginals(this.#context.folder, pick(present, added));
     const found = pick(present, loaded ? Object.keys(inherited) : this.#scope.files);
-    const earlier = loaded ? this.#withContents(loaded) : { revision: '', files: {} };
+    const earlier = loaded ? this.#withContents(loaded, ({ root }) => root === undefined) : { revision: '', files: {} };
     const previous = { ...earlier, files: { ...earlier.files, ...found } };
     const originals = { ...inherited, ...record.originals };
     const sets = { ...setsToKeep(record, passed), [previousKey]: previous, [key]: set };
@@ -195,7 +223,10 @@ export class SiteFiles {
   /** If somebody has pointed a path elsewhere, the next write takes that file over, and gives the former one back. */
   async followLinks() {
     if (this.#record.loaded === null || hasPlaces(this.#record, this.#scope)) return undefined;
-    const followed = followLinks(this.#record, this.#scope, { isClaimed: this.#claims(), accessOf: this.#accessOf });
+    const followed = followLinks(this.#record, this.#scope, {
+      isClaimed: this.#claims(),
+      accessOf: (path, present) => this.#access.accessOf(path, present),
+    });
     await this.keeper.keepOriginals(followed.replaced, { onlyNew: true });
     await this.save(followed.record);
     return followed;
@@ -221,7 +252,9 @@ export class SiteFiles {
     const inPlace = this.filesOf(this.loaded);
     const kept = keys.map((key) => this.filesOf(sets[key])).map((each) => pick(each, differingPaths(each, inPlace)));
     const paths = [originals, ...Object.values(sets).map(({ files }) => files)].flatMap(Object.keys);
-    removeSpares(this.#context.name, this.layout, new Set([...this.paths, ...paths]), kept);
+    const empty = Object.values(sets).flatMap((set) => this.#emptyFoldersOf(set));
+    const keptFolders = keys.flatMap((key) => this.#emptyFoldersOf(sets[key]));
+    removeSpares(this.#context.name, this.layout, new Set([...this.paths, ...paths, ...empty]), kept, keptFolders);
   }
 
   /** The files that differ from the loaded set. */
@@ -229,7 +262,8 @@ export class SiteFiles {
     const { loaded, isReloadDue } = this.#record;
     if (loaded === null || isReloadDue) return [];
     // The read fails if something that is not a readable file has taken the place of one.
-    return tryOr(() => differingPaths(this.filesOf(this.loaded), this.read()), undefined) ?? this.paths;
+    const files = tryOr(() => differingPaths(this.filesOf(this.loaded), this.read()), undefined) ?? this.paths;
+    return [...files, ...this.#missingEmptyFolders(this.loaded)];
   }
 
   /** A full disk must neither prevent the return to good files, nor reject files that are already loaded. */
@@ -246,20 +280,26 @@ export class SiteFiles {
     const before = this.#record;
     const delivered = Map.groupBy(this.holdings.deliveredBy(before, set), (path) => this.holdings.rootOf(before, path));
     const made = [...delivered].flatMap(([root, paths]) => (root === undefined ? [] : missingFolders(root, paths)));
-    const taken = this.holdings.take(next, set, { present, made, loaded: this.loaded });
+    const taken = this.holdings.take(next, set, {
+      present,
+      made: [...made, ...this.#missingEmptyFolders(set)],
+      loaded: this.loaded,
+    });
     const takenOver = Object.keys(present).filter(
       (path) => present[path] && taken.originals[path] !== before.originals[path],
     );
     const files = this.holdings.filesOf(taken, set);
-    const wanted = { ...files, ...withContents(this.#context.folder, pick(files, differingPaths(files, present))) };
+    const wanted = { ...files, ...withContents(this.#context, pick(files, differingPaths(files, present))) };
     const lost = lostPath(pick(wanted, differingPaths(wanted, present)));
     if (lost !== undefined) throw new Error(`the saved copy of ${lost} is missing or damaged`);
+    const { loaded } = this;
     const running = wayBack === 'none' ? {} : { ...present, ...this.filesOf(this.loaded) };
-    const previous = withContents(this.#context.folder, pick(running, differingPaths(running, wanted)));
+    const previous = withContents(this.#context, pick(running, differingPaths(running, wanted)));
     if (wayBack === 'required') this.#record = await writeRecord(this.#context.folder, taken);
     else await this.save(taken);
     try {
       await this.#install(
+        this.layoutFor(set),
         wanted,
         present,
         { wayBack, previous, takenOver },
@@ -267,14 +307,20 @@ export class SiteFiles {
       );
     } catch (error) {
       // If the earlier files cannot return either, the record must keep saying that the disk is in between.
-      const undo = async () => this.#install(present, this.read(Object.keys(present)));
+      const undo = async () => this.#install(this.layoutFor(loaded), present, this.read(Object.keys(present)));
       if (await succeeds(undo())) await this.save({ ...before, sets: taken.sets });
       throw error;
     }
   }
 
-  async #install(wanted: FileSet, present: FileSet, keeping = keepingNothing, edits: FileSet = {}): Promise<void> {
-    const installation = new Installation(this.#context, this.layout, wanted, present);
+  async #install(
+    layout: Layout,
+    wanted: FileSet,
+    present: FileSet,
+    keeping = keepingNothing,
+    edits: FileSet = {},
+  ): Promise<void> {
+    const installation = new Installation(this.#context, layout, wanted, present);
     try {
       await installation.stage(keeping);
       await this.keeper.keepEdits(edits);
@@ -286,12 +332,22 @@ export class SiteFiles {
   }
 
   get layout(): Layout {
-    const record = this.#record;
-    return { rootOf: (path) => this.holdings.rootOf(record, path), made: record.made.filter(isAsMade) };
+    return this.layoutFor(undefined);
   }
 
-  #withContents(set: SavedSet): SavedSet {
-    return { ...set, files: withContents(this.#context.folder, set.files) };
+  layoutFor(set: SavedSet | undefined): Layout {
+    const [record, { folderAccess }] = [this.#record, this.#access];
+    return {
+      rootOf: (path) => this.holdings.rootOf(record, path),
+      made: record.made.filter((folder) => isAsMade(folder, folderAccess)),
+      emptyFolders: this.#emptyFoldersOf(set),
+      folderAccess,
+    };
+  }
+
+  #withContents(set: SavedSet, isNeeded: (version: FileVersion) => boolean = () => true): SavedSet {
+    const paths = Object.entries(set.files).flatMap(([path, version]) => (version && isNeeded(version) ? path : []));
+    return { ...set, files: { ...set.files, ...withContents(this.#context, pick(set.files, paths)) } };
   }
 
   #complete(set: SavedSet | undefined): SavedSet | undefined {

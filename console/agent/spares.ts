@@ -3,13 +3,14 @@
  * replaced one, so that going back needs no free space. It lies in the program's folder because a service may write there only
  * through a mount of its own, which neither a link nor a rename can leave.
  */
+
 import { closeSync, existsSync, linkSync, mkdirSync, readdirSync, rmdirSync, unlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { cached } from '../../messaging/util/memoize.js';
 import { ignoringErrors, tryOr } from '../../messaging/util/try-or.js';
-import { spareFolderOf } from '../model-files/formats/file-names.js';
+import { spareFolderOf } from '../contents/file-names.js';
 import { type FileSet, type FileVersion, isSameVersion, readEntry, sha256Of } from './file-version.js';
-import { foldersOf, type Layout, openFolder, pathOfDescriptor, placeOf, reach } from './folder.js';
+import { entryAt, foldersOf, type Layout, openFolder, pathOfDescriptor, placeOf, reach } from './folder.js';
 
 /** A program that reads subfolders too skips a name with a dot at its beginning, or with a tilde at its end. */
 const ownName = /^\.([0-9a-f]{16})-.+~$/;
@@ -88,7 +89,7 @@ export class Spares {
 
   #free(name: string): string {
     const entry = join(this.#open(true), name);
-    if (existsSync(entry)) unlinkSync(entry);
+    if (entryAt(entry) !== undefined) unlinkSync(entry);
     return entry;
   }
 
@@ -123,8 +124,15 @@ export class SpareFolders {
 /**
  * Removes the spares beside `paths`, except those from which `kept` could return.
  * @param kept only the files that differ from those in place
+ * @param keptFolders the empty subfolders of those sets
  */
-export function removeSpares(rule: string, layout: Layout, paths: Iterable<string>, kept: readonly FileSet[]): void {
+export function removeSpares(
+  rule: string,
+  layout: Layout,
+  paths: Iterable<string>,
+  kept: readonly FileSet[],
+  keptFolders: readonly string[] = [],
+): void {
   const ids = new Set(
     kept.flatMap((files) =>
       Object.entries(files).flatMap(([path, version]) =>
@@ -137,6 +145,7 @@ export function removeSpares(rule: string, layout: Layout, paths: Iterable<strin
       ),
     ),
   );
+  for (const folder of keptFolders) for (const each of [...foldersOf(folder, layout), folder]) ids.add(spareIdOf(each));
   const folders = new SpareFolders(rule);
   const all = new Set<Spares>();
   for (const path of paths) {

@@ -19,7 +19,16 @@ import { abortNotice } from '../write/override.js';
 import { ownRollout } from '../write/plan.js';
 import { rolloutNotices, runWrite, type Write } from '../write/run.js';
 import { carryOut } from './apply-writes.js';
-import { configsOfFiles, type Input, type Manifests, planFiles, readAll, showOnly, unchangedOf } from './file-plan.js';
+import {
+  configsOfFiles,
+  type Input,
+  type Manifests,
+  planFiles,
+  prepareFiles,
+  readAll,
+  showOnly,
+  unchangedOf,
+} from './file-plan.js';
 import { readWhole } from './read.js';
 
 const done = { created: 'created', updated: 'updated', deleted: 'deleted' } as const;
@@ -52,6 +61,7 @@ async function prepareApply(
   const view = await planFiles(context, { ...held, entities: before }, manifests, {
     ...given,
     overwrite: given.overwrite || ownRollout(state, identity) !== undefined,
+    readers: await prepareFiles(client, held, manifests),
     enrolled: given.prune ? await enrolledRouters(client) : undefined,
   });
   const { steps, writes, after } = view.plan;
@@ -65,7 +75,6 @@ async function prepareApply(
       files: { held: held.entities, unchanged: unchangedOf(view, manifests) },
       described: configsOfFiles(view, manifests),
       ...identity,
-      series: {},
       staging,
       retry: given.retry,
       guardsServices: true,

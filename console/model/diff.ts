@@ -15,7 +15,16 @@ import { type CommandContext, type ExitCode, followUp } from '../terminal/contex
 import { handEditWarnings } from '../write/hand-edits.js';
 import { privateKeyFindings } from '../write/private-keys.js';
 import { areAllCurrent, compareRouters, comparisonLines } from './compare-routers.js';
-import { configsOfFiles, type Input, type Manifests, planFiles, readAll, showOnly, unchangedOf } from './file-plan.js';
+import {
+  configsOfFiles,
+  type Input,
+  type Manifests,
+  planFiles,
+  prepareFiles,
+  readAll,
+  showOnly,
+  unchangedOf,
+} from './file-plan.js';
 import { readWhole } from './read.js';
 
 export async function diffFiles(
@@ -24,17 +33,22 @@ export async function diffFiles(
 ): Promise<ExitCode> {
   try {
     const manifests = await readAll(given);
-    const { held, unfinished, enrolled, rows, routers } = await withSession(context, given, async ({ client }) => {
-      const model = await readWhole(context, client);
-      return {
-        held: model,
-        unfinished: await unfinishedRollout(client, model.status),
-        enrolled: given.prune ? await enrolledRouters(client) : undefined,
-        routers: model.status.routers.drifted ? await allRouters(client) : [],
-        rows: given.routers ? await allRunningConfigs(client, {}) : undefined,
-      };
-    });
-    const options = { overwrite: true, ...given, enrolled, isComparison: true } as const;
+    const { held, readers, unfinished, enrolled, rows, routers } = await withSession(
+      context,
+      given,
+      async ({ client }) => {
+        const model = await readWhole(context, client);
+        return {
+          held: model,
+          readers: await prepareFiles(client, model, manifests),
+          unfinished: await unfinishedRollout(client, model.status),
+          enrolled: given.prune ? await enrolledRouters(client) : undefined,
+          routers: model.status.routers.drifted ? await allRouters(client) : [],
+          rows: given.routers ? await allRunningConfigs(client, {}) : undefined,
+        };
+      },
+    );
+    const options = { overwrite: true, ...given, enrolled, readers, isComparison: true } as const;
     const isSnapshot = manifests.wholeModel === 'snapshot';
     const absent = manifests.wholeModel === undefined ? [] : undescribed(held.entities, manifests);
     const view = await planFiles(

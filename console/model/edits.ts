@@ -1,4 +1,5 @@
 /** Builds the write of `quorate model update` and `quorate model edit`. */
+
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { mayEnable } from '../../messaging/rules/registers/deploy-access.js';
 import { routerEffects } from '../../messaging/rules/rollout/router-effects.js';
@@ -6,6 +7,7 @@ import { ignoring } from '../../messaging/wire/errors.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { CurrentPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
+import { withFiles } from '../contents/views.js';
 import { completedUnder } from '../rollout/drive/start.js';
 import { judgeRollout, printCompleted } from '../rollout/flows/follow.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
@@ -135,7 +137,7 @@ function rolloutReport(
   return async (print, { lostServices }, ended) => {
     const entities: Entity[] = [];
     for (const { kind, id } of out.json ? edits : [])
-      entities.push((await client.request('model.get', { kind, id })).entity);
+      entities.push(withFiles((await client.request('model.get', { kind, id })).entity));
     if (entities.length < 2 || !inLines)
       return print({ entity: entities[0], ...(entities.length > 1 && { entities }) });
     for (const entity of entities)

@@ -1,9 +1,13 @@
 /** Reads the files of `apply` and `diff`, and plans the steps that make the model match them. */
 
+import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { referencesOf } from '../../messaging/contents/references.js';
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
+import { loadFiles } from '../contents/download.js';
 import { entityRules } from '../entity-rules.js';
+import { type PlainReaders, readersByConfig, readPlainReaders } from '../model-access/plain-readers.js';
 import type { WholeModel } from '../model-access/read-model.js';
 import { type Manifest, manifestOf } from '../model-files/apply/manifests.js';
 import { plural } from '../presentation/format.js';
@@ -60,14 +64,54 @@ export async function readAll({ files, kind, set, prune, allowEmpty }: Input): P
 const emptyRemedy =
   'Check the path, and the program that wrote the file. If it is meant to be empty, for example to delete all entities of a set, give --allow-empty.';
 
+/**
+ * Fetches the files that the described configs have now, as far as they differ from the given ones. Returns who needs plain data,
+ * unless no file is stored or given.
+ */
+export async function prepareFiles(
+  client: ApiClient,
+  held: WholeModel,
+  { entities }: Manifests,
+): Promise<PlainReaders | undefined> {
+  const configs = entities.filter(({ kind }) => kind === 'config');
+  const named = new Set(configs.flatMap(({ id, name }) => [id, name]));
+  const described = held.entities.filter(
+    ({ kind, id, name }) => kind === 'config' && (named.has(id) || named.has(name)),
+  );
+  const specs = [...described, ...configs].filter((config) => referencesOf(config).length > 0).map(({ spec }) => spec);
+  if (specs.length === 0) return undefined;
+  if (held.status.gates.includes('contents')) await loadFiles(client, specs);
+  return readPlainReaders(client, held.status);
+}
+
+/** Selectors decide who gets a config, so only a first plan shows which configs must be plain. */
+function planForReaders(
+  plan: (options: Pick<PlanOptions, 'plainReadersOf'>) => ApplyPlan,
+  readers: PlainReaders | undefined,
+): ApplyPlan {
+  if (readers?.isEnabled === false) return plan({ plainReadersOf: () => [] });
+  const first = plan({});
+  const byId = readers && readersByConfig(first.after, readers);
+  const configs = first.after.filter((entity) => byId?.has(entity.id) && referencesOf(entity).length > 0);
+  const byName = new Map(configs.map(({ id, name }) => [name, byId?.get(id)]));
+  return configs.length === 0 ? first : plan({ plainReadersOf: (name) => byName.get(name) });
+}
+
 export async function planFiles(
   { out }: CommandContext,
   held: WholeModel,
   { entities, notes, gaps }: Manifests,
-  options: Input & Pick<PlanOptions, 'overwrite' | 'enrolled'> & { readonly isComparison?: true },
+  options: Input &
+    Pick<PlanOptions, 'overwrite' | 'enrolled'> & {
+      readonly isComparison?: true;
+      readonly readers: PlainReaders | undefined;
+    },
 ): Promise<PlanView> {
   const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
-  const whole = planApply(entities, held.entities, rules, options);
+  const whole = planForReaders(
+    (more) => planApply(entities, held.entities, rules, { ...options, ...more }),
+    options.readers,
+  );
   const made = options.isComparison ? asComparison(whole) : whole;
   const deletions = made.steps.filter(({ type }) => type === 'deleted').length;
   const [gap] = gaps;

@@ -9,12 +9,14 @@ import { someNames } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import { takeSavedBlocks } from '../contents/copies.js';
 import { entityRules } from '../entity-rules.js';
 import { onlyInModelNote } from '../model-access/only-in-model.js';
 import { later, pagesOf, readModel } from '../model-access/read-model.js';
 import { linesOfFile, linesOfText } from '../model-files/formats/export-stream.js';
 import { readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
 import { type Remark, type AnySource as Source, withoutUnrelatedConfigs } from '../model-files/formats/source.js';
+import { withoutLostFiles } from '../model-files/import/lost-files.js';
 import { mergeSaved, readSaved } from '../model-files/import/merge-saved.js';
 import { readSource, sourceOfSnapshot, streamSource } from '../model-files/import/read-source.js';
 import type { SavedModel } from '../model-files/import/saved-order.js';
@@ -48,6 +50,7 @@ import { ProgressLine } from '../terminal/progress.js';
 import { baselineRefusal } from '../write/baseline-refusal.js';
 import { holdsKey } from '../write/private-keys.js';
 import { type AwaitRouters, intentToCreate, runWrite } from '../write/run.js';
+import { uploadFiles } from '../write/upload-files.js';
 
 export interface ImportOptions
   extends ClientSettings,
@@ -62,12 +65,13 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
   const [first = '', ...others] = given.files;
   const where = others.length === 0 ? nameOfGiven(first) : 'the merged files';
   const file = await (others.length === 0 ? readFile(first, given.kind) : readFiles(given.files, given.kind));
+  takeSavedBlocks(given.files, entitiesByKind(file).get('config') ?? []);
   const settings = { ...given, overridePolicy: given.understood === given.cluster ? given.cluster : undefined };
   return withSession(context, settings, async (session) => {
     const { client } = session;
     const { out, signal } = context;
     const leader = await client.request('status.get', {}, { node: 'leader', signal });
-    const source = await withoutUnrelatedConfigs(file, async function* () {
+    const source = await withoutUnrelatedConfigs(await withoutLostFiles(file, client, where), async function* () {
       for await (const { entities } of pagesOf(client, 'config', signal)) yield entities;
     });
     const rules = await entityRules(leader, entitiesByKind(source).keys());
@@ -105,6 +109,13 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
         return count > 0 ? questionOf(context, given, { count, widensAccess }) : undefined;
       },
       async writeAtOnce(_plan, awaitRouters) {
+        await uploadFiles(
+          context,
+          client,
+          phasesOf(plan)
+            .values()
+            .flatMap((phase) => phase),
+        );
         const outcome = await carryOut(context, client, plan);
         if (!signal.aborted) await report(context, client, awaitRouters, { source, plan, outcome });
       },

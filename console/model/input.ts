@@ -6,15 +6,17 @@ import { nameOfGiven } from '../../messaging/files/given-file.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { documentFields } from '../../messaging/wire/schemas/model.js';
+import { takeSavedBlocks } from '../contents/copies.js';
 import { emptyFolderRemedy } from '../model-files/apply/broken-checkout.js';
 import {
   type EntityFile,
   filesAt,
   fromSnapshot,
+  nearFilesAt,
   readEntityFile,
   withoutOlderCopies,
 } from '../model-files/apply/entity-files.js';
-import { ValueFiles, withoutValueFiles } from '../model-files/apply/value-files.js';
+import { ValueFiles } from '../model-files/apply/value-files.js';
 import { readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
 import { specValue, typeOfField } from '../model-files/formats/spec-values.js';
 import { lookalikesIn, type UnquotedText } from '../model-files/formats/unquoted.js';
@@ -58,6 +60,8 @@ export async function readFiles(
   };
   const brokenLinks: string[] = [];
   const bare: string[] = [];
+  const values = new ValueFiles(paths);
+  const { isValue } = values.sort(paths.flatMap(nearFilesAt));
   const found = new Map(
     paths.map((path) => [
       path,
@@ -65,13 +69,14 @@ export async function readFiles(
         path,
         (sentence) => brokenLinks.push(sentence),
         (folder) => bare.push(folder),
+        isValue,
       ),
     ]),
   );
   const files = [...found.values()].flat();
   const [read, empty]: [EntityFile[], string[]] = [[], []];
-  const values = new ValueFiles(paths);
-  for (const { file, tree } of withoutValueFiles([...new Set(files)])) {
+  const sorted = values.sort([...new Set(files)]);
+  for (const { file, tree } of sorted.withEntities) {
     const where = nameOfGiven(file);
     const content =
       tree?.text ??
@@ -94,6 +99,10 @@ export async function readFiles(
     read.flatMap((file) => file.documents.map((each) => (file.wholeModel ? { ...each, isExported: true } : each))),
   );
   if (documents.length === 0) refuseEmpty(empty.join('; '));
+  takeSavedBlocks(
+    files,
+    documents.filter(({ savedChange }) => savedChange !== undefined),
+  );
   const wholeModel = read.find((each) => each.wholeModel !== undefined)?.wholeModel;
   const gaps = [
     ...brokenLinks.map((sentence) => ({ sentence, remedy: 'Correct the link, or remove it.' })),
@@ -102,7 +111,7 @@ export async function readFiles(
       remedy: 'If you removed these entities on purpose, delete that file, or give --allow-empty.',
     })),
     ...bare
-      .filter((folder) => !allowEmpty && !values.delivers(folder))
+      .filter((folder) => !allowEmpty && !sorted.isValue(folder))
       .map((folder) => ({ sentence: `${folder} is an empty folder`, remedy: emptyFolderRemedy })),
   ];
   return {

@@ -1,6 +1,7 @@
 /** Writes entities in turn, prints the outcome of each, and waits for the routers after the last. */
 
 import { formatPosition } from '../../messaging/wire/position.js';
+import { withFiles } from '../contents/views.js';
 import { type CommandContext, inTarget } from '../terminal/context.js';
 import type { Write } from '../write/run.js';
 import type { Written } from './read.js';
@@ -20,8 +21,8 @@ export function oneByOne<Item>(
       if (!out.json)
         out.print(`${entity.kind} ${entity.name} ${verb}${inTarget(context)}  ${out.style('dim', details)}`);
       const routers = place === items.length - 1 ? await awaitRouters(position) : undefined;
-      if (out.json && items.length === 1) out.printJson({ entity, position, routers, lostServices });
-      else if (out.json) out.printJsonLine({ entity, position, routers, lostServices });
+      if (out.json && items.length === 1) out.printJson({ entity: withFiles(entity), position, routers, lostServices });
+      else if (out.json) out.printJsonLine({ entity: withFiles(entity), position, routers, lostServices });
     }
   };
 }

@@ -8,6 +8,7 @@ import { formatPosition, type Position, parsePosition } from '../../messaging/wi
 import type { ApiParsedParams, ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { PastChange } from '../../messaging/wire/schemas/changes.js';
 import { type Entity, entityIdSchema } from '../../messaging/wire/schemas/model.js';
+import { rootsOfEntities, takeBlocks } from '../contents/copies.js';
 import { readModel, type WholeModel } from '../model-access/read-model.js';
 import { didYouMean } from '../presentation/suggest.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
@@ -129,5 +130,12 @@ export function readWhole({ out, signal }: CommandContext, client: ApiClient): P
 export async function withSnapshotHistory(file: string, use: (source: HistorySource) => Promise<void>): Promise<void> {
   const { withModelOfSnapshot } = await import('../../node/storage/snapshots/as-model.js');
   const { answerHistory } = await import('../../node/server/changes/past-changes.js');
-  return withModelOfSnapshot(file, (model) => use((params) => answerHistory(model, params)));
+  return withModelOfSnapshot(file, (model) =>
+    use(async (params) => {
+      const page = await answerHistory(model, params);
+      const versions = page.changes.flatMap(({ entity, before }) => [entity, { ...entity, spec: before?.spec }]);
+      takeBlocks((hash) => model.contents.packed(hash), rootsOfEntities(versions));
+      return page;
+    }),
+  );
 }

@@ -9,6 +9,8 @@ import { newRequestId } from '../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import type { ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { UndoObstacle, UndoPlan } from '../../messaging/wire/schemas/changes.js';
+import { loadUndoFiles } from '../contents/past-files.js';
+import { withFiles } from '../contents/views.js';
 import { formatCount, formatTime, plural } from '../presentation/format.js';
 import {
   changeText,
@@ -66,6 +68,7 @@ async function prepareUndo(
   const params = { change, only, overwrite: given.overwrite ? first.position.index : 0 };
   const answer = first.mayRun || !given.overwrite ? first : await ask(params.overwrite);
   const { writes: _writes, writeCount: _count, ...asked } = answer;
+  await loadUndoFiles(client, asked);
   const state = await readRolloutState(client, given);
   const plan = state.isOverride && state.unfinished && !hasAborted ? withoutRolloutLocks(asked) : asked;
   const linesOf = (writePlan: WritePlan) => [
@@ -74,7 +77,7 @@ async function prepareUndo(
     ...rolloutNotices(writePlan),
   ];
   const preview = (writePlan: WritePlan): void =>
-    out.result({ ...withMasks(plan), ...planJson(writePlan) }, () => [
+    out.result({ ...withMasks(out.json ? withFiles(plan) : plan), ...planJson(writePlan) }, () => [
       ...linesOf(writePlan),
       'Nothing was changed (--dry-run).',
     ]);

@@ -7,6 +7,8 @@ import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { nthRequestId } from '../../messaging/wire/identifiers.js';
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
+import { loadAllFiles } from '../contents/download.js';
+import { withEditableFiles } from '../contents/views.js';
 import type { Draft } from '../entity-rules.js';
 import { EditFile } from '../local/editor.js';
 import { readModel } from '../model-access/read-model.js';
@@ -144,6 +146,7 @@ export async function editEntity(context: CommandContext, given: Named & StageFl
   stagingOfEdits(given, [given], (await readRolloutState(client, given)).policy);
   const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
   await refuseUndoneRequest(client, given);
+  await context.out.during('Fetching its files', loadAllFiles(client, entity));
   const before = entityYaml(entity);
   const file = new EditFile(editFileName(given.kind, entity.id), before);
   const isGuarded = given.stages !== undefined || given.undoOnReject;
@@ -247,7 +250,8 @@ async function editOf(
   // change is not overwritten.
   const version = asked ?? (isWithinData ? entity.version : undefined);
   if (isWithinData && patch.spec !== undefined) {
-    const { data } = entity.spec;
+    await loadAllFiles(client, entity);
+    const { data } = withEditableFiles(entity.spec);
     // Only the meaning of a value with several lines can depend on the schema.
     const needsSchema = sets.some((each) => each.includes('\n'));
     const type = needsSchema ? await configTypeOf(client, { ...entity.spec, ...patch.spec }) : undefined;

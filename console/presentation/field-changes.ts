@@ -6,6 +6,7 @@ import { withMasks } from '../../messaging/util/masks.js';
 import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
+import { withFileChanges } from '../contents/file-changes.js';
 import { lineLengthMax } from './changed-places.js';
 
 export type { FieldChange };
@@ -39,7 +40,7 @@ export function inDetail(changes: readonly FieldChange[]): readonly FieldChange[
  * The changes for people to read: without secrets, and split until each is short, or is one text.
  */
 export function shownChanges(changes: readonly FieldChange[]): readonly FieldChange[] {
-  return withMasks(changes).flatMap(split);
+  return withMasks(changes.map((change) => withFileChanges(change))).flatMap(split);
 }
 
 const isLong = (value: unknown): boolean => hasLines(value) || (JSON.stringify(value) ?? '').length > lineLengthMax;

@@ -1,9 +1,11 @@
 /** Past changes of the model in words, for the command line and the console. */
 
+import { hasReferences } from '../../messaging/contents/references.js';
 import { hasLines, isTextChange, lineDiff } from '../../messaging/rules/model/line-diff.js';
 import { visibleLine, visibleProse } from '../../messaging/util/escapes.js';
 import { nextOfConfig } from '../../messaging/wire/kinds/config.js';
 import type { ChangeCount, Content, PastChange, UndoPlan, UndoStep } from '../../messaging/wire/schemas/changes.js';
+import { withFileChanges } from '../contents/file-changes.js';
 import { changedPlaces } from './changed-places.js';
 import { type FieldChange, fieldChanges, inDetail, shownChanges } from './field-changes.js';
 import { plural } from './format.js';
@@ -81,7 +83,9 @@ function stagedText({ entity, before }: PastChange): string | null {
 
 /** The fields that a change affected; null if that is no longer known. */
 export function fieldsOf({ type, entity, before }: PastChange): readonly FieldChange[] | null {
-  return before === undefined ? null : inDetail(between(before, type === 'deleted' ? null : entity));
+  return before === undefined
+    ? null
+    : inDetail(between(before, type === 'deleted' ? null : entity).map((each) => withFileChanges(each, true)));
 }
 
 /** Like `fieldsOf`, for display. */
@@ -91,7 +95,8 @@ export function shownFieldsOf({ type, entity, before }: PastChange): readonly Fi
 
 export function fieldsOfStep({ before, after }: Pick<UndoStep, 'before' | 'after'>): readonly FieldChange[] {
   // A staged text is compared with the stable one, which the routers of the stage have without it.
-  const isStaged = before !== null && after !== null && hasLines([before.spec['next'], after.spec['next']]);
+  const staged = [before?.spec['next'], after?.spec['next']];
+  const isStaged = before !== null && after !== null && (hasLines(staged) || hasReferences(staged));
   const withNext = (each: Content): Content => ({ ...each, spec: { next: { data: each.spec['data'] }, ...each.spec } });
   return shownChanges(isStaged ? between(withNext(before), withNext(after)) : between(before, after));
 }

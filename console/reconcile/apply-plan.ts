@@ -1,6 +1,7 @@
 /** Plans the writes that make the model match the files. Pure. */
 
 import { createHash } from 'node:crypto';
+import { hasReferences } from '../../messaging/contents/references.js';
 import { merge, patchBetween } from '../../messaging/rules/model/patch.js';
 import { checkVersion, referencesOf } from '../../messaging/rules/model/rules.js';
 import { revokedTag } from '../../messaging/rules/registers/revocation.js';
@@ -11,7 +12,9 @@ import { findKind, type Spec } from '../../messaging/wire/kinds/index.js';
 import { policySides } from '../../messaging/wire/kinds/selection.js';
 import { byIdOfKind, entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
+import { asHeld, withReferences } from '../contents/stored-form.js';
 import { atPlace, type EntityRules } from '../entity-rules.js';
+import { forPlainReaders } from '../model-access/plain-readers.js';
 import type { Step } from '../model-access/step.js';
 import { byReferences, TrialModel } from '../model-access/trial-model.js';
 import type { Manifest } from '../model-files/apply/manifests.js';
@@ -53,6 +56,8 @@ export interface ApplyOptions {
   readonly overwrite: boolean;
   /** The routers that have a valid key or token in the register. */
   readonly enrolled?: ReadonlySet<string>;
+  /** The readers for which the config of this name is stored as plain data; undefined if it need not be. */
+  readonly plainReadersOf?: (config: string) => readonly Entity[] | undefined;
 }
 
 /** @throws QuorateError with the place in the files, if a controller would refuse a step */
@@ -102,13 +107,20 @@ class ApplyPlanning {
     this.#write(this.#withSelectedConfigs(late));
     const unchanged = manifests.length - this.#steps.length;
     this.#prune();
-    return { steps: this.#steps, writes: this.#writes, unchanged, notes: this.#notes, after: this.#trial.all() };
+    return {
+      steps: this.#steps,
+      writes: this.#writes,
+      unchanged,
+      notes: [...new Set(this.#notes)],
+      after: this.#trial.all(),
+    };
   }
 
   #write(matched: readonly Match[]): void {
     for (const { manifest: given, held } of matched) {
-      const manifest = this.#settled(given, held);
+      const settled = this.#settled(given, held);
       try {
+        const manifest = this.#inStoredForm(settled, held);
         this.#freeName(manifest, held);
         const step = held === undefined ? this.#create(manifest) : this.#update(manifest, held);
         this.#noteUnquoted(manifest);
@@ -116,7 +128,7 @@ class ApplyPlanning {
         this.#trial.put(step.entity);
         this.#add(step);
       } catch (error) {
-        throw located(manifest, toQuorateError(error));
+        throw located(settled, toQuorateError(error));
       }
     }
   }
@@ -216,6 +228,17 @@ class ApplyPlanning {
     const { document, warnings } = settleData(manifest, { held, type, rules: this.#rules });
     this.#notes.push(...warnings);
     return document;
+  }
+
+  #inStoredForm(manifest: Manifest, held: Entity | undefined): Manifest {
+    const { kind, name, spec } = manifest;
+    if (kind !== 'config' || spec['data'] === undefined) return manifest;
+    const stored = held?.spec['data'];
+    const data = withReferences(spec['data'], stored);
+    const readers = hasReferences([data, stored]) ? this.#options.plainReadersOf?.(name) : undefined;
+    const plain = readers && forPlainReaders(name, data, readers);
+    this.#notes.push(...(plain?.warnings ?? []));
+    return { ...manifest, spec: { ...spec, data: plain ? plain.data : asHeld(data, stored) } };
   }
 
   #noteUnquoted({ unquoted, spec }: Manifest): void {

@@ -144,7 +144,7 @@ class ImportPlanning {
     for (const each of wanted) {
       if (each.id === lastId) this.#refuseRepeated(each);
       lastId = each.id;
-      const why = fates[place] === fate.there ? null : this.#try(each);
+      const why = fates[place] === fate.there ? null : (this.#source.whyLeftOut?.(each) ?? this.#try(each));
       if (why !== null) {
         fates[place] = fate.leftOut;
         this.#leftOut.push({ kind, name: each.name, why });

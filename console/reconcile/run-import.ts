@@ -61,6 +61,7 @@ const refusals: ReadonlySet<string> = new Set([
   'unknown-kind',
   'invalid-request',
   'too-large',
+  'unsupported-version',
 ]);
 
 /** Returns the position of the change; null if the entity existed already. */

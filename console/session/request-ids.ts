@@ -20,7 +20,8 @@ export function withRequestIds(client: ApiClient, given: string = newRequestId()
   return {
     ...client,
     async request(verb, params, options = {}) {
-      if (!apiVerbs[verb].changes) return client.request(verb, params, options);
+      // An upload needs no id, and a repeated command that has nothing to upload must number its changes alike.
+      if (!apiVerbs[verb].changes || verb === 'content.put') return client.request(verb, params, options);
       // A repeated command finds no rollout to abort, and its changes must still get the same numbers.
       if (verb !== 'rollout.end' || options.requestId === undefined) changes += 1;
       const requestId = options.requestId ?? nthRequestId(given, changes);

@@ -1,7 +1,9 @@
 /** The checks of every write. Each returns warnings as text, and refusals as errors, of which the first in this list counts. */
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { referencesOf } from '../../messaging/contents/references.js';
 import { hasLargeData, stagedSizeRefusal } from '../../messaging/rules/model/large-data.js';
+import { plainReaderRefusal } from '../../messaging/rules/model/plain-readers.js';
 import { adminTags, deployRefusal, mayEnable } from '../../messaging/rules/registers/deploy-access.js';
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { parseStages } from '../../messaging/rules/rollout/stage-sizes.js';
@@ -15,6 +17,7 @@ import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { entityRules } from '../entity-rules.js';
+import { readPlainReaders } from '../model-access/plain-readers.js';
 import { allOfKind, allRouters, enrolledRouters } from '../model-access/read-routers.js';
 import { uncheckedTexts } from '../model-files/formats/unquoted.js';
 import { affectsRouters, type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
@@ -54,6 +57,7 @@ export const writeChecks = {
   baseline: { concernsNew: never, run: baseline },
   'pending-rollout': { concernsNew: never, run: pendingRollout },
   'large-data': { concernsNew: isLarge, run: largeData },
+  'plain-readers': { concernsNew: never, run: plainReaders },
   'enabled-routers': { concernsNew: never, run: enabledRouters },
   delivery: {
     concernsNew: affectsRouters,
@@ -102,6 +106,13 @@ function largeData({ change, delivery: { staged }, author }: Facts): Findings {
   return [
     (staged && stagedSizeRefusal(staged.planned.plan, configOf, author.payloadBytesMax ?? Infinity)) ?? [],
   ].flat();
+}
+
+/** Refuses a reference for a reader that cannot fetch it before the first write, because the leader would refuse it halfway. */
+async function plainReaders({ state: { client, leader }, change: { steps, before, after } }: Facts): Promise<Findings> {
+  if (steps.length === 0 || !after.some((entity) => referencesOf(entity).length > 0)) return [];
+  const { routers } = await readPlainReaders(client, leader);
+  return [plainReaderRefusal(before, after, (id) => routers.has(id)) ?? []].flat();
 }
 
 /** Refuses writes that a `deploy` key may not make. The leader checks each write separately, and would stop halfway. */

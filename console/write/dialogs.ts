@@ -19,10 +19,9 @@ import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../rollout/dr
 import { startRollout } from '../rollout/drive/start.js';
 import { type Edit, inputOfEdits, stepsOfEdits } from '../rollout/plan/edit-plan.js';
 import { planDelivery, readRolloutState, type StagedWrite, type Staging } from '../rollout/plan/plan-delivery.js';
-import { type Series, startPart } from '../rollout/plan/plan-parts.js';
 import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
 import { type Author, type IntendedWrite, type Intent, writeOfStep } from './intent.js';
-import { planWrite, type WritePlan } from './plan.js';
+import { planWrite } from './plan.js';
 import { Settler } from './settler.js';
 import { type UndoTarget, undoIntent } from './undo-intent.js';
 
@@ -112,7 +111,8 @@ export async function checkEdit(
   // The dialog shows each value that changes, so it needs no warning of a text that becomes a boolean.
   const settler = new Settler({ warn: () => undefined }, planning.client);
   const settled = await settler.settle(write.params.kind, document, [name]);
-  return settled === document ? checkWrite(planning, write, document.unquoted) : { settled };
+  // The patch of an edit already has its files in their stored form.
+  return settled.unquoted === document.unquoted ? checkWrite(planning, write, document.unquoted) : { settled };
 }
 
 function stepOf(trial: TrialModel, rules: EntityRules, write: EntityWrite): Step {
@@ -168,10 +168,8 @@ export type StagedEdit =
   | (Edit & Pick<IntendedWrite, 'unquoted'>)
   | { readonly undo: UndoTarget; readonly plan: CheckedUndo };
 
-/** A change with its stages, ready to be rolled out. If it has parts, these are the stages of the first. */
-export interface PreparedEdit
-  extends Pick<StagedWrite, 'steps' | 'planned' | 'input' | 'bakeMs' | 'tolerate'>,
-    Pick<WritePlan, 'series'> {
+/** A change with its stages, ready to be rolled out. */
+export interface PreparedEdit extends Pick<StagedWrite, 'steps' | 'planned' | 'input' | 'bakeMs' | 'tolerate'> {
   readonly warnings?: readonly string[];
 }
 
@@ -192,33 +190,19 @@ export async function prepareEdit(
           staging: stagingOf(flags, state.policy),
           retry,
         };
-  const { staged, series, refusal, warnings } = await planWrite(state, intent, author);
-  if (staged !== undefined) return { ...staged, series, warnings };
+  const { staged, refusal, warnings } = await planWrite(state, intent, author);
+  if (staged !== undefined) return { ...staged, warnings };
   throw withClusterName(
     refusal ?? new QuorateError('check-failed', 'the change concerns no router that has connected'),
     state.leader.cluster,
   );
 }
 
-/** Starts the rollout, or the first part. */
-export async function startPrepared(client: ApiClient, { series, ...staged }: PreparedEdit): Promise<StagedRollout> {
-  if (series?.parts[0] === undefined) return startRollout(client, { ...staged, retry });
-  return (await startPart(await readRolloutState(client), series, series.parts[0])).rollout;
-}
+export const startPrepared = (client: ApiClient, prepared: PreparedEdit): Promise<StagedRollout> =>
+  startRollout(client, { ...prepared, retry });
 
-/** Lets the leader drive the rollout, and then each later part. Returns the last rollout that has ended. */
-export async function driveAll(
-  { client, signal }: Planning,
-  first: StagedRollout,
-  series?: Series,
-): Promise<StagedRollout> {
+/** Lets the leader drive the rollout, and follows it to its end. */
+export async function driveDetached({ client, signal }: Planning, rollout: StagedRollout): Promise<StagedRollout> {
   const options = { timeoutMs: stageTimeoutDefaultMs, detach: true, signal };
-  const drive = async (rollout: StagedRollout) =>
-    followLeader(client, await driveRollout(client, rollout, options), options);
-  let ended = await drive(first);
-  if (series === undefined) return ended;
-  for (const part of series.parts.slice(1))
-    if (ended.state === 'completed')
-      ended = await drive((await startPart(await readRolloutState(client), series, part)).rollout);
-  return ended;
+  return followLeader(client, await driveRollout(client, rollout, options), options);
 }

@@ -27,8 +27,6 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
   readonly input?: string | undefined;
   /** Whether an unfinished rollout with this input is continued. */
   readonly mayContinue?: boolean | undefined;
-  /** Allows a series of rollouts. A later run continues a series of the same name, which is `input` by default. */
-  readonly series?: { readonly name?: string };
   /** The command's stages, if the write is made without them. They still guard the enabling of routers. */
   readonly unusedStaging?: DeliveryOptions['staging'];
   /** Set if the writes only bring back what was stored. */

@@ -7,7 +7,6 @@ import { newRequestId } from '../../messaging/wire/identifiers.js';
 import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
 import { undoneText } from '../presentation/stages.js';
 import { clean } from '../presentation/text.js';
-import { warnOfOtherParts } from '../rollout/flows/follow.js';
 import type { RolloutState } from '../rollout/plan/plan-delivery.js';
 import { withRetryFlag } from '../rollout/plan/refusal-text.js';
 import type { CommandContext } from '../terminal/context.js';
@@ -31,5 +30,4 @@ export async function abortForOverride(
       : `${nameOf(ended)} was aborted and ${undoneText(ended)}; if you still need it, start it again${withRetryFlag(leader)}`,
   );
   for (const cause of ended.kept ?? []) out.warn(`not undone: ${clean(cause)}`);
-  await warnOfOtherParts(context, client, ended);
 }

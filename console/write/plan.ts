@@ -1,7 +1,6 @@
 /** The plan of every write of the model, whichever command or dialog it comes from. It changes nothing, and prints nothing. */
 
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { seriesPrefix } from '../../messaging/wire/identifiers.js';
 import { configIdsOf } from '../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
@@ -9,8 +8,8 @@ import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
 import type { Step } from '../model-access/step.js';
 import type { UnfinishedRollout } from '../rollout/drive/start.js';
 import { type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
+import type { Delivery } from '../rollout/plan/plan-delivery.js';
 import { planDelivery, type RolloutState } from '../rollout/plan/plan-delivery.js';
-import { planInParts, type SeriesPlan } from '../rollout/plan/plan-parts.js';
 import { namingNoStages, pausedRefusal } from '../rollout/plan/refusal-text.js';
 import { asReplacement } from '../rollout/plan/replace.js';
 import { writeChecks } from './checks.js';
@@ -18,7 +17,7 @@ import type { Author, Intent } from './intent.js';
 
 type Subject = Pick<Entity, 'kind' | 'id'>;
 
-export interface WritePlan extends SeriesPlan {
+export interface WritePlan extends Delivery {
   /** The rollout that an earlier run of the same command has left. The command only continues it. */
   readonly continues?: UnfinishedRollout;
   /** The rollout that must be aborted first. That changes the model, so the write is then planned again. */
@@ -59,17 +58,12 @@ async function planNewWrite(state: RolloutState, intent: Intent, author: Author)
 /** The unfinished rollout, if an earlier run of the same command has begun it. */
 export function ownRollout(
   { unfinished }: RolloutState,
-  intent: Pick<Intent, 'input' | 'mayContinue' | 'series'>,
+  intent: Pick<Intent, 'input' | 'mayContinue'>,
 ): UnfinishedRollout | undefined {
-  if (unfinished === null || !intent.mayContinue) return undefined;
-  const { rollout } = unfinished;
-  const series = seriesNameOf(intent);
-  const isOwnPart = series !== undefined && rollout.id.startsWith(seriesPrefix(series));
-  return rollout.input === intent.input || isOwnPart ? unfinished : undefined;
+  return intent.mayContinue && unfinished !== null && unfinished.rollout.input === intent.input
+    ? unfinished
+    : undefined;
 }
-
-const seriesNameOf = ({ series, input }: Pick<Intent, 'input' | 'series'>): string | undefined =>
-  series && (series.name ?? input);
 
 /** A rollout is in the way of a change of its entities, and of any other rollout. */
 function isInTheWay(
@@ -81,13 +75,11 @@ function isInTheWay(
   return [...claims, ...subjects.map(entityKey)].some((key) => staging != null || locked.has(key));
 }
 
-function deliveryOf(state: RolloutState, change: Change, intent: Intent, { args }: Author): Promise<SeriesPlan> {
+function deliveryOf(state: RolloutState, change: Change, intent: Intent, { args }: Author): Promise<Delivery> {
   const { guardsServices, isCopy, retry } = intent;
-  const series = seriesNameOf(intent);
   // Only a rollout can replace another.
   const staging = intent.staging ?? (change.replacement ? { sizes: [], bakeMs: 0 } : null);
-  const options = { staging, guardsServices, isCopy, retry, args };
-  return series === undefined ? planDelivery(state, change, options) : planInParts(state, change, options, series);
+  return planDelivery(state, change, { staging, guardsServices, isCopy, retry, args });
 }
 
 /** The entities that the steps write, and the configs that they assign. A router's first config never conflicts. */

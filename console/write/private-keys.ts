@@ -1,10 +1,12 @@
 /** Refuses to store a private key, because every key that can read the model would read it. Pure. */
+
 import { isSetIn } from '../../messaging/rules/model/labels.js';
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { keysIn } from '../../messaging/util/masks.js';
 import { hasLiveLines, textsIn } from '../../messaging/util/private-keys.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
+import { withKeyFiles } from '../contents/key-files.js';
 
 const allowingTag = 'allow-private-keys';
 const guide = '"Encrypted values" in docs/guides/agent.md';
@@ -20,7 +22,7 @@ export interface KeyWrite {
   readonly after: Pick<Entity, 'kind' | 'name' | 'tags' | 'spec'>;
 }
 
-const keysOf = ({ tags, spec }: Content): ReadonlySet<string> => keysIn([tags, spec]);
+const keysOf = ({ tags, spec }: Content): ReadonlySet<string> => keysIn([tags, withKeyFiles(spec)]);
 export const holdsKey = (content: Content): boolean => keysOf(content).size > 0;
 
 /**
@@ -44,7 +46,7 @@ export function privateKeyFindings(writes: readonly KeyWrite[], isReturn = false
         `Nothing was changed. Encrypt the key for its sites: see ${guide}. To store it as it is, add the tag \`${allowingTag}: "true"\` in the same change.`,
       ),
     held.length > 0 && `every operator and every backup has the private key in ${subjectOf(held)}. See ${guide}`,
-    holders.some(({ after }) => textsIn(after.spec).some(hasLiveLines)) &&
+    holders.some(({ after }) => textsIn(withKeyFiles(after.spec)).some(hasLiveLines)) &&
       'a private key that is commented out has lines that are not. They are not masked, because the program that reads the text obeys them. Check these lines',
   ].filter((finding) => finding !== false);
 }

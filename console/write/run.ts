@@ -1,7 +1,6 @@
 /** Carries out the plan of a write on the command line: dry run, access, confirmation, writing and waiting. */
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { belongsToUnfinishedSeries } from '../../messaging/rules/rollout/parts.js';
 import type { Position } from '../../messaging/wire/position.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
@@ -11,12 +10,11 @@ import { type Described, describedIn } from '../rollout/drive/own-configs.js';
 import { startRollout } from '../rollout/drive/start.js';
 import {
   type CompletedRollout,
+  continueRollout,
   followRollout,
   judgeRollout,
   printCompleted,
-  warnOfOtherParts,
 } from '../rollout/flows/follow.js';
-import { type CompletedSeries, continueRollout, runParts } from '../rollout/flows/parts.js';
 import {
   isWaiting,
   prepareWait,
@@ -34,6 +32,7 @@ import { isCheckedWhenNew } from './checks.js';
 import { type Author, authorOf, type IntendedWrite, type Intent } from './intent.js';
 import { abortForOverride, abortNotice } from './override.js';
 import { planWrite, type WritePlan } from './plan.js';
+import { uploadFiles } from './upload-files.js';
 
 export interface RunSettings extends Operator, WaitSettings, Partial<Pick<ConfirmFlags, 'dryRun' | 'yes'>> {
   /** The value of `--stages`. */
@@ -77,7 +76,7 @@ interface Run {
 }
 
 /**
- * @param prepare reads the model. It is called again after an abort or a continued part, because both change the model.
+ * @param prepare reads the model. It is called again after an abort, which changes the model.
  * It returns an exit code if there is nothing to plan.
  */
 export async function runWrite(
@@ -99,7 +98,7 @@ export async function runWrite(
     if (plan.continues === undefined) await announceAndConfirm(run, write, plan);
     const outcome = await carryOut(run, write, plan);
     if (outcome === 'done') return 0;
-    hasAborted ||= outcome === 'aborted-rollout';
+    hasAborted = true;
   }
 }
 
@@ -133,21 +132,21 @@ async function announceAndConfirm({ context, session, given }: Run, write: Write
 }
 
 /** Unless the outcome is `done`, the write is planned again. */
-async function carryOut(
-  run: Run,
-  write: Write,
-  plan: WritePlan,
-): Promise<'done' | 'aborted-rollout' | 'finished-part'> {
+async function carryOut(run: Run, write: Write, plan: WritePlan): Promise<'done' | 'aborted-rollout'> {
   const { context, given } = run;
   const { state, intent } = write;
   if (state !== null && plan.aborts !== undefined) {
     await abortForOverride(context, state, plan.aborts);
     return 'aborted-rollout';
   }
+  if (plan.continues === undefined)
+    await uploadFiles(
+      context,
+      run.session.client,
+      intent.writes.map(({ kind, patch }) => ({ kind, spec: patch.spec })),
+    );
   const ended = state && (await rollOut(context, state, given, intent, plan));
   if (ended === null) await writeAtOnce(run, write, plan);
-  else if (plan.continues && ended.rollout.state === 'completed' && belongsToUnfinishedSeries(ended.rollout))
-    return 'finished-part';
   else await reportRollout(run, write, plan, ended);
   return 'done';
 }
@@ -180,15 +179,11 @@ async function reportRollout(
   { context, session: { client } }: Run,
   write: Write,
   plan: WritePlan,
-  ended: CompletedSeries,
+  ended: CompletedRollout,
 ): Promise<void> {
-  const { rollout, routers, series } = ended;
-  const described = describedBy(write.intent);
-  const judged = await judgeRollout(context, client, ended, { described, parts: series?.parts });
-  const print = (json: object): void =>
-    printCompleted(context, judged, { ...json, lostServices: plan.lostServices, parts: series?.parts }, series?.title);
-  await write.reportRollout?.(print, plan, { rollout, routers });
-  await warnOfOtherParts(context, client, rollout);
+  const judged = await judgeRollout(context, client, ended, { described: describedBy(write.intent) });
+  const print = (json: object): void => printCompleted(context, judged, { ...json, lostServices: plan.lostServices });
+  await write.reportRollout?.(print, plan, ended);
 }
 
 /** Null if the plan has no rollout. */
@@ -197,14 +192,13 @@ async function rollOut(
   state: RolloutState,
   { waitTimeoutMs, requestId }: RunSettings,
   { staging }: Intent,
-  { continues, series, staged }: WritePlan,
-): Promise<CompletedSeries | null> {
+  { continues, staged }: WritePlan,
+): Promise<CompletedRollout | null> {
   const { client } = state;
   const drive = { ...staging, timeoutMs: waitTimeoutMs };
   if (continues !== undefined) return continueRollout(context, client, continues, drive);
-  if (series !== undefined) return runParts(context, state, series);
   if (staged === undefined) return null;
-  const rollout = await startRollout(client, staged, { requestId });
+  const rollout = await startRollout(client, staged, requestId);
   return followRollout(context, client, { rollout, stages: staged.planned.plan.stages }, drive);
 }
 

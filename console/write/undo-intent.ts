@@ -1,7 +1,7 @@
 /** Turns the leader's plan of an undo into an intent, for the command line and the console. */
 
+import { hash } from 'node:crypto';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { seriesPrefix } from '../../messaging/wire/identifiers.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import type { ApiParams, ApiResult } from '../../messaging/wire/schemas/api.js';
@@ -32,15 +32,13 @@ export async function undoIntent(
   const { client, policy, unfinished } = state;
   // The way back must be quick, so only a policy or a flag gives it stages.
   const flags = { ...given, defaultStages: null };
-  const name = `undo ${target.change}`;
-  const input = seriesPrefix(`${name} ${target.only === true}`);
+  const input = hash('sha256', `undo ${target.change} ${target.only === true}`).slice(0, 32);
   // The leader also knows of conflicts that are not among the listed steps.
   const locked = plan.obstacles.some(isRolloutLock) ? (unfinished?.details.entities ?? []) : [];
   const common = {
     isUndo: true,
     input,
     mayContinue,
-    series: { name },
     retry: flags.retry,
     claims: [...plan.steps.map(entityKey), ...locked],
   };
@@ -54,7 +52,7 @@ export async function undoIntent(
   if (staging === null) return { ...common, writes: writes ?? [] };
   if (writes === undefined)
     throw new QuorateError('check-failed', 'this undo is too large for a rollout', {
-      remedy: 'Nothing was changed. Roll out the earlier files with `quorate apply`, in parts if necessary.',
+      remedy: 'Nothing was changed. Roll out the earlier files with `quorate apply`.',
     });
   const undoes = formatPosition(plan.change.position);
   return {

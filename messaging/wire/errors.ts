@@ -50,6 +50,14 @@ export const errorTable = {
     'The message uses a protocol version that the receiver does not support.',
     'Upgrade the older side; `quorate status` shows the versions of the controllers.',
   ),
+  'contents-missing': entry(
+    'A config refers to files that are not stored.',
+    'Apply the files again with `quorate apply`, which uploads what is missing.',
+  ),
+  'contents-full': entry(
+    'The stored files of all configs have reached their limit.',
+    'Remove large files from configs, or delete unused configs. An upload that no config uses is freed after an hour.',
+  ),
   'too-large': entry('The request is larger than the maximum message size.', 'Split the request into smaller ones.'),
   overloaded: entry(
     'The controllers are overloaded: a queue is full.',

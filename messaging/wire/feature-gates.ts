@@ -126,6 +126,10 @@ export const featureGates = {
     since: 14,
     summary: 'The data of a config may have 240 KiB.',
   },
+  contents: {
+    since: 15,
+    summary: 'The files of configs are stored once, by their hash, and a rollout may have any size.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

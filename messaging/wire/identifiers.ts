@@ -95,25 +95,12 @@ export function parseApplyRequestId(requestId: string): { id: string; planned: n
   return { id, planned, number: Number(requestId.slice(uuidLength + 1)) };
 }
 
-/** The consecutive rollouts of one change form a series. Their ids are UUIDs of version 8 that begin alike. */
-const partIdPattern = /^([\da-f]{8}-[\da-f]{4}-8[\da-f]{3}-b[\da-f]{3}-)[\da-f]{4}([\da-f]{4})([\da-f]{4})(?:-\d+)?$/;
-const writesLeftIn = (count: number): string => Math.min(count, 0xffff).toString(16).padStart(4, '0');
-
-/** Begins every series of this input. */
-export const seriesPrefix = (input: string): string => applyIdPrefix(hash('sha256', `series ${input}`));
-export const newSeries = (input: string): string => `${seriesPrefix(input)}${randomHex(3)}-b${randomHex(3)}-`;
-
-/** Ends with the numbers of writes that the series has left before and after this part. */
-export const newPartId = (series: string, before: number, after: number): string =>
-  `${series}${randomHex(4)}${writesLeftIn(before)}${writesLeftIn(after)}`;
-
-/** Reads the id of a part, or of one of its writes. */
-export function parsePartId(id: string): { series: string; before: number; after: number } | undefined {
-  const [, series, before = '', after = ''] = partIdPattern.exec(id) ?? [];
-  return series === undefined
-    ? undefined
-    : { series, before: Number.parseInt(before, 16), after: Number.parseInt(after, 16) };
-}
+/**
+ * Up to 0.12.0, a large change was a series of rollouts, whose ids are UUIDs of version 8 that begin alike. Returns that
+ * beginning for the id of such a part, or of one of its writes.
+ */
+export const seriesOf = (id: string): string | undefined =>
+  /^([\da-f]{8}-[\da-f]{4}-8[\da-f]{3}-b[\da-f]{3}-)[\da-f]{12}(?:-\d+)?$/.exec(id)?.[1];
 
 /** Whether `quorate deploy` drives the operation. That includes all reservations. */
 export const isDrivenByDeploy = ({ id }: { readonly id: string }): boolean => id.startsWith('deploy-');

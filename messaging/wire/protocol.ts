@@ -10,7 +10,7 @@ import { QuorateError } from './errors.js';
 /** Version carried by JSON messages that need no later one (API, status, events, router messages). */
 export const protocolVersion = 1;
 /** The versions that this build understands. */
-export const supportedVersions: VersionRange = { min: 1, max: 14 };
+export const supportedVersions: VersionRange = { min: 1, max: 15 };
 
 /**
  * The oldest protocol version of the controllers with which a member replicates, and to which a command talks. It is

@@ -15,6 +15,7 @@
  * entity id or a version, the id check (`already-exists`) or the version check still refuses it.
  */
 
+import { referencesOf } from '../../messaging/contents/references.js';
 import type { FeatureGate } from '../../messaging/wire/feature-gates.js';
 import type { Timeline } from '../../messaging/wire/position.js';
 import { supportedVersions, type VersionRange } from '../../messaging/wire/protocol.js';
@@ -29,13 +30,16 @@ import {
   decodeCommand,
   decodeMembershipContext,
   type EntityCommand,
+  subjectOf,
   type TimelineBeginCommand,
   type TimelineContinueCommand,
 } from './commands.js';
+import { holdChange } from './content-holds.js';
+import { collect, putBlocks, referenceRefusal } from './contents.js';
 import { recordDeletedRouter } from './deleted-routers.js';
 import { putDivergences } from './divergences.js';
 import { applyEntityCommand, type EntityChange, isRepeated } from './entities.js';
-import { raiseGate } from './gates.js';
+import { isGateRaised, raiseGate } from './gates.js';
 import { recordChange } from './history.js';
 import { invariant } from './invariant.js';
 import { expiredRows, journalIndexesMax, journalSlice } from './journal.js';
@@ -237,6 +241,16 @@ class Batch {
         invariant(!verdict.ok, () => `the restore at ${this.index} needs its file, and is not applied with others`);
         return { type: 'refused', index: this.index, code: verdict.code, message: verdict.message };
       }
+      case 'content.put': {
+        const refusal = putBlocks(this.store, command);
+        return {
+          index: this.index,
+          ...(refusal === undefined ? { type: 'nothing' } : { type: 'refused', ...refusal }),
+        };
+      }
+      case 'content.collect':
+        collect(this.store, command.at);
+        return { type: 'nothing', index: this.index };
       case 'noop':
         trimJournal(this.store, this.store.largeChanges().bytes - trimSliceBytes);
         return { type: 'nothing', index: this.index };
@@ -253,7 +267,7 @@ class Batch {
       return { type: 'refused', index, code: 'paused', message };
     }
     if (this.rollout === undefined) this.rollout = unfinishedRollout(this.store);
-    const conflict = rolloutConflict(this.store, this.rollout, command);
+    const conflict = rolloutConflict(this.store, this.rollout, command) ?? this.missingContents(command);
     const result = conflict === undefined ? this.applyWithinPolicy(command) : ({ ok: false, ...conflict } as const);
     if (!result.ok) {
       const { code, message } = result;
@@ -281,10 +295,18 @@ class Batch {
     const bytesBefore = this.store.largeChanges().bytes;
     this.store.appendJournal(change);
     trimJournal(this.store, bytesBefore);
+    holdChange(this.store.contents, change);
     this.lastChangeIndex = index;
     const timeline = this.base.position.timeline.id;
     this.history = recordChange(this.store, this.history, { leadership: command.leadership, timeline, index });
     return { type: 'changed', index, change, repeated: false };
+  }
+
+  private missingContents(command: EntityCommand) {
+    const subject = subjectOf(command);
+    const references = referencesOf(subject);
+    if (references.length === 0 || !isGateRaised(this.store, 'contents')) return undefined;
+    return referenceRefusal(this.store.contents, references, subject.id);
   }
 
   private applyWithinPolicy(command: EntityCommand): EntityChange {

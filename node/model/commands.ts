@@ -23,7 +23,7 @@ import type { KeyEntry } from '../../messaging/wire/schemas/keys.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
 import type { Operation } from '../../messaging/wire/schemas/operations.js';
 import type { PolicyChange } from '../../messaging/wire/schemas/rollout-policy.js';
-import type { RolloutPlan, StagedRollout } from '../../messaging/wire/schemas/stages.js';
+import type { RolloutPlan, StagedRollout, StoredPlan } from '../../messaging/wire/schemas/stages.js';
 import type { Member } from '../../messaging/wire/schemas/status.js';
 import type { Divergence, LostHistoryRecord } from './store.js';
 
@@ -121,8 +121,8 @@ export interface OperationPutCommand {
 export interface RolloutPutCommand {
   readonly type: 'rollout.put';
   readonly rollout: StagedRollout;
-  /** The plan if the rollout starts, and otherwise null. */
-  readonly plan: RolloutPlan | null;
+  /** The plan if the rollout starts, and otherwise null. A stored plan needs the gate `contents`. */
+  readonly plan: RolloutPlan | StoredPlan | null;
 }
 
 /** Sets or clears the rollout policy. Needs the gate `rollout-policy`. */
@@ -188,6 +188,20 @@ export interface HostRecordCommand {
   readonly added: HostRegister;
 }
 
+/** Stores packed blocks: see `contents.ts`. This command and the next need the gate `contents`. */
+export interface ContentPutCommand {
+  readonly type: 'content.put';
+  readonly blocks: readonly Uint8Array[];
+  /** Milliseconds since 1970, by the leader's clock. */
+  readonly at: number;
+}
+
+/** Frees a slice of the blocks that nothing needs. */
+export interface ContentCollectCommand {
+  readonly type: 'content.collect';
+  readonly at: number;
+}
+
 /** Has no effect; used as a barrier. */
 export interface NoopCommand {
   readonly type: 'noop';
@@ -208,6 +222,8 @@ export type Command =
   | RestoreCommand
   | KeyRecordCommand
   | HostRecordCommand
+  | ContentPutCommand
+  | ContentCollectCommand
   | NoopCommand;
 
 /** The entity that a command changes, and the fields of its spec that the command sets. */
@@ -287,7 +303,12 @@ function layOut(command: Command): unknown[] {
     case 'operation.put':
       return [1, 'operation.put', command.revision, command.operation];
     case 'rollout.put':
-      return [featureGates['staged-rollouts'].since, 'rollout.put', command.rollout, command.plan];
+      return [
+        featureGates[command.plan && 'contents' in command.plan ? 'contents' : 'staged-rollouts'].since,
+        'rollout.put',
+        command.rollout,
+        command.plan,
+      ];
     case 'policy.put':
       return [featureGates['rollout-policy'].since, 'policy.put', command.change];
     case 'key.record':
@@ -306,6 +327,10 @@ function layOut(command: Command): unknown[] {
       return [featureGates['router-adoption'].since, 'cluster.succeed', command.clusterIds];
     case 'model.restore':
       return [restoreFormat, 'model.restore', command.operation, command.sha256, command.timeline];
+    case 'content.put':
+      return [featureGates.contents.since, 'content.put', command.blocks, command.at];
+    case 'content.collect':
+      return [featureGates.contents.since, 'content.collect', command.at];
     case 'noop':
       return [1, 'noop'];
   }
@@ -402,6 +427,10 @@ function takeUp(type: string, fields: unknown[]): Command | undefined {
       return as<ClusterSucceedCommand>({ type, clusterIds: first });
     case 'model.restore':
       return as<RestoreCommand>({ type, operation: first, sha256: at, timeline: by });
+    case 'content.put':
+      return as<ContentPutCommand>({ type, blocks: first, at });
+    case 'content.collect':
+      return as<ContentCollectCommand>({ type, at: first });
     case 'noop':
       return { type };
     default:

@@ -14,6 +14,8 @@ export * from '../../messaging/wire/kinds/index.js';
 export * from './apply.js';
 export * from './commands.js';
 export { schemaSha256Of } from './config-rules.js';
+export type * from './content-store.js';
+export * from './contents.js';
 export * from './divergences.js';
 export { applyEntityCommand, changeTypeOf, valuesSetBy } from './entities.js';
 export * from './entity-history.js';

@@ -3,6 +3,8 @@
  * time, and decides which writes conflict with it.
  */
 
+import { readFile, verifiedBlocks } from '../../messaging/contents/read.js';
+import { outlineOf, type PlanOutline } from '../../messaging/contents/stored-plan.js';
 import { keyTags, retiredTag, revokedTag } from '../../messaging/rules/registers/revocation.js';
 import { revertIdOf } from '../../messaging/wire/identifiers.js';
 import { configIdsOf } from '../../messaging/wire/kinds/config.js';
@@ -10,6 +12,7 @@ import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { isUnfinished, type PlannedWrite, type StagedRollout } from '../../messaging/wire/schemas/stages.js';
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
+import { setHold } from './content-holds.js';
 import { isGateRaised } from './gates.js';
 import type { ModelStore } from './store.js';
 
@@ -17,7 +20,7 @@ import type { ModelStore } from './store.js';
 export const rolloutKey = 'current';
 
 export interface RolloutRefusal {
-  readonly code: 'rollout-running' | 'version-mismatch' | 'invalid-entity';
+  readonly code: 'rollout-running' | 'version-mismatch' | 'invalid-entity' | 'contents-missing';
   readonly message: string;
 }
 
@@ -47,13 +50,25 @@ export function putRollout(store: ModelStore, { rollout, plan }: RolloutPutComma
         code: 'rollout-running',
         message: `the rollout of ${stored.title} by ${stored.startedBy} is unfinished`,
       };
-    const writes = Map.groupBy(plan.writes, entityKey);
+    const outline = 'contents' in plan ? storedOutline(store, plan.contents) : outlineOf(plan);
+    const roots = [
+      ...(outline?.pieces ?? []),
+      ...(outline?.roots ?? []),
+      ...('contents' in plan ? [plan.contents] : []),
+    ];
+    if (outline === undefined || (isGateRaised(store, 'contents') && roots.some((root) => !store.contents.row(root))))
+      return {
+        code: 'contents-missing',
+        message: `files of the rollout of ${rollout.title} are not stored in this cluster`,
+      };
+    const writes = Map.groupBy(outline.writes, entityKey);
     const outdated = [...writes.values()].find(([first]) => first !== undefined && !isCurrent(store, first))?.[0];
     if (outdated !== undefined)
       return {
         code: 'version-mismatch',
         message: `the ${outdated.kind} ${outdated.id} was changed after the rollout was planned`,
       };
+    setHold(store.contents, { holder: 'rollout', id: rollout.id, roots });
     unlock(store);
     store.putRecord('rolloutPlan', rolloutKey, plan);
     for (const [key, own] of writes) store.putRecord('rolloutLock', key, { shared: own.some(({ shared }) => shared) });
@@ -74,7 +89,13 @@ function unlock(store: ModelStore): void {
   for (const { key } of store.records('rolloutLock')) store.deleteRecord('rolloutLock', key);
 }
 
-function isCurrent(store: ModelStore, { kind, id, version }: PlannedWrite): boolean {
+/** The leader has validated it. Undefined if it has been freed since. */
+function storedOutline({ contents }: ModelStore, root: string): PlanOutline | undefined {
+  const blocks = verifiedBlocks((hash) => contents.packed(hash));
+  return contents.row(root) && JSON.parse(readFile(blocks, root).toString());
+}
+
+function isCurrent(store: ModelStore, { kind, id, version }: Pick<PlannedWrite, 'kind' | 'id' | 'version'>): boolean {
   return store.get(kind, id)?.version === version;
 }
 

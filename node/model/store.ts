@@ -20,9 +20,10 @@ import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js'
 import type { Operation } from '../../messaging/wire/schemas/operations.js';
 import type { PolicyChange, RolloutPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
 import type { EntityDifference } from '../../messaging/wire/schemas/router.js';
-import type { RolloutPlan, StagedRollout } from '../../messaging/wire/schemas/stages.js';
+import type { RolloutPlan, StagedRollout, StoredPlan } from '../../messaging/wire/schemas/stages.js';
 import type { Member } from '../../messaging/wire/schemas/status.js';
 import type { Configuration } from '../raft/index.js';
+import type { ContentStore } from './content-store.js';
 
 /** The position of the model, and data that belongs to no entity. Written once for each batch. */
 export interface ModelMeta {
@@ -240,7 +241,7 @@ export interface RecordTypes {
   /** The current or most recent staged rollout: see `rollout.ts`. */
   readonly rollout: StagedRollout;
   /** The plan of an unfinished rollout. It is stored apart from the record, which is read far more often. */
-  readonly rolloutPlan: RolloutPlan;
+  readonly rolloutPlan: RolloutPlan | StoredPlan;
   /** Keyed by `KIND/ID` of each entity in that plan. `shared` is as in the plan. */
   readonly rolloutLock: { readonly shared: boolean };
   /** See `rollout-policy.ts`. */
@@ -292,6 +293,8 @@ export interface EntityStore extends ModelLookup {
 }
 
 export interface ModelStore extends EntityStore {
+  readonly contents: ContentStore;
+
   /** Returns the model's meta, or undefined on a blank controller. */
   meta(): ModelMeta | undefined;
   putMeta(meta: ModelMeta): void;

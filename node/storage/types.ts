@@ -216,6 +216,8 @@ export interface SnapshotManifest {
   readonly messagesSha256?: string | undefined;
   /** SHA-256 over the journal's column `undoes`, if it has any value. */
   readonly undoesSha256?: string | undefined;
+  /** SHA-256 over the names and holds of the stored blocks, if there are any (`content-tables.ts`). */
+  readonly blocksSha256?: string | undefined;
 }
 
 /** The description of a snapshot that a follower needs before it requests the first chunk. */
@@ -271,6 +273,8 @@ export interface RestoreComparison {
   /** Sorted by kind. Kinds without a difference are omitted. */
   readonly differences: readonly KindDifference[];
   readonly routers: AffectedRouters;
+  /** The routers whose configs in the file have references. Absent if there are none. */
+  readonly fetchers?: readonly string[];
   /** Absent if no text of several lines changes. */
   readonly diffs?: OperationPlan['diffs'];
 }

@@ -260,6 +260,7 @@ export const restore: Workflow<ParametersOf<'restore'>> = {
     checks.fileOfThisCluster,
     checks.membersReachable,
     checks.restoreUnderstood,
+    checks.contentsUnderstood,
     checks.membersDiskSpace,
     checks.whatIsLost,
     checks.routersAffected,

@@ -1,4 +1,5 @@
 /** The model in memory, for tests and the simulator. It gives the same guarantees as the store on SQLite. */
+
 import type { Entity } from '../../messaging/index.js';
 import { jsonBytes } from '../../messaging/util/json-size.js';
 import { LargeChanges } from '../../node/model/large-changes.js';
@@ -15,6 +16,7 @@ import {
   type RecordBucket,
   type RecordTypes,
 } from '../../node/model/store.js';
+import { MemoryContentStore } from './memory-content-store.js';
 
 interface KindTable {
   readonly byId: Map<string, Entity>;
@@ -24,6 +26,7 @@ interface KindTable {
 }
 
 export class MemoryModelStore implements ModelStore {
+  readonly contents = new MemoryContentStore((map, key, value) => this.writeRecord(map, key, value));
   private current: ModelMeta | undefined;
   private readonly tables = new Map<string, KindTable>();
   private readonly outgoing = new Map<string, readonly EntityReference[]>();

@@ -47,6 +47,16 @@ export function checkSuspects(
   return suspects.flatMap(({ type, name, place, path: outer, key }) => {
     const refusal = (problem: string, remedy: string) =>
       new QuorateError('invalid-config', `${place}: ${name} ${problem}; nothing was changed`, remedy);
+    if (type === 'ignored') {
+      const hasIt = (files: unknown) =>
+        isJsonMap(files) && Object.keys(files).some((each) => `${each}/`.startsWith(`${key}/`));
+      if (valuesLike(stored, outer).some(hasIt))
+        throw refusal(
+          'is ignored by git, but the config has it now',
+          'To keep it, add it with `git add --force`. To take it from the sites, delete it.',
+        );
+      return `${name} is left out, because git ignores it`;
+    }
     if (type === 'folder') {
       const prefix = key === undefined ? '' : `${key}/`;
       const lacksIt = (files: unknown) =>

@@ -6,8 +6,10 @@
 import { lstatSync, readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { reasonOf } from '../../../messaging/files/text-file.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
+import { takeExportedBlocks } from '../../contents/copies.js';
 import { type EntityDocument, readDocument } from '../formats/entity-document.js';
 import { type ExportFile, exportFormat, exportKeys } from '../formats/export-file.js';
 import { linesOfText, streamExport } from '../formats/export-stream.js';
@@ -44,18 +46,20 @@ const readEndings = /\.(?:ya?ml|json|[ct]sv)$/i;
  * @param onBrokenLink receives a sentence for each broken link that is not named like a file with entities. It may
  * still have led to a folder.
  * @param onBare receives each subfolder without content, such as a submodule that was not fetched
+ * @param isValue whether a subfolder is delivered, so that its links are none of the fleet's
  * @throws QuorateError `invalid-config` if any other entry cannot be examined, because it may hide entities
  */
 export function filesAt(
   path: string,
   onBrokenLink: (sentence: string) => void,
   onBare: (folder: string) => void,
+  isValue: (folder: string) => boolean = () => false,
 ): readonly string[] {
   const seen = new Set<string>();
   const within = (folder: string): readonly string[] => {
     const real = examined(folder, () => realpathSync(folder));
     // A symbolic link may lead back to a folder above.
-    if (seen.has(real)) return [];
+    if (seen.has(real) || (folder !== path && isValue(folder))) return [];
     seen.add(real);
     const entries = examined(folder, () => readdirSync(folder));
     if (folder !== path && isBare(entries)) onBare(folder);
@@ -69,6 +73,18 @@ export function filesAt(
     });
   };
   return path !== '-' && isFolder(path) ? within(path) : [path];
+}
+
+/** Those of the files of {@link filesAt} that can be found without following a link to a folder. Never throws. */
+export function nearFilesAt(path: string): readonly string[] {
+  const entries = tryOr(() => readdirSync(path, { withFileTypes: true }), undefined);
+  if (entries === undefined) return [path];
+  return entries
+    .filter(({ name }) => !name.startsWith('.'))
+    .flatMap((entry) => {
+      if (entry.isDirectory()) return nearFilesAt(join(path, entry.name));
+      return readEndings.test(entry.name) ? join(path, entry.name) : [];
+    });
 }
 
 function isFolder(path: string): boolean {
@@ -148,6 +164,7 @@ function fromDocuments(text: string, where: string, tags: TagOptions): EntityFil
   const updatedAt: number[] = [];
   const documentsOf = (document: YamlDocument): readonly PlacedDocument[] => {
     const { value } = document;
+    if (takeExportedBlocks(value)) return [];
     if (isJsonMap(value) && value['format'] === exportFormat) {
       if (value['scope'] !== 'own') wholeModel = 'export';
       isSaved = 'router' in value;

@@ -2,8 +2,10 @@
  * The last step of reading a config, which needs its type and what the model holds. Every command and dialog that reads
  * YAML takes this step before it plans a write. Pure.
  */
+
 import { nextOfConfig } from '../../../messaging/wire/kinds/config.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import { withFiles } from '../../contents/views.js';
 import type { EntityRules } from '../../entity-rules.js';
 import { valueAt } from '../formats/data-paths.js';
 import { readBooleans } from './booleans.js';
@@ -33,7 +35,7 @@ export function settleData<Document extends Unsettled>(
 ): { readonly document: Document; readonly warnings: readonly string[] } {
   const { spec, unquoted = [], suspects = [] } = document;
   const stored = held === undefined ? [] : [held.spec['data'], nextOfConfig(held)?.data];
-  const ofFiles = checkSuspects(spec?.['data'], suspects, stored);
+  const ofFiles = suspects.length === 0 ? [] : checkSuspects(withFiles(spec?.['data']), suspects, withFiles(stored));
   if (type === undefined) return { document, warnings: ofFiles };
   const { data, warnings } = readBooleans(spec?.['data'], unquoted, stored, (tried) =>
     rules.checkData(type, tried, stored[0]),

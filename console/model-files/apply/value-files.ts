@@ -1,13 +1,18 @@
 /** The files that configs take as values with `!file` and `!folder`. No file outside the folders that `-f` has named is read. */
 
-import { isUtf8 } from 'node:buffer';
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve, sep } from 'node:path';
+import { type FolderEntry, fileBytesMax } from '../../../messaging/contents/blocks.js';
+import { buildFile, buildFolder } from '../../../messaging/contents/build.js';
+import { isText } from '../../../messaging/contents/expand.js';
+import { referenceValue } from '../../../messaging/contents/references.js';
 import { readTextFile, reasonOf } from '../../../messaging/files/text-file.js';
+import { cached } from '../../../messaging/util/memoize.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { dataBytesMax } from '../../../messaging/wire/kinds/document.js';
-import { namesProblem } from '../formats/file-names.js';
+import { namesProblem } from '../../contents/file-names.js';
+import { addBlock } from '../../contents/known.js';
+import { inlineBytesMax } from '../../contents/stored-form.js';
 import {
   type FileReader,
   mayHaveFileTags,
@@ -18,7 +23,8 @@ import {
 } from '../yaml/file-tag.js';
 import { type YamlTree, yamlTree } from '../yaml/typed-yaml.js';
 import { suspicionOf } from './broken-checkout.js';
-import { namesIn } from './value-folder.js';
+import { GitStatus } from './git-status.js';
+import { type FolderListing, FolderProblem, listFolder, type Surroundings, steadyFolders } from './value-folder.js';
 
 const realPath = (path: string): string => tryOr(() => realpathSync.native(path), resolve(path));
 
@@ -42,42 +48,14 @@ function treeWithTags(file: string): YamlTree | undefined {
   return mayHaveFileTags(text) ? yamlTree(text) : undefined;
 }
 
-/** For a folder that cannot be listed, this is a path that does not exist. */
-function takenBy(file: string, { tag, path }: TaggedPath): readonly string[] {
-  const taken = beside(file, path);
-  if (tag === '!file') return [taken];
-  return tryOr(() => namesIn(taken), ['\0']).map((name) => `${taken}${sep}${name}`);
-}
-
-/**
- * Returns the files that hold entities: all but those that one of them takes as a value. A file with a mistyped path comes
- * first, because the file that it meant would otherwise be refused as entities before it.
- */
-export function withoutValueFiles(files: readonly string[]): readonly FileWithEntities[] {
-  const trees = new Map(files.filter(isInFolder).map((file) => [file, tryOr(() => treeWithTags(file), undefined)]));
-  let open = [...trees].map(([file, tree]) => {
-    const paths = tryOr(() => taggedPaths(tree?.documents ?? []), []);
-    return { file, real: realPath(file), takes: paths.flatMap((each) => takenBy(file, each)).map(realPath) };
-  });
-  const mistyped = open.filter(({ takes }) => !takes.every((path) => existsSync(path))).map(({ file }) => file);
-  const values = new Set<string>();
-  // A tag within a value is only text, so begin with the files that no other file takes.
-  for (;;) {
-    const taken = new Set(open.flatMap(({ takes }) => takes));
-    const certain = open.filter(({ real }) => !taken.has(real));
-    if (certain.length === 0)
-      return [...new Set([...mistyped, ...files])]
-        .filter((file) => !values.has(realPath(file)))
-        .map((file) => ({ file, tree: trees.get(file) }));
-    for (const path of certain.flatMap(({ takes }) => takes)) values.add(path);
-    open = open.filter(({ real }) => taken.has(real) && !values.has(real));
-  }
-}
-
-/** Reads the values of one command, and remembers what it has read. */
+/** Finds and reads the values of one command, and remembers what it has read. */
 export class ValueFiles {
   readonly #folders: readonly string[];
-  readonly #read = new Set<string>();
+  readonly #surroundings: Surroundings;
+  readonly #trees = new Map<string, { readonly tree: YamlTree | undefined }>();
+  /** These two are keyed by real paths, because many configs may share a folder or a file. */
+  readonly #listings = new Map<string, FolderListing>();
+  readonly #values = new Map<string, StoredValue>();
   readonly #warnings = new Set<string>();
 
   /** @param named the operands of `-f` */
@@ -85,54 +63,109 @@ export class ValueFiles {
     this.#folders = named
       .filter((path) => path !== '-')
       .map((path) => join(realPath(isInFolder(path) ? dirname(path) : path), sep));
+    this.#surroundings = {
+      git: new GitStatus(this.#folders, (sentence) => this.#warnings.add(sentence)),
+      isInFleet: (real) => this.#folders.some((folder) => join(real, sep).startsWith(folder)),
+      realFolder: steadyFolders(),
+    };
+  }
+
+  /**
+   * Returns the files that hold entities: all but those that one of them takes as a value. A file with a mistyped path comes
+   * first, because the file that it meant would otherwise be refused as entities before it.
+   */
+  sort(files: readonly string[]): SortedFiles {
+    const all = files.filter(isInFolder).map((file) => {
+      const { tree } = cached(this.#trees, file, () => ({ tree: tryOr(() => treeWithTags(file), undefined) }));
+      const takes = tryOr(() => taggedPaths(tree?.documents ?? []), []).map((each) => this.#takenBy(file, each));
+      return {
+        file,
+        real: realPath(file),
+        takes: takes.flatMap((each) => each ?? []),
+        isMistyped: takes.includes(undefined),
+      };
+    });
+    const values = new Set<string>();
+    // A tag within a value is only text, so begin with the files that no other file takes.
+    for (let open = all; ; ) {
+      const taken = new Set(open.flatMap(({ takes }) => takes));
+      const certain = open.filter(({ real }) => !isAmong(taken, real));
+      if (certain.length === 0) break;
+      for (const path of certain.flatMap(({ takes }) => takes)) values.add(path);
+      open = open.filter(({ real }) => isAmong(taken, real) && !isAmong(values, real));
+    }
+    const ordered = [...new Set([...all.filter(({ isMistyped }) => isMistyped).map(({ file }) => file), ...files])];
+    const isValue = (path: string): boolean => values.size > 0 && isAmong(values, realPath(path));
+    const withEntities = ordered
+      .filter((file) => !isValue(file))
+      .map((file) => ({ file, tree: this.#trees.get(file)?.tree }));
+    return { withEntities, isValue };
+  }
+
+  /** The real paths of the file or the folder, and of what its links bring into it. Undefined if it cannot be read. */
+  #takenBy(file: string, { tag, path }: TaggedPath): readonly string[] | undefined {
+    const find = (): readonly string[] => {
+      const real = this.#realOf(new Place(file, path, 'file'));
+      if (tag === '!file') return [real];
+      const sources = this.#listingOf(file, path, real).entries.flatMap((entry) => ('real' in entry ? entry.real : []));
+      return [real, ...sources.filter((source) => !source.startsWith(real + sep))];
+    };
+    return tryOr(find, undefined);
   }
 
   /** The reader for the tags of a file. */
   readerFor(file: string): FileReader | undefined {
     if (!isInFolder(file)) return undefined;
-    return ({ tag, path }) => (tag === '!file' ? this.#file(file, path) : this.#folder(file, path));
-  }
-
-  #file(file: string, path: string, key?: string): TaggedValue & { readonly value: string } {
-    const place = new Place(file, path, 'text file');
-    const real = place.realWithin(this.#folders);
-    const text = readText(place, real);
-    this.#read.add(real);
-    const type = suspicionOf(text);
-    return { value: text, suspects: type === undefined ? [] : [{ type, name: place.name, key }] };
-  }
-
-  #folder(file: string, path: string): TaggedValue {
-    const place = new Place(file, path, 'folder');
-    const real = place.realWithin(this.#folders);
-    if (!place.attempt(() => statSync(real)).isDirectory()) throw place.refusal('is not a folder');
-    if (realPath(file).startsWith(join(real, sep)))
-      throw place.refusal('contains the file that names it', 'Keep the delivered files in a subfolder of their own.');
-    const enter = (name: string) => new Place(file, `${path}/${name}`, 'folder').realWithin(this.#folders);
-    const bare: SuspectFile[] = [];
-    const onBare = (key?: string) => bare.push({ type: 'folder', name: join(place.name, key ?? ''), key });
-    const names = place.attempt(() => namesIn(real, enter, onBare));
-    const problem = namesProblem(names);
-    if (problem !== undefined) throw place.refusal(`cannot be delivered: ${problem}`, 'Rename, move or remove files.');
-    if (names.length === 0 && bare.length === 0)
-      this.#warnings.add(`${place.name} has no files, so agents remove all that they have written there`);
-    this.#read.add(join(real, sep));
-    const files = names.map((name) => ({ name, ...this.#file(file, `${path}/${name}`, name) }));
-    return {
-      value: Object.fromEntries(files.map(({ name, value }) => [name, value])),
-      suspects: [...bare, ...files.flatMap(({ suspects }) => suspects)],
+    return ({ tag, path }) => {
+      const place = new Place(file, path, tag === '!file' ? 'file' : 'folder');
+      const real = this.#realOf(place);
+      const read = () =>
+        tag === '!file' ? storeFile(place, real) : this.#storeFolder(place, this.#listingOf(file, path, real));
+      const { value, suspects } = cached(this.#values, tag === '!file' ? real : join(real, sep), read);
+      return { value, suspects: suspects.map((each) => ({ ...each, name: join(place.name, each.key ?? '') })) };
     };
   }
 
-  /** Whether `!folder` has taken this folder, or one above it. */
-  delivers(folder: string): boolean {
-    const inner = join(realPath(folder), sep);
-    return this.#read.values().some((real) => real.endsWith(sep) && inner.startsWith(real));
+  #realOf(place: Place): string {
+    if (isAbsolute(place.path)) throw place.refusal('is an absolute path');
+    const real = place.attempt(() => this.#surroundings.realFolder(beside(place.file, place.path)));
+    if (this.#surroundings.isInFleet(real)) return real;
+    throw place.refusal(
+      `leads outside the folder that -f has named, to ${real}`,
+      'Move the file into that folder, or name a folder that contains both files.',
+    );
+  }
+
+  #listingOf(file: string, path: string, real: string): FolderListing {
+    const place = new Place(file, path, 'folder');
+    if (!place.attempt(() => statSync(real)).isDirectory()) throw place.refusal('is not a folder');
+    if (realPath(file).startsWith(join(real, sep)))
+      throw place.refusal('contains the file that names it', 'Keep the delivered files in a subfolder of their own.');
+    return cached(this.#listings, real, () => place.attempt(() => listFolder(real, this.#surroundings)));
+  }
+
+  #storeFolder(place: Place, { entries, bare, ignored }: FolderListing): StoredValue {
+    const problem = namesProblem(entries.map(({ path }) => path));
+    if (problem !== undefined) throw place.undeliverable(problem);
+    if (entries.length + bare.length === 0)
+      this.#warnings.add(`${place.name} has no files, so agents remove all that they have written there`);
+    const suspects: StoredValue['suspects'] = [
+      ...bare.map((key) => ({ type: 'folder' as const, key: key || undefined })),
+      ...ignored.map((key) => ({ type: 'ignored' as const, key })),
+    ];
+    const stored = entries.map((entry): FolderEntry => {
+      if (!('real' in entry)) return entry;
+      const { path, type, real } = entry;
+      const bytes = readBytes(new Place(place.file, `${place.path}/${path}`, 'file'), real);
+      suspects.push(...suspectsOf(bytes, path));
+      return { path, type, size: bytes.length, hash: buildFile(bytes, addBlock) };
+    });
+    return { value: referenceValue({ type: 'folder', root: buildFolder(stored, addBlock) }), suspects };
   }
 
   hasReadIn(folder: string): boolean {
     const prefix = join(realPath(folder), sep);
-    return this.#read.values().some((real) => real.startsWith(prefix));
+    return this.#values.keys().some((real) => real.startsWith(prefix));
   }
 
   get warnings(): readonly string[] {
@@ -140,17 +173,32 @@ export class ValueFiles {
   }
 }
 
+export interface SortedFiles {
+  readonly withEntities: readonly FileWithEntities[];
+  /** Whether a file or a folder is a value, or lies in one. */
+  readonly isValue: (path: string) => boolean;
+}
+
+interface StoredValue {
+  readonly value: TaggedValue['value'];
+  readonly suspects: Omit<SuspectFile, 'name'>[];
+}
+
+/** Whether the path, or a folder above it, is among these. */
+const isAmong = (paths: ReadonlySet<string>, path: string): boolean =>
+  paths.has(path) || (path !== dirname(path) && isAmong(paths, dirname(path)));
+
 /** A path after a tag, with the refusals that name it. */
 class Place {
   readonly name: string;
-  readonly #file: string;
-  readonly #path: string;
+  readonly file: string;
+  readonly path: string;
   readonly #remedy: string;
 
-  constructor(file: string, path: string, what: 'text file' | 'folder') {
+  constructor(file: string, path: string, what: 'file' | 'folder') {
     this.name = isAbsolute(path) ? path : join(dirname(file), path);
-    this.#file = file;
-    this.#path = path;
+    this.file = file;
+    this.path = path;
     this.#remedy = `Give the path of a readable ${what}, relative to the YAML file.${what === 'folder' ? ' Git keeps an empty folder only if it has a file .gitkeep.' : ''}`;
   }
 
@@ -158,39 +206,42 @@ class Place {
     return new QuorateError('invalid-config', `${this.name} ${problem}`, remedy);
   }
 
+  undeliverable(problem: string): QuorateError {
+    return this.refusal(`cannot be delivered: ${problem}`, 'Rename, move or remove files.');
+  }
+
   attempt<Result>(look: () => Result): Result {
     try {
       return look();
     } catch (error) {
+      if (error instanceof FolderProblem) throw this.undeliverable(error.message);
       throw error instanceof QuorateError ? error : this.refusal(`cannot be read: ${reasonOf(error)}`);
     }
   }
-
-  realWithin(folders: readonly string[]): string {
-    if (isAbsolute(this.#path)) throw this.refusal('is an absolute path');
-    const real = this.attempt(() => realpathSync.native(beside(this.#file, this.#path)));
-    if (folders.some((folder) => join(real, sep).startsWith(folder))) return real;
-    throw this.refusal(
-      `leads outside the folder that -f has named, to ${real}`,
-      'Move the file into that folder, or name a folder that contains both files.',
-    );
-  }
 }
 
-function readText(place: Place, real: string): string {
+function readBytes(place: Place, real: string): Buffer {
   const stat = place.attempt(() => statSync(real));
   if (!stat.isFile()) throw place.refusal('is not a regular file');
-  const bytes = stat.size > dataBytesMax ? undefined : place.attempt(() => readFileSync(real));
-  if (bytes !== undefined && (bytes.includes(0) || !isUtf8(bytes)))
+  if (stat.size > fileBytesMax)
     throw place.refusal(
-      'is binary, or is not saved as UTF-8',
-      "Save it as UTF-8. To deliver other bytes, encode the file with base64, and decode it in the agent's `render`.",
+      `has more than ${fileBytesMax / 2 ** 20} MiB`,
+      'Split it, or deliver it by other means, such as a package.',
     );
-  const text = bytes?.toString();
-  if (text === undefined || Buffer.byteLength(JSON.stringify(text)) > dataBytesMax)
-    throw place.refusal(
-      `is too large: the data of a config holds ${dataBytesMax / 1024} KiB as JSON, where a line break, tab or quote takes two bytes`,
-      'Split it into several files, each in a config of another type.',
-    );
-  return text;
+  return place.attempt(() => readFileSync(real));
+}
+
+/** Neither a pointer nor a blank file is larger than this. */
+const suspectBytesMax = 64 * 1024;
+
+function suspectsOf(bytes: Buffer, key?: string): StoredValue['suspects'] {
+  const type = bytes.length <= suspectBytesMax ? suspicionOf(bytes.toString()) : undefined;
+  return type === undefined ? [] : [{ type, key }];
+}
+
+function storeFile(place: Place, real: string): StoredValue {
+  const bytes = readBytes(place, real);
+  const isInline = bytes.length <= inlineBytesMax && isText(bytes);
+  const value = isInline ? bytes.toString() : referenceValue({ type: 'file', root: buildFile(bytes, addBlock) });
+  return { value, suspects: suspectsOf(bytes) };
 }

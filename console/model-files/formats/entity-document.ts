@@ -15,6 +15,8 @@ import {
   entityNameSchema,
   specFields,
 } from '../../../messaging/wire/schemas/model.js';
+import { withReferences } from '../../contents/stored-form.js';
+import { withEditableFiles } from '../../contents/views.js';
 import { type YamlDocument, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
 import { applySetTag, selectorTag, storedSelector, withoutApplyTags } from './key-tags.js';
 import { toYaml } from './serialize.js';
@@ -161,7 +163,7 @@ export function tagsOfNew(
 }
 
 export function entityYaml(entity: Entity): string {
-  const { createdAt, updatedAt, ...rest } = entity;
+  const { createdAt, updatedAt, ...rest } = withEditableFiles(entity);
   // The timestamps are not quoted, because it is correct for a YAML parser to read them as timestamps.
   return `${toYaml(rest)}createdAt: ${new Date(createdAt).toISOString()}\nupdatedAt: ${new Date(updatedAt).toISOString()}\n`;
 }
@@ -184,5 +186,6 @@ export function patchOf(entity: Entity, document: EntityDocument): EntityPatch {
       `an edit of the tag ${selectorTag} would give the config to no router, and take it from none`,
       "Leave the tag as it is. Change `routers` in the config's file, and use `quorate apply -f FOLDER`.",
     );
-  return patchBetween(entity, { name, tags: merge({}, tags), spec: merge({}, spec) });
+  const stored = entity.kind === 'config' ? Object(withReferences(spec, entity.spec)) : spec;
+  return patchBetween(entity, { name, tags: merge({}, tags), spec: merge({}, stored) });
 }

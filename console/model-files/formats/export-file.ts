@@ -12,6 +12,7 @@ import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { byKindAndId, entitiesSha256 } from '../../../messaging/wire/model/entity-hash.js';
 import { type Position, positionSchema } from '../../../messaging/wire/position.js';
 import { type Entity, entitySchema } from '../../../messaging/wire/schemas/model.js';
+import { exportedBlocks, rootsOfEntities, takeExportedBlocks } from '../../contents/copies.js';
 import { exactNumber, invisibleCause, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
 import { invalidImport } from './invalid-import.js';
 import { toJson, toYaml } from './serialize.js';
@@ -20,7 +21,8 @@ import { repeatedJsonKey } from './typed-json.js';
 import { tableOf } from './write-table.js';
 
 export const exportFormat = 'quorate-export';
-export const exportFormatVersion = 1;
+/** Version 2 has references, and their blocks after the entities. A model without any is written as version 1. */
+export const exportFormatVersion = 2;
 
 const headSchema = z.object({
   format: z.literal(exportFormat),
@@ -53,7 +55,12 @@ export type ExportHead = z.infer<typeof headSchema> & {
 };
 
 /** The top-level keys of an export, and of the model that a router saves. */
-export const exportKeys: readonly string[] = [...Object.keys(headSchema.shape), 'entities', 'positionSha256'];
+export const exportKeys: readonly string[] = [
+  ...Object.keys(headSchema.shape),
+  'entities',
+  'contents',
+  'positionSha256',
+];
 
 export interface ExportFile {
   readonly head: ExportHead;
@@ -73,7 +80,7 @@ export function makeExport(
   return {
     head: {
       format: exportFormat,
-      formatVersion: exportFormatVersion,
+      formatVersion: rootsOfEntities(sorted).length > 0 ? exportFormatVersion : 1,
       ...given,
       counts,
       entitiesSha256: entitiesSha256(sorted),
@@ -91,7 +98,13 @@ export function* writeExport({ head, entities }: ExportFile, syntax: ExportSynta
     yield `${JSON.stringify(head, null, 2).slice(0, -2)},\n  "entities": [`;
     for (const [at, piece] of pieces(entities).entries())
       yield `${at === 0 ? '' : ','}\n    ${piece.map((entity) => toJson(entity)).join(',\n    ')}`;
-    yield `${entities.length === 0 ? '' : '\n  '}]\n}\n`;
+    yield `${entities.length === 0 ? '' : '\n  '}]`;
+    let opening = ',\n  "contents": [';
+    for (const block of exportedBlocks(entities)) {
+      yield `${opening}\n    "${block}"`;
+      opening = ',';
+    }
+    yield `${opening === ',' ? '\n  ]' : ''}\n}\n`;
   } else if (syntax === 'csv') {
     const { header, row } = tableOf(entities);
     yield header;
@@ -99,6 +112,7 @@ export function* writeExport({ head, entities }: ExportFile, syntax: ExportSynta
   } else {
     yield toYaml(head);
     for (const piece of pieces(entities)) yield piece.map((entity) => `---\n${toYaml(entity)}`).join('');
+    for (const block of exportedBlocks(entities)) yield `---\ncontents: ["${block}"]\n`;
   }
 }
 
@@ -192,7 +206,7 @@ export function isExport(documents: readonly unknown[]): boolean {
  * @throws QuorateError `import-invalid` with the problem
  */
 export function readExport(documents: readonly unknown[], where: string): ExportFile {
-  const [first, ...others] = documents;
+  const [first, ...others] = documents.filter((document) => !takeExportedBlocks(document));
   const head = readHead(first, where);
   const inside = z.looseObject({ entities: z.array(z.unknown()) }).safeParse(first);
   const entities = (inside.success ? inside.data.entities : others).map((each, at) => readEntity(each, at, where));

@@ -3,8 +3,10 @@
  * export` writes: JSON with one entity per line, or a stream of YAML documents. Any other text is left to the readers of whole
  * files, which also explain what is wrong with it.
  */
+
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, readSync } from 'node:fs';
+import { takeExportedBlocks } from '../../contents/copies.js';
 import { exactNumber, parseYaml } from '../yaml/typed-yaml.js';
 import { exportFormat } from './export-file.js';
 import { repeatedJsonKey } from './typed-json.js';
@@ -28,7 +30,7 @@ export function streamExport(lines: Iterable<string>, take: (item: ExportItem) =
   try {
     for (let next = items.next(); ; next = items.next()) {
       if (next.done === true) return next.value;
-      if (!take(next.value)) return false;
+      if (!takeExportedBlocks(next.value.value) && !take(next.value)) return false;
     }
   } catch {
     return false;
@@ -61,6 +63,10 @@ function* jsonItems(lines: Iterable<string>): Generator<ExportItem, boolean> {
       const hasMore = text.endsWith(',');
       yield { value: parseLine(hasMore ? text.slice(0, -1) : text), line };
       if (!hasMore) expects = 'tail';
+      continue;
+    }
+    if (head.endsWith('"contents": [') && text.startsWith('    "')) {
+      yield { value: { contents: [JSON.parse(text.replace(/,$/, ''))] }, line };
       continue;
     }
     headLines += 1;

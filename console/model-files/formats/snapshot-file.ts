@@ -3,6 +3,7 @@
 import { nameOfGiven, readIfStream, withPrivateCopy, withRegularFile } from '../../../messaging/files/given-file.js';
 import { hasSqliteHeader, isSqliteFile } from '../../../messaging/files/sqlite-header.js';
 import { decodeText, readTextFile, type TextFileOptions } from '../../../messaging/files/text-file.js';
+import { rootsOfEntities, takeBlocks } from '../../contents/copies.js';
 import { type ExportFile, makeExport, readEntity } from './export-file.js';
 
 /** Returns the text of the file or, for a snapshot, its entities in the form of an export. */
@@ -19,11 +20,15 @@ export async function readTextOrSnapshot(file: string, options: TextFileOptions)
 
 /** @throws QuorateError `snapshot-invalid`, `newer-schema` */
 async function readSnapshot(path: string, where: string): Promise<ExportFile> {
-  const { entitiesOfSnapshot, inspectSnapshot } = await import('../../../node/storage/snapshots/inspect.js');
+  const { entitiesOfSnapshot, inspectSnapshot, withBlocksOfSnapshot } = await import(
+    '../../../node/storage/snapshots/inspect.js'
+  );
   const { clusterName, meta, createdAt, softwareVersion } = inspectSnapshot(path, where).manifest;
   const exportedAt = new Date(createdAt).toISOString();
+  const entities = entitiesOfSnapshot(path, (body, at) => readEntity(body, at, where));
+  withBlocksOfSnapshot(path, (packed) => takeBlocks(packed, rootsOfEntities(entities)));
   return makeExport(
     { cluster: clusterName, clusterId: meta.clusterId, position: meta.position, exportedAt, softwareVersion },
-    entitiesOfSnapshot(path, (body, at) => readEntity(body, at, where)),
+    entities,
   );
 }

@@ -52,6 +52,8 @@ export interface Source<Entities extends Iterable<Wanted> = readonly Wanted[]> {
   /** For the saved models of routers: the id of the timeline that they follow. */
   readonly routersTimeline?: string | undefined;
   readonly leftOut: readonly Remark[];
+  /** The reason why one of the wanted entities cannot be imported. */
+  readonly whyLeftOut?: (wanted: Wanted) => string | undefined;
   /** Entities that are imported with changes. */
   readonly changed: readonly Remark[];
   /** Remarks about the file as a whole. */

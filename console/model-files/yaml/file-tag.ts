@@ -1,4 +1,4 @@
-/** The tags `!file PATH` and `!folder PATH`, which stand for the text of files within the data of a config. */
+/** The tags `!file PATH` and `!folder PATH`, which stand for files within the data of a config. */
 import { type Document, isScalar, type Node, visit } from 'yaml';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { YamlProblem } from './yaml-checks.js';
@@ -12,9 +12,9 @@ export interface TaggedPath {
   readonly path: string;
 }
 
-/** A pointer of Git LFS, a blank file or an empty folder. Whether it is an accident depends on what the model holds. */
+/** A pointer of Git LFS, a blank file, an empty folder, or what git ignores. Whether it is an accident depends on what the model holds. */
 export interface SuspectFile {
-  readonly type: 'pointer' | 'blank' | 'folder';
+  readonly type: 'pointer' | 'blank' | 'folder' | 'ignored';
   /** Its path, for messages. */
   readonly name: string;
   /** Its path within the folder of `!folder`; absent for what the tag itself names. */
@@ -22,7 +22,7 @@ export interface SuspectFile {
 }
 
 export interface TaggedValue {
-  /** The text of a file, or that of each file of a folder by its relative path. */
+  /** The text of a small file, or else a reference. */
   readonly value: string | Readonly<Record<string, string>>;
   readonly suspects: readonly SuspectFile[];
 }
@@ -48,7 +48,7 @@ export function taggedPaths(documents: readonly Document.Parsed[]): readonly Tag
 }
 
 /**
- * Replaces each tagged path with the text of its files, and returns the suspect files of each node that has some.
+ * Replaces each tagged path with the value of its files, and returns the suspect files of each node that has some.
  * @param readFile undefined if the document is in no folder
  * @throws YamlProblem
  */

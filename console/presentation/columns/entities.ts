@@ -1,8 +1,10 @@
 /** Columns of the table of entities. */
 
+import { mapReferences } from '../../../messaging/contents/references.js';
 import { type Labels, labelOf } from '../../../messaging/rules/model/selector.js';
 import { withMasks } from '../../../messaging/util/masks.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import { summaryOf } from '../../contents/views.js';
 import { formatTime } from '../format.js';
 import { type Column, type Columns, keyedByName, none, numberCell, sortedNumber, sortedText } from './column.js';
 
@@ -78,5 +80,10 @@ export const entityFieldColumns = keyedByName({
     widthMax: 60,
     cell: (row) => ({ text: inline(row.tags), tone: 'dim' }),
   },
-  spec: { title: 'Spec', width: 10, widthMax: 200, cell: (row) => ({ text: inline(row.spec) }) },
+  spec: {
+    title: 'Spec',
+    width: 10,
+    widthMax: 200,
+    cell: (row) => ({ text: inline(Object(mapReferences(row.spec, summaryOf))) }),
+  },
 } satisfies Columns<Entity>);

@@ -54,7 +54,7 @@ async function routersOfFiles(client: ApiClient, fleet: readonly RouterView[], d
     return view.online && rejected.length > 0 && !rejected.some(isOwn);
   };
   const behind = views.filter((view) => view.online && !usesOthers(view) && applyStateOf(view) === 'pending');
-  const configs = behind.length === 0 ? [] : await readConfigs(client, [], described);
+  const configs = behind.length === 0 ? [] : await readConfigs(client, undefined, described);
   const lacking = new Set(configs.flatMap(({ router, row, isOwn }) => (isOwn && !isCurrent(row) ? router : [])));
   const foreign = fleet.filter(isForeign).map(({ id }) => id);
   const leftOut = new Set([...foreign, ...behind.flatMap(({ id }) => (lacking.has(id) ? [] : id))]);

@@ -27,28 +27,25 @@ export async function describedIn(client: ApiClient, entities: Described['entiti
 
 /**
  * The configs of the online routers that the command concerns, and those that its files describe.
- * @param positions the command's last write, or that of each part; empty if there was none
+ * @param change the position of the command's last write, if there was one
  */
 export async function readConfigs(
   client: ApiClient,
-  positions: readonly Position[],
+  change: Position | undefined,
   described: Described | undefined,
 ): Promise<readonly RouterConfig[]> {
   const hasFiles = Boolean(described?.configs.size);
-  if (positions.length === 0 && !hasFiles) return [];
-  const found = new Map<string, RouterConfig & { readonly isDescribed: boolean }>();
-  for (const change of positions.length === 0 ? [undefined] : positions) {
-    const rows = await allRunningConfigs(client, { causes: true, change, concerned: !hasFiles });
-    for (const row of rows.filter(({ offline, reportedMsAgo }) => !(offline ?? reportedMsAgo)))
-      for (const router of row.routers) {
-        const key = JSON.stringify([router, row.type]);
+  if (change === undefined && !hasFiles) return [];
+  const rows = await allRunningConfigs(client, { causes: true, change, concerned: !hasFiles });
+  const all = rows
+    .filter(({ offline, reportedMsAgo }) => !(offline ?? reportedMsAgo))
+    .flatMap((row) =>
+      row.routers.map((router) => {
         const files = described?.configs.get(router);
         const isDescribed = files !== undefined && (files.isWhole || files.configs.has(row.type));
-        const isOwn = change === undefined ? isDescribed : isChangedAt(change, row);
-        found.set(key, { router, row, isDescribed, isOwn: isOwn || found.get(key)?.isOwn === true });
-      }
-  }
-  const all = [...found.values()];
+        return { router, row, isDescribed, isOwn: change === undefined ? isDescribed : isChangedAt(change, row) };
+      }),
+    );
   const concerned = new Set(all.flatMap(({ router, isOwn }) => (isOwn ? router : [])));
   return withCauses(
     client,

@@ -1,17 +1,26 @@
 /** Finds an unfinished rollout, and starts a new one. */
+
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { buildPlan, outlineOf } from '../../../messaging/contents/stored-plan.js';
+import { jsonBytes } from '../../../messaging/util/json-size.js';
 import { newRequestId, rolloutIdFor } from '../../../messaging/wire/identifiers.js';
-import { shortened } from '../../../messaging/wire/kinds/document.js';
 import type { ApiParams } from '../../../messaging/wire/schemas/api.js';
-import { isUnfinished, type RolloutView, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import {
+  inlinePlanBytesMax,
+  isUnfinished,
+  type RolloutView,
+  type StagedRollout,
+} from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import { addBlock } from '../../contents/known.js';
+import { upload } from '../../contents/upload.js';
 import type { Step } from '../../model-access/step.js';
 import { plural } from '../../presentation/format.js';
 import type { StagePlan } from '../plan/stage-plan.js';
 
 export interface UnfinishedRollout
   extends Required<Pick<RolloutView, 'details'>>,
-    Pick<RolloutView, 'stalled' | 'progress' | 'completedParts'> {
+    Pick<RolloutView, 'stalled' | 'progress'> {
   readonly rollout: StagedRollout;
 }
 
@@ -30,23 +39,26 @@ interface PlannedRollout
   readonly planned: StagePlan;
 }
 
-const partTitleMax = 270;
-
-export function startRollout(
+export async function startRollout(
   client: ApiClient,
   { steps, planned: { plan }, input, bakeMs, tolerate, retry, replaces, undoes }: PlannedRollout,
-  { requestId, part }: { readonly requestId?: string | undefined; readonly part?: Record<'id' | 'name', string> } = {},
+  requestId?: string,
 ): Promise<StagedRollout> {
   // The rollout is named after a shared config if it has one, because a shared config is the main reason for stages.
   const shared = plan.writes.findIndex((write) => write.shared === true);
   const step = steps[Math.max(0, shared)];
   const more = steps.length > 1 ? ` and ${plural(steps.length - 1, 'other change')}` : '';
-  const what = `${step?.kind} ${step?.entity.name}${more}`;
-  // The title names the part, because it is shown wherever the rollout is reported.
-  const title = part === undefined ? what : `${part.name} (${shortened(what, partTitleMax)})`;
-  const id = part?.id ?? (requestId === undefined ? newRequestId() : rolloutIdFor(requestId, newRequestId()));
-  return client.request('rollout.start', { id, title, plan, input, bakeMs, tolerate, retry, replaces, undoes });
+  const title = `${step?.kind} ${step?.entity.name}${more}`;
+  const id = requestId === undefined ? newRequestId() : rolloutIdFor(requestId, newRequestId());
+  const pieces = jsonBytes(plan) > inlinePlanBytesMax ? buildPlan(plan, addBlock) : undefined;
+  await upload(client, [...outlineOf(plan).roots, ...(pieces ?? [])]);
+  const given = pieces === undefined ? { plan } : { storedPlan: { contents: pieces[0] } };
+  const params = { id, title, ...given, input, bakeMs, tolerate, retry, replaces, undoes };
+  return client.request('rollout.start', params, pieces && { attemptMs: largeStartMs, timeoutMs: largeStartMs });
 }
+
+/** The leader reads and judges a stored plan before it answers. */
+const largeStartMs = 60_000;
 
 /** The last rollout, if a command with this request id has completed it. */
 export async function completedUnder(

@@ -38,7 +38,7 @@ import { type CommandContext, type ExitCode, inTarget } from '../../terminal/con
 import { watch } from '../../terminal/watch.js';
 import { endedElsewhereError, requestTimeoutMs } from '../drive/drive-options.js';
 import type { UnfinishedRollout } from '../drive/start.js';
-import { followUndo, judgeRollout, partLines, printCompleted, rolloutCommand, warnOfOtherParts } from './follow.js';
+import { followUndo, judgeRollout, printCompleted, rolloutCommand } from './follow.js';
 import { prepareWait, undoAdvice, waitForRouters } from './wait.js';
 
 export async function confirmAndPromote(
@@ -74,12 +74,11 @@ export async function confirmAndPromote(
   const excused = rollout.excused?.map(({ router }) => router);
   const judged = await waitForRouters(context, client, waiting, { position: rollout.position, lostAfter, excused });
   printCompleted(context, { rollout, routers: judged?.routers, isConfirmed: judged?.isConfirmed === true });
-  await warnOfOtherParts(context, client, rollout);
 }
 
 export async function abortAndFollow(context: CommandContext, client: ApiClient): Promise<ExitCode> {
   const { out } = context;
-  const { rollout: found, details, completedParts } = await unfinished(client);
+  const { rollout: found, details } = await unfinished(client);
   const rollout = await out.during('Undoing', client.request('rollout.end', { id: found.id, as: 'undone' }));
   if (rollout.state === 'completed')
     throw new QuorateError('not-cancellable', `the rollout had already been completed by ${rollout.endedBy}`, {
@@ -88,11 +87,10 @@ export async function abortAndFollow(context: CommandContext, client: ApiClient)
   const restored = await followUndo(context, client, rollout, details.stages);
   const mark = restored.isConfirmed && rollout.kept === undefined ? out.style('good', '✔') : ' ';
   out.result(
-    { rollout, routers: restored.routers, completedParts },
+    { rollout, routers: restored.routers },
     () =>
       `${mark} The rollout of ${clean(rollout.title)} was ${undoneText(rollout)}${inTarget(context)}; ${sparedText(rollout)}.\n  ${out.aimed(restored.text)}`,
   );
-  await warnOfOtherParts(context, client, rollout);
   return rollout.kept === undefined && !restored.routers?.counts.rejected ? 0 : 1;
 }
 
@@ -132,8 +130,8 @@ export async function watchRollout(context: CommandContext, client: ApiClient): 
 }
 
 export async function unfinished(client: ApiClient): Promise<UnfinishedRollout> {
-  const { rollout, details, progress, completedParts } = await client.request('rollout.get', { details: true });
-  if (rollout !== null && details !== undefined) return { rollout, details, progress, completedParts };
+  const { rollout, details, progress } = await client.request('rollout.get', { details: true });
+  if (rollout !== null && details !== undefined) return { rollout, details, progress };
   const last = rollout === null ? '' : `; that of ${rollout.title} was ${rollout.state} by ${rollout.endedBy}`;
   throw new QuorateError('not-found', `there is no unfinished rollout${last}`, {
     remedy: 'Past changes are listed by `quorate model history`.',
@@ -142,9 +140,8 @@ export async function unfinished(client: ApiClient): Promise<UnfinishedRollout> 
 
 export function statusLines(context: CommandContext, view: RolloutView): readonly string[] {
   const [head = '', ...rest] = rolloutLines(context, view);
-  const parts = view.rollout === null ? [] : partLines(context, view.rollout, view.completedParts);
   const message = view.rollout?.message === undefined ? [] : [`  Message: ${messageText(view.rollout).trimEnd()}`];
-  return [head, ...message, ...parts.map((line) => `  ${line}`), ...rest];
+  return [head, ...message, ...rest];
 }
 
 function rolloutLines(context: CommandContext, { rollout, driven, progress, details }: RolloutView): readonly string[] {

@@ -1,20 +1,11 @@
 /** Drives a staged rollout from the command line, and prints its progress and its outcome. */
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
-import { belongsToUnfinishedSeries, partSentences } from '../../../messaging/rules/rollout/parts.js';
 import { excusedText } from '../../../messaging/rules/rollout/report-verdict.js';
 import { namesText, outcomeText } from '../../../messaging/rules/rollout/reports.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { parsePartId } from '../../../messaging/wire/identifiers.js';
-import { formatPosition } from '../../../messaging/wire/position.js';
 import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
-import {
-  type CompletedParts,
-  earlyRouters,
-  isPaused,
-  isUnfinished,
-  type StagedRollout,
-} from '../../../messaging/wire/schemas/stages.js';
+import { earlyRouters, isPaused, isUnfinished, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { plural } from '../../presentation/format.js';
 import {
   causeText,
@@ -30,8 +21,8 @@ import { type CommandContext, followUp, inTarget } from '../../terminal/context.
 import { StatusLine } from '../../terminal/progress.js';
 import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultMs } from '../drive/drive.js';
 import { followWrite } from '../drive/follow-write.js';
+import type { UnfinishedRollout } from '../drive/start.js';
 import { withRetryFlag } from '../plan/refusal-text.js';
-import { completedPartsOf } from '../plan/series.js';
 import { type Awaited, reportOnInterrupt, undoAdvice, waitForRouters } from './wait.js';
 
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
@@ -180,22 +171,20 @@ export async function followUndo(
 /**
  * The stages leave out some routers, and excuse faults that the change did not cause. A completed rollout therefore gets the
  * same verdict as any other write.
- * @param parts the rollouts of this run, if the change has several
  * @throws QuorateError see {@link waitForRouters}
  */
 export async function judgeRollout(
   context: Context,
   client: ApiClient,
   ended: CompletedRollout,
-  { described, parts = [ended] }: Pick<Awaited, 'described'> & { readonly parts?: readonly CompletedRollout[] } = {},
+  { described }: Pick<Awaited, 'described'> = {},
 ): Promise<JudgedRollout> {
   const { rollout } = ended;
   const { state, position, tolerate, drive } = rollout;
   if (state !== 'completed' || position === null) return { ...ended, isConfirmed: false };
-  const excused = parts.flatMap((part) => part.rollout.excused?.map(({ router }) => router) ?? []);
+  const excused = rollout.excused?.map(({ router }) => router) ?? [];
   const settings = { wait: true, undoOnReject: false, tolerate, ...(drive && { waitTimeoutMs: drive.timeoutMs }) };
-  const positions = parts.flatMap((part) => part.rollout.position ?? []);
-  const awaited = { position, parts: positions, described, excused, hasPassedStages: true };
+  const awaited = { position, described, excused, hasPassedStages: true };
   const found = await waitForRouters(context, client, settings, awaited).catch((error: unknown) => {
     if (context.signal.aborted) throw error;
     const { message, details, ...rest } = toQuorateError(error).toWire();
@@ -210,10 +199,9 @@ export function printCompleted(
   context: CommandContext,
   { rollout, routers, isConfirmed }: JudgedRollout,
   more: object = {},
-  title = rollout.title,
 ): void {
   const { out } = context;
-  const { position } = rollout;
+  const { position, title } = rollout;
   if (rollout.excused !== undefined) out.warnInJson(clean(excusedText(rollout.excused)));
   if (out.json) return out.printJson({ ...more, position, routers, rollout });
   if (rollout.excused !== undefined) out.print(`  ${out.style('warn', '!')} ${clean(excusedText(rollout.excused))}`);
@@ -231,27 +219,15 @@ export function printCompleted(
   if (position !== null) out.print(out.style('dim', `  ${undoAdvice(context, position)}`));
 }
 
-/** Lists the completed and the remaining parts, if the rollout belongs to an unfinished series. */
-export function partLines(
-  context: CommandContext,
-  rollout: StagedRollout,
-  completed: CompletedParts | undefined,
-): readonly string[] {
-  const position = belongsToUnfinishedSeries(rollout) && !isUnfinished(rollout) ? completed?.position : null;
-  const undo =
-    position == null
-      ? []
-      : [`Undo the completed parts with: ${followUp(context, 'model undo', formatPosition(position))}`];
-  return [...partSentences(rollout, completed), ...undo];
-}
-
-export async function warnOfOtherParts(
-  context: CommandContext,
+/** Continues an unfinished rollout. */
+export function continueRollout(
+  context: Context,
   client: ApiClient,
-  rollout: StagedRollout,
-): Promise<void> {
-  const series = parsePartId(rollout.id)?.series;
-  if (series === undefined || !belongsToUnfinishedSeries(rollout)) return;
-  const lines = partLines(context, rollout, await completedPartsOf(client, series));
-  context.out.warn(['this is only one part of a larger change.', ...lines].join('\n  '));
+  { rollout, details }: UnfinishedRollout,
+  settings: DriveSettings,
+): Promise<CompletedRollout> {
+  const at = stageText(rollout.stage, rollout.stages.length);
+  if (!isPaused(rollout))
+    context.out.note(`Continuing the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.`);
+  return followRollout(context, client, { rollout, stages: details.stages }, settings);
 }

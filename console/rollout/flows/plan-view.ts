@@ -1,11 +1,13 @@
 /** Shows the plan of `quorate apply` and `quorate diff`, as lines and as JSON. */
 
+import { hasReferences } from '../../../messaging/contents/references.js';
 import { isTextChange, lineDiff } from '../../../messaging/rules/model/line-diff.js';
 import { type Likeness, likenessOf, mostUnusual } from '../../../messaging/rules/model/unusual-changes.js';
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { withMasks } from '../../../messaging/util/masks.js';
 import { ModelGraph } from '../../../messaging/wire/model/graph.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import { withFileChanges, withoutRepeatedFolders } from '../../contents/file-changes.js';
 import type { Step } from '../../model-access/step.js';
 import { cutWithCount, lineLengthMax } from '../../presentation/changed-places.js';
 import { type FieldChange, inDetail, shownChanges } from '../../presentation/field-changes.js';
@@ -42,7 +44,8 @@ export class PlanView {
     const shown = entries.length > stepsMax ? mostUnusual(entries, entries.map(likenessOfEntry), stepsMax) : entries;
     const hidden = steps.length - shown.flatMap((entry) => entry.steps).length;
     const more = hidden > 0 ? [`  … and ${formatCount(hidden)} more; --dry-run lists all before they are written`] : [];
-    return [...shown.flatMap((entry) => this.#entryLines(out, entry)), ...more];
+    const firstOf = new Map<string, string>();
+    return [...shown.flatMap((entry) => this.#entryLines(out, entry, firstOf)), ...more];
   }
 
   /**
@@ -65,7 +68,7 @@ export class PlanView {
         kind,
         id,
         name,
-        fields: inDetail(withMasks(step.fields)),
+        fields: inDetail(withMasks(step.fields.map((each) => withFileChanges(each, true)))),
         concerns: new Set(this.#concerned(step)).size,
       };
     });
@@ -80,7 +83,10 @@ export class PlanView {
     ];
   }
 
-  #entryLines(out: Output, { step, steps, changes = shownChanges(step.fields) }: Entry): readonly string[] {
+  /** @param firstOf the config that has shown each change of a folder */
+  #entryLines(out: Output, { step, steps, changes: known }: Entry, firstOf: Map<string, string>): readonly string[] {
+    const once = () => step.fields.map((each) => withoutRepeatedFolders(each, step.entity.name, firstOf));
+    const changes = hasReferences(step.fields) ? shownChanges(once()) : (known ?? shownChanges(step.fields));
     const [mark, style] = marks[step.type];
     const values = changes.filter((each) => !isTextChange(each));
     const fields = values

@@ -38,8 +38,6 @@ export interface WaitSettings {
 export interface Awaited {
   /** The command's last write. If it wrote nothing, the configs of its files are judged, or else the whole model. */
   readonly position: Position | null;
-  /** The last write of each part that this run has made, if the change has several. */
-  readonly parts?: readonly Position[];
   readonly described?: Described | undefined;
   /** The online routers that the change stops. They are not counted as applied. */
   readonly stopping?: readonly string[] | undefined;
@@ -112,14 +110,15 @@ export async function waitForRouters(
   baselines.delete(client);
   const files = position === null ? described : undefined;
   const selection = new AwaitedRouters(client, files, awaited.otherTimeline);
-  const written = awaited.parts ?? (position === null ? [] : [position]);
   const options = {
     position,
     timeoutMs,
     tolerate: given.tolerate,
     excused,
     readConfigs: async () =>
-      (await readConfigs(client, written, described)).filter(({ router }) => !selection.unadopted.has(router)),
+      (await readConfigs(client, position ?? undefined, described)).filter(
+        ({ router }) => !selection.unadopted.has(router),
+      ),
     ...(selection.isPartial && { routers: () => selection.read(), pauseMinMs: selectingPauseMinMs }),
     ...(!hasPassedStages && { baseline, lost: 'unconfirmed' as const, lostAfter }),
   };

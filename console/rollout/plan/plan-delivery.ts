@@ -93,8 +93,6 @@ export interface StagedWrite extends Staging {
   readonly retry: boolean;
   /** The id of the stalled rollout whose place it takes. */
   readonly replaces?: string | undefined;
-  /** Set for a part of a series that changes no online router. Such a part is completed without waiting. */
-  readonly isUnwatched?: true;
 }
 
 export interface Delivery {
@@ -140,6 +138,7 @@ export async function planDelivery(
     policy: staging.isImplied ? impliedPolicy(fleet, staging.bakeMs) : policy,
     cutOff,
     retry: options.retry === true,
+    lacksContents: !state.leader.gates.includes('contents'),
   };
   const isWanted = isFlexible
     ? hasTester(fleet)

@@ -6,7 +6,7 @@ import { toleratedAmong } from '../../../messaging/rules/rollout-policy/settings
 import { formatCount, plural } from '../../presentation/format.js';
 import { bakeText } from '../../presentation/stages.js';
 import { clean } from '../../presentation/text.js';
-import type { SeriesPlan } from './plan-parts.js';
+import type { Delivery } from './plan-delivery.js';
 import type { StagePlan } from './stage-plan.js';
 
 export function planLines(
@@ -47,26 +47,15 @@ function toleranceText(stages: readonly (readonly string[])[], tolerate: string)
   return `failed routers tolerated up to each stage (${tolerate}): ${counts.join(', ')}`;
 }
 
-export function stageLines({ staged, series }: SeriesPlan): readonly string[] {
-  if (series !== undefined)
-    return [
-      `  ${series.done > 0 ? 'continuing an unfinished change' : 'too large for one rollout'}: ${plural(series.parts.length, 'part')}${series.parts.length > 1 ? ', one after another, each with its own canary' : ''}`,
-      ...series.parts.flatMap((part, at) =>
-        (part.staged.isUnwatched
-          ? ['written at once, because no online router can try it']
-          : planLines(part.staged.planned, part.staged)
-        ).map((line, place) => `  ${place === 0 ? `part ${series.done + at + 1}:` : ' '} ${line}`),
-      ),
-    ];
+export function stageLines({ staged }: Delivery): readonly string[] {
   return staged === undefined ? [] : planLines(staged.planned, staged).map((line) => `  ${line}`);
 }
 
 /** The keys that a plan adds to the JSON of a dry run. */
-export function planJson({ staged, series, lostServices }: SeriesPlan): Record<string, unknown> {
-  const plans = series?.parts.map((part) => part.staged.planned) ?? (staged && [staged.planned]);
+export function planJson({ staged, lostServices }: Delivery): Record<string, unknown> {
   return {
-    stages: plans?.flatMap(({ plan }, at) => plan.stages.map((routers) => ({ routers, part: series && at + 1 }))),
-    unstaged: plans?.flatMap(({ unstaged }) => unstaged.map(({ kind, entity: { id, name } }) => ({ kind, id, name }))),
+    stages: staged?.planned.plan.stages.map((routers) => ({ routers })),
+    unstaged: staged?.planned.unstaged.map(({ kind, entity: { id, name } }) => ({ kind, id, name })),
     lostServices,
   };
 }

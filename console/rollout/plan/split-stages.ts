@@ -104,7 +104,7 @@ export function splitStages(given: string[][], candidates: readonly string[], in
       );
   }
   if (stages.length > stagesMax)
-    throw refusal(`the change needs more than ${stagesMax} stages`, 'Roll it out in parts.');
+    throw refusal(`the change needs more than ${stagesMax} stages`, 'Apply it in several commands.');
   return stages;
 }
 

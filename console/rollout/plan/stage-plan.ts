@@ -9,6 +9,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import { largePlanRemedy, planBytesMax, refuseLargePlan } from '../../../messaging/contents/stored-plan.js';
 import { patchBetween } from '../../../messaging/rules/model/patch.js';
 import { handlesType, ignoresSuccessor, ignoresType, isTroubled } from '../../../messaging/rules/rollout/reports.js';
 import { routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
@@ -23,6 +24,7 @@ import {
 } from '../../../messaging/rules/rollout/unchecked.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { exposedTo, type RepeatedChange } from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import { jsonBytes } from '../../../messaging/util/json-size.js';
 import { byText } from '../../../messaging/util/words.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { configIdsOf, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
@@ -31,9 +33,9 @@ import { entityKey, nameKey } from '../../../messaging/wire/model/entity-key.js'
 import { ModelGraph } from '../../../messaging/wire/model/graph.js';
 import {
   type FailedChange,
+  inlinePlanBytesMax,
   type PlannedWrite,
   type RolloutPlan,
-  refuseLargePlan,
 } from '../../../messaging/wire/schemas/stages.js';
 import type { Step } from '../../model-access/step.js';
 import { bestFirst, canariesAmong } from './canary-order.js';
@@ -56,6 +58,8 @@ export interface Replacement {
 }
 
 export interface StageInput extends FleetChange {
+  /** Set until the cluster can store a plan as contents. */
+  readonly lacksContents?: boolean;
   readonly steps: readonly Step[];
   /** The routers that their own step leaves without any service. */
   readonly cutOff?: readonly string[];
@@ -159,7 +163,7 @@ export function planStages(given: StageInput): StagePlan | null {
   const stages = withFirst(new Set(input.returnsHolders ? [] : input.replacement?.holders), ordered);
   const writes = assignStages(placed, stages);
   const plan = { stages, writes };
-  refuseLargePlan(plan, withoutStages);
+  refuseTooLarge(plan, input, withoutStages);
   const early = new Set(stages.slice(0, -1).flat());
   const isUnstaged = ({ placement, concerned }: Placed): boolean =>
     placement.type === 'shared'
@@ -363,4 +367,18 @@ function emptySelectorError(selector: string, isFirst: boolean): QuorateError {
   return new QuorateError('check-failed', `the stage ${selector} selects ${what}`, {
     remedy: 'Nothing was changed. See `quorate routers`, which takes a selector with `-l`, or give other stages.',
   });
+}
+
+function refuseTooLarge(plan: RolloutPlan, { lacksContents }: StageInput, withoutStages: string): void {
+  const [bytesMax, remedy] = lacksContents
+    ? [
+        inlinePlanBytesMax,
+        'Upgrade all controllers to 0.13.0 or later and finalize the upgrade, or apply the changed entities in several commands, without --prune.',
+      ]
+    : [planBytesMax, largePlanRemedy];
+  refuseLargePlan(
+    jsonBytes(plan),
+    bytesMax,
+    `${remedy} To give the change to all routers at once, add ${withoutStages}.`,
+  );
 }

@@ -12,7 +12,6 @@ import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { EntityDocument } from '../../model-files/formats/entity-document.js';
 import type { FoundAccess } from '../../presentation/access.js';
-import type { Series } from '../../rollout/plan/plan-parts.js';
 import type { EntityWrite, PreparedEdit, Reach, SettledEdit, StagedEdit } from '../../write/dialogs.js';
 import type { ClusterLook, ContextView } from './clusters.js';
 import type { ManagedProcess, ProcessRequest } from './processes.js';
@@ -125,7 +124,6 @@ export type Message =
       readonly type: 'rollout-started';
       readonly number: number;
       readonly outcome: Outcome<StagedRollout>;
-      readonly series?: Series;
     }
   /** The rollout that this console was driving has ended, or can no longer be driven. */
   | { readonly type: 'rollout-driven'; readonly outcome: Outcome<StagedRollout>; readonly keptIn?: string }
@@ -186,7 +184,6 @@ export type Effect =
       readonly type: 'drive-rollout';
       readonly rollout: StagedRollout;
       readonly keptIn?: string;
-      readonly series?: Series;
     }
   /** Checks the cluster of each context; answered by `contexts`, then by one `looked` for each. */
   | { readonly type: 'look' }

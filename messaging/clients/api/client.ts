@@ -13,7 +13,7 @@ import { backoffMs } from '../../util/backoff.js';
 import { tryOr } from '../../util/try-or.js';
 import { isRetryable, QuorateError, toQuorateError, validate } from '../../wire/errors.js';
 import { newRequestId } from '../../wire/identifiers.js';
-import { protocolVersion } from '../../wire/protocol.js';
+import { protocolVersion, supportedVersions } from '../../wire/protocol.js';
 import {
   type ApiParams,
   type ApiResult,
@@ -21,6 +21,7 @@ import {
   apiResponseSchema,
   apiVerbs,
   sinceOf,
+  subjectVerbOf,
   takesLong,
 } from '../../wire/schemas/api.js';
 import { eventSchema, type QuorateEvent } from '../../wire/schemas/events.js';
@@ -194,15 +195,17 @@ export function createApiClient(options: ApiClientOptions): ApiClient {
     const timeoutMs = apiVerbs[verb].changes || !Number.isFinite(patienceMs) ? undefined : patienceMs;
     const body = JSON.stringify({
       v: Math.max(sinceOf(verb), given.versionMin ?? 0),
+      verb: subjectVerbOf(verb) === verb ? undefined : verb,
       requestId,
       partOf,
       overridePolicy,
       message,
       origin: options.origin,
+      protocolMax: options.origin && supportedVersions.max,
       timeoutMs,
       params,
     });
-    const subject = subjects.api(given.node ?? targetOf(verb), from, verb);
+    const subject = subjects.api(given.node ?? targetOf(verb), from, subjectVerbOf(verb));
     /** Whether a controller may have carried out one of the attempts. */
     let isUncertain = false;
     let timeouts = 0;

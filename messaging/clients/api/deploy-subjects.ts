@@ -7,6 +7,7 @@ import { mayBeDeployKey } from '../../nats/credentials/deploy-key.js';
 import { natsFailureOf } from '../../nats/failure.js';
 import { deployPrefix, deployVerbs } from '../../wire/deploy-verbs.js';
 import { toQuorateError } from '../../wire/errors.js';
+import { subjectVerbOf } from '../../wire/schemas/api.js';
 import type { Attempt } from './batches.js';
 import { isUncertain } from './may-be-done.js';
 
@@ -18,7 +19,7 @@ const isDenied = (error: unknown): boolean =>
 
 const withVerb = (attempt: Attempt, verb: string): Attempt => ({
   ...attempt,
-  subject: attempt.subject.slice(0, -attempt.verb.length) + verb,
+  subject: attempt.subject.slice(0, -subjectVerbOf(attempt.verb).length) + verb,
 });
 
 export function withDeploySubjects(connection: object, send: Send): Send {
@@ -36,11 +37,11 @@ export function withDeploySubjects(connection: object, send: Send): Send {
   }
 
   function sendAs(isDeploy: boolean, attempt: Attempt): Promise<unknown> {
-    return send(isDeploy ? withVerb(attempt, deployPrefix + attempt.verb) : attempt);
+    return send(isDeploy ? withVerb(attempt, deployPrefix + subjectVerbOf(attempt.verb)) : attempt);
   }
 
   return (attempt) => {
-    if (!deployVerbs.includes(attempt.verb)) return send(attempt);
+    if (!deployVerbs.some((verb) => verb === subjectVerbOf(attempt.verb))) return send(attempt);
     const tried = isDeployKey;
     return sendAs(tried, attempt).catch(async (error: unknown) => {
       if (!isDenied(error) || !(tried || isDeployKey || (await mayUsePrefix(attempt)))) throw error;

@@ -8,17 +8,21 @@ import type { ApplyHandler } from './apply/applier.js';
 import type { ConnectedRouter, RouterClient, RouterRefusal } from './client-api.js';
 import { type RouterClock, realClock } from './clock.js';
 import type { ConfigHandler } from './config/config-handler.js';
+import { concernsConfigsOf } from './config/effective-config.js';
 import { HeldConfigs } from './config/held-configs.js';
 import type { Opener } from './connection/link-options.js';
 import { systemOpener } from './connection/link-options.js';
+import { ContentFetcher } from './contents/content-fetcher.js';
 import { ModelSaver } from './disk/model-saver.js';
 import { diskOptionsOf, readSavedState, type SavedState } from './disk/saved-state.js';
 import type { RouterLogCodeName } from './log-codes.js';
 import { type ModelView, type RouterChange, RouterModel } from './model-view.js';
 import type { RouterOptions } from './options.js';
 import { checkOptions } from './options.js';
+import { DeliveryGate } from './program/delivery-gate.js';
 import type { StaleModel } from './program/local-model.js';
 import { LocalModel } from './program/local-model.js';
+import { ProgramConfigs } from './program/program-configs.js';
 import { copyingView, copyOf, copyOfData, handleCopy } from './program/program-copies.js';
 import type { RouterEvents } from './program/program-events.js';
 import { ProgramEvents } from './program/program-events.js';
@@ -68,6 +72,8 @@ class NatsRouterClient implements RouterClient {
   readonly #local: LocalModel;
   readonly #reporter: Reporter;
   readonly #events: ProgramEvents;
+  readonly #contents: ContentFetcher;
+  readonly #configs: ProgramConfigs;
   readonly #session: Session;
   #closing: Promise<void> | null = null;
 
@@ -97,13 +103,26 @@ class NatsRouterClient implements RouterClient {
     const disk = { ...diskOptionsOf(options), model: this.#model, clock, raise };
     const saver = saved && new ModelSaver({ ...disk, finding: saved });
     const held = new HeldConfigs(disk);
-    const reporter = new Reporter({
+    const contents = new ContentFetcher({
       ...disk,
+      ask: async (question) =>
+        this.#session.state.session === null ? null : this.#session.link.askForBlocks(question),
+      inUse: () => reporter.configs.inUse(),
+      onProgress: () => {
+        gate.release();
+        reporter.configs.refresh();
+      },
+    });
+    const gate = new DeliveryGate(() => contents.isComplete);
+    const reporter: Reporter = new Reporter({
+      ...disk,
+      contents: contents.local,
+      gate,
       held,
       log,
       saveModel: async () => saver?.flush(),
       isTooOld: saved?.found === 'too-old',
-      phase: () => this.phase,
+      phase: () => this.#session.phase,
       isRefused: () => refusedAsDisabled(this.#session.state),
       probe: (isRepeat) => this.#session.probe(isRepeat),
       askAboutUndo: (question) => this.#session.link.askAboutUndo(question),
@@ -113,15 +132,30 @@ class NatsRouterClient implements RouterClient {
       if (!isClosing()) saver?.changed(originOf(this.#session.state)?.clusterId ?? null);
     };
     const local = new LocalModel(this.#model, saver, held, saveSoon, (change) => {
+      if (concernsConfigsOf(options.id, change.entity)) contents.follow();
       reporter.push(change);
-      events.changed(change);
+      gate.pass(() => events.changed(change));
+      gate.release();
     });
+    this.#contents = contents;
+    this.#configs = new ProgramConfigs(contents.local);
     this.id = options.id;
     this.#clock = clock;
     this.#local = local;
     this.#reporter = reporter;
     this.#events = events;
-    this.#session = new Session(options, { ...link, lastServer, clock, log, local, reporter, events, isClosing });
+    this.#session = new Session(options, {
+      ...link,
+      lastServer,
+      clock,
+      log,
+      local,
+      reporter,
+      events,
+      contents,
+      gate,
+      isClosing,
+    });
     this.#session.begin(endpoints, saved, origin);
   }
 
@@ -140,7 +174,7 @@ class NatsRouterClient implements RouterClient {
     const config = hold
       ? (hold.config ?? undefined)
       : configOf(this.#model, this.#model.get(kind, service ?? this.id), type);
-    return copyOfData(config) as Data | undefined;
+    return (service === undefined ? this.#configs.dataOf(type, config) : copyOfData(config)) as Data | undefined;
   }
 
   get endpoints(): EndpointList | null {
@@ -148,7 +182,8 @@ class NatsRouterClient implements RouterClient {
   }
 
   get phase(): RouterPhase {
-    return this.#session.phase;
+    const { phase } = this.#session;
+    return phase === 'live' && !this.#contents.isComplete ? 'syncing' : phase;
   }
 
   get refusal(): RouterRefusal | null {
@@ -193,6 +228,7 @@ class NatsRouterClient implements RouterClient {
 
   async #close(): Promise<void> {
     this.#session.leave();
+    this.#contents.close();
     this.#events.endWaits();
     // Start saving first, because closing the connection to a hung server takes long.
     const saving = Promise.all([this.#reporter.close(), this.#local.saver?.close()]);

@@ -57,6 +57,12 @@ export const routerLogCodes = {
       'The last good configs could not be written to disk. The router still applies changes, but cannot detect one that makes it crash.',
     remedy: 'Check that its data directory is writable and has free space.',
   },
+  'router.contents.unavailable': {
+    meaning:
+      'The controllers refuse the files of a config, or send blocks that do not match their hashes. The router keeps what it runs, and tries again.',
+    remedy:
+      'Read the reason in the details. If stored files are damaged, run `quorate doctor --data-dir DIR` on the controllers.',
+  },
   'router.model.ignored': {
     meaning:
       'The saved model is damaged, too old, or belongs to another cluster, router or scope. The router starts without a model.',

@@ -30,6 +30,8 @@ export interface SchemaQuestion {
   readonly data?: unknown;
   /** Data that a cluster already holds. Its values only have to pass the checks of the release that stored them. */
   readonly stored?: unknown;
+  /** The packed blocks of the references in `data`, as far as the schema reads them. */
+  readonly blocks?: ReadonlyMap<string, Uint8Array>;
 }
 
 const patternLengthMax = 1_024;

@@ -32,7 +32,19 @@ const forms = {
   among: new RegExp(`^${key}\\s+(in|notin)\\s*\\((.*)\\)$`),
 };
 
-export const termsOf = (text: string): readonly string[] => text.split(/,(?![^(]*\))/).map((term) => term.trim());
+/** Every term is tested on every entity. */
+export const selectorTermsMax = 100;
+
+/** Splits at the commas outside of parentheses. @throws QuorateError `usage` */
+export function termsOf(text: string): readonly string[] {
+  const terms = Array.from(`${text},`.matchAll(/((?:\([^()]*\)|[^,])*),/g), ([, term = '']) => term.trim());
+  if (terms.length <= selectorTermsMax) return terms;
+  throw new QuorateError(
+    'usage',
+    `the selector has ${terms.length} terms; the limit is ${selectorTermsMax}`,
+    'List the values of one key in a single term, as in `site notin (a, b)`, or select by a common tag.',
+  );
+}
 
 /** @throws QuorateError `usage` */
 export function parseSelector(text: string): Selector {

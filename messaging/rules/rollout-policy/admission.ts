@@ -73,7 +73,7 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
   if (fault !== undefined) {
     const flags = `${shellOption('stages', policy.stages)} ${shellOption('bake', exactDuration(policy.bakeMs))}`;
     throw new QuorateError('policy-violation', `the rollout is laxer than the rollout policy: ${fault}`, {
-      remedy: `Nothing was changed. Use the policy's settings (\`${flags}\`), or roll the change out in parts. In an emergency, add \`--i-understand CLUSTER\`.`,
+      remedy: `Nothing was changed. Use the policy's settings (\`${flags}\`), or divide the change. In an emergency, add \`--i-understand CLUSTER\`.`,
       ...(lax === undefined && { details: { fault: 'stages' } }),
     });
   }

@@ -4,7 +4,6 @@ import { formatDuration, plural } from '../../util/words.js';
 import { shortened } from '../../wire/kinds/document.js';
 import type { clusterEventTypes } from '../../wire/schemas/events.js';
 import { type EndedRollout, isPaused, isUnfinished, type StagedRollout } from '../../wire/schemas/stages.js';
-import { belongsToUnfinishedSeries, partSentences, writesLeftBy } from './parts.js';
 import { excusedText } from './report-verdict.js';
 
 interface RolloutEvent {
@@ -26,22 +25,17 @@ export function rolloutEventOf(before: StagedRollout | undefined, now: StagedRol
   if (isPaused(now) && !isPaused(before)) return event('rollout.paused', `is paused after ${stageOf(now)}`);
   if (now.halted && !before.halted) return event('rollout.failed', `stands still in ${stageOf(now)}: ${now.halted}`);
   if (before.state === now.state && before.stage === now.stage) return null;
-  const withParts = (text: string): string =>
-    belongsToUnfinishedSeries(now) ? `${text}. ${partSentences(now).join(' ')}` : text;
   switch (now.state) {
     case 'running': {
       const added = now.stages.slice(before.stage, now.stage).reduce((sum, count) => sum + count, 0);
       return event('rollout.stage', `began ${stageOf(now)}: ${plural(added, 'router')}`);
     }
     case 'completed':
-      return event('rollout.completed', withParts(completionText(now)));
+      return event('rollout.completed', completionText(now));
     case 'undoing':
       return event(now.reason === undefined ? 'rollout.aborted' : 'rollout.failed', stopText(now));
     case 'undone':
-      return event(
-        'rollout.undone',
-        withParts(now.kept ? `was only partly undone: ${now.kept.join('; ')}` : 'was undone'),
-      );
+      return event('rollout.undone', now.kept ? `was only partly undone: ${now.kept.join('; ')}` : 'was undone');
   }
 }
 
@@ -70,18 +64,9 @@ export function endOfRollout(rollout: StagedRollout): EndedRollout | undefined {
     return {
       ...facts,
       outcome: 'completed',
-      message: shortened(
-        [`The rollout ${completionText(rollout)}.`, ...partSentences(rollout)].join(' '),
-        outcomeCharactersMax,
-      ),
+      message: shortened(`The rollout ${completionText(rollout)}.`, outcomeCharactersMax),
     };
-  const message = [
-    kept ? 'Only partly undone.' : 'Undone.',
-    ...(belongsToUnfinishedSeries(rollout)
-      ? [`Completed parts stay; ${plural(writesLeftBy(rollout), 'change')} left.`]
-      : []),
-    `The rollout ${stopText(rollout)}`,
-  ].join(' ');
+  const message = `${kept ? 'Only partly undone.' : 'Undone.'} The rollout ${stopText(rollout)}`;
   const outcome = reason === undefined && kept === undefined ? 'aborted' : 'failed';
   return { ...facts, outcome, message: shortened(message, outcomeCharactersMax) };
 }

@@ -10,6 +10,7 @@ import { nodeIdSchema, requestIdSchema } from '../identifiers.js';
 import { positionSchema } from '../position.js';
 import { messageVersionSchema } from '../protocol.js';
 import { changeCountSchema, changeNameSchema, pastChangeSchema, undoPlanSchema } from './changes.js';
+import { contentVerbs } from './contents.js';
 import { wireErrorSchema } from './error.js';
 import { historyPageSchema, historyParamsSchema, journalCutSchema } from './history.js';
 import { hostRegisterSchema } from './hosts.js';
@@ -63,6 +64,11 @@ interface Verb {
   readonly to: 'leader' | 'any' | 'node';
   /** Whether the verb changes something. Its request id then makes a retry harmless. */
   readonly changes: boolean;
+  /**
+   * The verb on whose subject this one is sent, with its own name in the field `verb`. A key lists the subjects that it
+   * may use, so a subject of its own would lock out the keys of earlier releases.
+   */
+  readonly via?: string;
   /** The protocol version that introduced the verb. Default: 1. */
   readonly since?: number;
   /**
@@ -259,8 +265,6 @@ export const apiVerbs = {
       details: z.boolean().default(false),
       /** Also returns the rollout policy. */
       policy: z.boolean().default(false),
-      /** Also returns the completed parts of the change whose rollouts have ids that begin with this text. */
-      series: z.string().length(24).optional(),
     }),
     result: rolloutViewSchema,
   },
@@ -272,6 +276,7 @@ export const apiVerbs = {
     params: z.object({ policy: rolloutPolicySchema.nullable() }),
     result: policyViewSchema,
   },
+  ...contentVerbs,
   'model.create': {
     summary: 'Creates an entity.',
     to: 'leader',
@@ -858,8 +863,16 @@ export type ApiParams<V extends ApiVerb> = z.input<(typeof apiVerbs)[V]['params'
 export type ApiParsedParams<V extends ApiVerb> = z.output<(typeof apiVerbs)[V]['params']>;
 export type ApiResult<V extends ApiVerb> = z.output<(typeof apiVerbs)[V]['result']>;
 
+/** The verb that ends the subject of a request. */
+export function subjectVerbOf(verb: ApiVerb): string {
+  const { via }: Verb = apiVerbs[verb];
+  return via ?? verb;
+}
+
 export const apiRequestSchema = z.object({
   v: z.int(),
+  /** For a verb that is sent on the subject of another. */
+  verb: z.string().max(64).optional(),
   requestId: requestIdSchema,
   /**
    * For a command that makes several changes, the id of its first request. History and undo treat these changes as one.
@@ -872,6 +885,8 @@ export const apiRequestSchema = z.object({
   message: z.string().optional(),
   /** User and machine that sent the request. It is stored in the record of an operation. */
   origin: originSchema.optional(),
+  /** The highest protocol version of the client. With `origin` and without this, a list with references is refused. */
+  protocolMax: z.int().optional(),
   /** Time for which the client waits for the answer to this message. After it, the controller may drop a read. */
   timeoutMs: z.number().optional(),
   params: z.unknown(),

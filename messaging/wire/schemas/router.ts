@@ -1,9 +1,11 @@
 /** Messages between routers and controllers. Each is JSON and carries the protocol version `v`. */
+
 import * as z from 'zod';
 import { historyMarkSchema, keptModelSchema, keptReportedMax } from '../history-mark.js';
 import { identifierSchema } from '../identifiers.js';
 import { indexTypeSchema, positionSchema } from '../position.js';
 import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
+import { blockHashSchema, transferLimits } from './contents.js';
 import { wireErrorSchema } from './error.js';
 import { entityIdSchema, entitySchema, modelChangeSchema } from './model.js';
 import { appliedSchema, configTypesReportedMax } from './rollout.js';
@@ -168,6 +170,8 @@ export const heartbeatSchema = z.object({
   /** The controller that answered the router's hello. */
   controller: z.string(),
   protocolVersion: z.int(),
+  /** The router's own highest version, if it is above the agreed one. */
+  protocolMax: z.int().optional(),
   version: z.string().max(64),
   /** Whether the router holds the whole model, which is the default, or only its own part. */
   scope: z.enum(['whole', 'own']).optional(),
@@ -182,7 +186,7 @@ export const heartbeatSchema = z.object({
   quiet: z.boolean().optional(),
   /** For a directed router: no change after `position`, up to this index, concerns its part. */
   reachIndex: z.int().nonnegative().optional(),
-  /** While the router fetches its model or changes: the bytes that it has received since it last had to begin. */
+  /** While the router fetches its model, changes or files: the bytes that it has received since it last had to begin. */
   loadedBytes: z.int().min(0).optional(),
   /** Present if the router's next messages may be late, because round trips are slow or data is queued on its link. */
   link: z.enum(['slow', 'congested']).optional(),
@@ -222,6 +226,18 @@ export type UndoQuestion = z.infer<typeof undoQuestionSchema>;
 export const undoAnswerSchema = z.object({ automatic: z.boolean().optional(), isUndo: z.boolean().optional() });
 export type UndoAnswer = z.infer<typeof undoAnswerSchema>;
 
+/** Asks for blocks of a file or folder that one of the router's configs refers to. */
+const blocksQuestionSchema = z.object({
+  config: entityIdSchema,
+  root: blockHashSchema,
+  /** Each block is named by the way to it from the root: the number of a child at each level, counted from 0. */
+  places: z
+    .array(z.array(z.int().min(0)).max(3))
+    .min(1)
+    .max(transferLimits.blocks),
+});
+export type BlocksQuestion = z.infer<typeof blocksQuestionSchema>;
+
 export const leadershipAnswerSchema = z.object({
   controller: identifierSchema,
   /** The leader that this controller knows. A standalone controller names itself. */
@@ -248,6 +264,8 @@ export const syncRequestSchema = z.object({
   encoding: z.string().max(16).optional(),
   /** If present, the answer is `{ v, automatic, isUndo }`. */
   undo: undoQuestionSchema.optional(),
+  /** If present, the answer is a line `{ v, sizes }`, followed by the first of these blocks, packed. */
+  blocks: blocksQuestionSchema.optional(),
   /** If true, the answer is `{ v, controller, leader, by }`. */
   leadership: z.boolean().optional(),
   want: z.discriminatedUnion('what', [
@@ -415,6 +433,8 @@ export const routerViewSchema = z.object({
   notCurrent: z.array(configVerdictSchema).optional(),
   version: z.string(),
   protocolVersion: z.int().nullable(),
+  /** True if the router cannot fetch stored files, so that its configs must be plain data. */
+  plainOnly: z.boolean().optional(),
   position: positionSchema.nullable(),
   /** The index in the `position` of the router's list of controllers. It is 0 until the router has reported it. */
   endpointsIndex: z.int(),

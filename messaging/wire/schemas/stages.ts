@@ -1,16 +1,15 @@
 /** A staged rollout: its plan, its record in the model, and the leader's view of its current stage. */
 
 import * as z from 'zod';
-import { formatCount } from '../../util/words.js';
-import { QuorateError } from '../errors.js';
 import { positionSchema } from '../position.js';
+import { blockHashSchema } from './contents.js';
 import { entityIdSchema, entityKindSchema, entityPatchSchema } from './model.js';
 import { rolloutSchema } from './rollout.js';
 import { admissionSchema, bakeMsMax, policyViewSchema, toleranceSchema } from './rollout-policy.js';
 
 export const stagesMax = 20;
-/** Maximum size of a plan as JSON. It leaves room for the record in the same log entry. */
-export const planBytesMax = 480 * 1024;
+/** A larger plan is stored as contents. This size, as JSON, leaves room for the record in the same log entry. */
+export const inlinePlanBytesMax = 480 * 1024;
 
 export const plannedWriteSchema = z.object({
   /** The stage that makes this write, counted from 1. */
@@ -35,19 +34,9 @@ export const rolloutPlanSchema = z.object({
 });
 export type RolloutPlan = z.infer<typeof rolloutPlanSchema>;
 
-/** @throws QuorateError `too-large` */
-export function refuseLargePlan(plan: RolloutPlan, withoutStages?: string): void {
-  const bytes = Buffer.byteLength(JSON.stringify(plan));
-  if (bytes <= planBytesMax) return;
-  // The margin allows for parts of unequal size.
-  const parts = Math.ceil((1.25 * bytes) / planBytesMax);
-  const atOnce = withoutStages === undefined ? '' : ` To give the change to all routers at once, add ${withoutStages}.`;
-  throw new QuorateError(
-    'too-large',
-    `the changes of this rollout have ${formatCount(bytes)} bytes; the limit is ${formatCount(planBytesMax)}`,
-    `Nothing was changed. Split the changed entities into ${parts} parts of similar size, and apply one after another, without --prune.${atOnce}`,
-  );
-}
+/** A plan that was uploaded with `content.put`: see `stored-plan.ts`. */
+const storedPlanSchema = z.object({ contents: blockHashSchema });
+export type StoredPlan = z.infer<typeof storedPlanSchema>;
 
 export const rolloutStartSchema = z.object({
   /** Identifies the rollout, and the command of its writes in the history. */
@@ -68,8 +57,13 @@ export const rolloutStartSchema = z.object({
    * have all routers with such data in its first stage, unless `stalled.allowsReturn` is set.
    */
   replaces: z.string().optional(),
-  plan: rolloutPlanSchema,
+  plan: rolloutPlanSchema.optional(),
+  /** In place of `plan`, if that has more than 480 KiB. */
+  storedPlan: storedPlanSchema.optional(),
 });
+export type RolloutStart = Omit<z.output<typeof rolloutStartSchema>, 'plan' | 'storedPlan'> & {
+  readonly plan: RolloutPlan;
+};
 
 /** How the leader drives a rollout. */
 export const driveSchema = z.object({
@@ -232,17 +226,6 @@ export const stageProgressSchema = z.object({
 });
 export type StageProgress = z.infer<typeof stageProgressSchema>;
 
-/** The completed parts of a change in parts, as far as the model still has what they wrote. */
-const completedPartsSchema = z.object({
-  parts: z.int(),
-  /** The first 2,000 routers that keep them, and the number of all. */
-  routers: z.array(z.string()),
-  routerCount: z.int(),
-  /** The undo of this position covers them all. Null if nothing stays. */
-  position: positionSchema.nullable(),
-});
-export type CompletedParts = z.infer<typeof completedPartsSchema>;
-
 export const rolloutViewSchema = z.object({
   /** The current rollout, or else the most recent one. Null if there was none since the last restore. */
   rollout: stagedRolloutSchema.nullable(),
@@ -260,8 +243,6 @@ export const rolloutViewSchema = z.object({
       allowsReturn: z.boolean().optional(),
     })
     .optional(),
-  /** With `series`, or with `details` if the rollout is part of a larger change. */
-  completedParts: completedPartsSchema.optional(),
   /** Only with `policy`. */
   policy: policyViewSchema.optional(),
 });

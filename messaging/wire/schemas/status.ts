@@ -295,7 +295,13 @@ export const nodeStatusSchema = z.object({
   /** Absent if the member has seen nothing that unsettles the leadership. */
   instability: instabilitySchema.optional(),
   storage: z
-    .object({ raftBytes: z.number(), modelBytes: z.number(), entities: z.record(z.string(), z.int()) })
+    .object({
+      raftBytes: z.number(),
+      modelBytes: z.number(),
+      /** The stored files of configs, uncompressed. */
+      contentBytes: z.number().optional(),
+      entities: z.record(z.string(), z.int()),
+    })
     .nullable(),
   /** The NATS server that the controller is connected to, and the number of servers in its NATS cluster. */
   nats: z

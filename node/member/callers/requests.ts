@@ -17,6 +17,8 @@ export interface RequestContext {
   readonly isDeployKey?: boolean | undefined;
   /** The client's own description of where it runs. */
   readonly origin: string | null;
+  /** The client's highest protocol version, if it has said. */
+  readonly protocolMax?: number | undefined;
 }
 
 export function propose(replica: Pick<Replica, 'propose'>, command: Command): Promise<AppliedEntry> {

@@ -8,6 +8,7 @@ import type { Serving } from './verbs/serving.js';
 
 /** A workflow that needs the baseline has a check for it instead, so that its plan shows the refusal. */
 export const verbsBehindBaseline = [
+  'content.put',
   'model.create',
   'model.import',
   'model.update',

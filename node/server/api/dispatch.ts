@@ -11,6 +11,7 @@ import {
   apiRequestSchema,
   apiVerbs,
   sinceOf,
+  subjectVerbOf,
 } from '../../../messaging/wire/schemas/api.js';
 import type { RequestContext } from '../../member/callers/requests.js';
 import type { Reading } from '../limits/answers.js';
@@ -41,11 +42,13 @@ export interface Asked extends Pick<RequestContext, 'isDeployKey'> {
  */
 export function dispatch(
   body: unknown,
-  { verb, from, isDeployKey }: Asked,
+  { verb: ofSubject, from, isDeployKey }: Asked,
   { handlers, protocol }: DispatchOptions,
 ): unknown {
   const {
     v,
+    verb = ofSubject,
+    protocolMax,
     requestId,
     partOf,
     overridePolicy,
@@ -61,6 +64,8 @@ export function dispatch(
     );
   }
   if (!isVerb(verb) || sinceOf(verb) > max) throw new QuorateError('unknown-verb', `there is no verb ${verb}`);
+  if (subjectVerbOf(verb) !== ofSubject)
+    throw new QuorateError('invalid-request', `${verb} is sent on the subject of ${subjectVerbOf(verb)}`);
   if (apiVerbs[verb].changes && hasProtoKey(params, keyDepthMax))
     throw new QuorateError('invalid-request', '`__proto__` cannot be used as a key', { remedy: 'Choose another key.' });
   if (isDeployKey && overridePolicy !== undefined) throw needsAdmin('overriding the rollout policy');
@@ -73,6 +78,7 @@ export function dispatch(
     overridePolicy,
     message,
     origin,
+    protocolMax,
     from,
     isDeployKey,
   });

@@ -8,6 +8,7 @@ import type { RolloutTimer } from '../rollouts/rollout-timer.js';
 import type { StagedRollouts } from '../rollouts/staged-rollouts.js';
 import { behindBaseline } from './behind-baseline.js';
 import type { ApiHandlers } from './dispatch.js';
+import { contentVerbs } from './verbs/contents.js';
 import { type DiagnosisDeps, diagnosisVerbs } from './verbs/diagnosis.js';
 import { rolloutVerbs, routerVerbs } from './verbs/fleet.js';
 import { type KeyDeps, keyVerbs } from './verbs/keys.js';
@@ -41,6 +42,7 @@ export function createHandlers(
     ...diagnosisVerbs(context, serving, repeats, deps),
     ...readVerbs(context, serving, writer),
     ...writeVerbs(serving, writer),
+    ...contentVerbs(context, serving),
     ...undoVerbs(context, serving, writer, repeats, deps.history),
     ...routerVerbs(context, serving, counter),
     ...rollouts.verbs,

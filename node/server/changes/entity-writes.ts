@@ -7,24 +7,30 @@ import { readBarrier } from '../../member/callers/requests.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
 import { commandIdOf, type EntityCommand, encodeCommand, type ModelStore, subjectOf } from '../../model/index.js';
 import { Idempotency } from './idempotency.js';
+import type { ReferenceGuard } from './reference-guard.js';
 import { needsSchemaCheck, SchemaChecks } from './schema-checks.js';
+
+type Store = Pick<ModelStore, 'meta' | 'get' | 'outcomeOf' | 'contents'>;
 
 /** Maximum size of the configs and config types that are being written, with their previous versions. */
 export const configBytesInFlightMax = 16 * 1024 * 1024;
 
 export class EntityWrites {
-  readonly #model: Pick<ModelStore, 'meta' | 'get' | 'outcomeOf'>;
+  readonly #model: Store;
   readonly #leadershipId: (term: number) => string;
   readonly #withFleet: (command: EntityCommand) => EntityCommand;
   readonly #inFlight = new Idempotency(0);
   #configBytes = 0;
-  readonly schemas = new SchemaChecks();
+  readonly #references: Pick<ReferenceGuard, 'guarded'>;
+  readonly schemas = new SchemaChecks(() => this.#model.contents);
 
   constructor(
-    model: Pick<ModelStore, 'meta' | 'get' | 'outcomeOf'>,
+    model: Store,
     leadershipId: (term: number) => string,
     withFleet = (command: EntityCommand) => command,
+    references: Pick<ReferenceGuard, 'guarded'> = { guarded: (_command, propose) => propose() },
   ) {
+    this.#references = references;
     this.#withFleet = withFleet;
     this.#leadershipId = leadershipId;
     this.#model = model;
@@ -76,7 +82,10 @@ export class EntityWrites {
 
   #send(replica: Replica, command: EntityCommand): Promise<ProposalOutcome> {
     const data = encodeCommand(this.#withLeadership(replica, this.#withFleet(command)));
-    return new Promise((resolve) => unlessPaused(replica, this.#model).propose(data, resolve));
+    return this.#references.guarded(
+      command,
+      () => new Promise((resolve) => unlessPaused(replica, this.#model).propose(data, resolve)),
+    );
   }
 
   /** Adds the id of this leadership, until a change has opened its range of the history. */

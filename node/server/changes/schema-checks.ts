@@ -4,13 +4,25 @@
  * it costs nothing while unused. Writes that arrive together are checked together, so that they also share one write of
  * the log.
  */
+
 import { Worker } from 'node:worker_threads';
+import { referencesIn } from '../../../messaging/contents/references.js';
 import { invalidData, invalidSchema } from '../../../messaging/rules/model/config-refusal.js';
 import type { SchemaProblem, SchemaQuestion } from '../../../messaging/rules/model/json-schema.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
+import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { typeOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { dataHashOf, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
-import { type EntityCommand, type EntityStore, schemaSha256Of, subjectOf } from '../../model/index.js';
+import {
+  type ContentStore,
+  type EntityCommand,
+  type EntityStore,
+  referenceRefusal,
+  schemaSha256Of,
+  subjectOf,
+} from '../../model/index.js';
+import { blocksToCheck } from './schema-blocks.js';
 
 interface Check extends PromiseWithResolvers<SchemaProblem | null> {
   readonly question: SchemaQuestion;
@@ -18,7 +30,9 @@ interface Check extends PromiseWithResolvers<SchemaProblem | null> {
 
 const waitingMax = 2_048;
 const idleMs = 30_000;
-const heapMebibytesMax = 256;
+const heapMebibytesMax = 512;
+const passedKeptMax = 16_384;
+const noContents = { row: () => undefined, packed: () => undefined };
 
 /** Whether the command sets a schema, or data that has to fit one. */
 export function needsSchemaCheck(command: EntityCommand): boolean {
@@ -33,6 +47,15 @@ export class SchemaChecks {
   /** The checks that the thread has yet to answer, each with whether it was sent in a message of its own. */
   #waiting: (Check & { readonly isAlone: boolean })[] = [];
   #idle: NodeJS.Timeout | undefined;
+  readonly #contents: () => Pick<ContentStore, 'row' | 'packed'>;
+  /** Checks of data with references take turns, which bounds the memory of their files. */
+  readonly #withFiles = new SerialQueue();
+  /** Data with references that has passed. A rollout writes the same data several times. */
+  readonly #passed = boundedCache<string, true>(passedKeptMax);
+
+  constructor(contents: () => Pick<ContentStore, 'row' | 'packed'> = () => noContents) {
+    this.#contents = contents;
+  }
 
   /**
    * Validates the command, and returns it in the form to propose. If the config or its type is missing, the command is
@@ -56,13 +79,26 @@ export class SchemaChecks {
     if (type === undefined || !isJsonMap(type.spec['schema'])) return command;
     // The spec also has the data that a rollout has staged.
     const held = command.type === 'update' ? config?.spec : undefined;
-    const problem = await this.#ask({
-      schema: type.spec['schema'],
-      data: spec['data'],
-      stored: wasStored ? spec['data'] : held,
-    });
+    const question = { schema: type.spec['schema'], data: spec['data'], stored: wasStored ? spec['data'] : held };
+    const references = referencesIn(question.data);
+    const missing = referenceRefusal(this.#contents(), references, id);
+    if (missing !== undefined) throw new QuorateError(missing.code, missing.message);
+    const problem = await (references.length === 0
+      ? this.#ask(question)
+      : this.#askWithFiles(question, schemaSha256Of(type)));
     if (problem !== null) throw invalidData(type.name, problem);
     return Object.assign({}, command, { schemaSha256: schemaSha256Of(type) });
+  }
+
+  #askWithFiles(question: SchemaQuestion, schemaSha256: string): Promise<SchemaProblem | null> {
+    const key = `${schemaSha256} ${dataHashOf(question.data)}`;
+    return this.#withFiles.run(async () => {
+      if (this.#passed.has(key)) return null;
+      const blocks = await blocksToCheck(this.#contents, question.schema, question.data);
+      const problem = await this.#ask({ ...question, blocks });
+      if (problem === null) this.#passed.set(key, true);
+      return problem;
+    });
   }
 
   #ask(question: SchemaQuestion): Promise<SchemaProblem | null> {

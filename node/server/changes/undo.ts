@@ -9,12 +9,12 @@ import { ModelOverlay } from '../../../messaging/rules/model/overlay.js';
 import { type Likeness, likenessOfStep, mostUnusual } from '../../../messaging/rules/model/unusual-changes.js';
 import { firstWithin, jsonBytes } from '../../../messaging/util/json-size.js';
 import { isErrorCode, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { nthRequestId, parseApplyRequestId, parsePartId, revertIdOf } from '../../../messaging/wire/identifiers.js';
+import { nthRequestId, parseApplyRequestId, revertIdOf, seriesOf } from '../../../messaging/wire/identifiers.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
 import type { UndoObstacle, UndoPlan, UndoStep } from '../../../messaging/wire/schemas/changes.js';
-import { planBytesMax } from '../../../messaging/wire/schemas/stages.js';
+import { inlinePlanBytesMax } from '../../../messaging/wire/schemas/stages.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import {
   applyEntityCommand,
@@ -131,7 +131,8 @@ export async function planUndo(
       // Validate the old data again, because the config's type may have been replaced since.
       if (needsSchemaCheck(command)) command = await schemas.checked(overlay, command, true);
     } catch (error) {
-      hinder(() => toQuorateError(error));
+      const refusal = toQuorateError(error);
+      hinder(() => (refusal.code === 'contents-missing' ? filesFreed(net.last.entity.name) : refusal));
       continue;
     }
     const tried = applyEntityCommand(overlay, command);
@@ -173,8 +174,8 @@ export function listedWrites(
   from: number | undefined,
 ): Pick<ApiResult<'model.plan-undo'>, 'writes' | 'writeCount'> {
   const writes = commands.map(pendingWriteOf);
-  if (from === undefined) return jsonBytes(writes) <= planBytesMax ? { writes } : { writeCount: writes.length };
-  return { writes: [...firstWithin(writes.slice(from), writes.length, planBytesMax)], writeCount: writes.length };
+  if (from === undefined) return jsonBytes(writes) <= inlinePlanBytesMax ? { writes } : { writeCount: writes.length };
+  return { writes: [...firstWithin(writes.slice(from), writes.length, inlinePlanBytesMax)], writeCount: writes.length };
 }
 
 /**
@@ -231,7 +232,7 @@ async function rowsOf(store: Store, { change, only }: Params, { rollout }: Stamp
     (!only || (index <= row.index && entityKey(entity) === entityKey(row.entity)));
   const command = commandIdOf(row);
   // A rollout that fails takes back only its own part.
-  const scope = (!only && rollout === undefined && (await seriesOf(store, command))) || {
+  const scope = (!only && rollout === undefined && (await storedSeries(store, command))) || {
     prefix: command,
     has: (id: string) => id === command,
   };
@@ -244,14 +245,14 @@ async function rowsOf(store: Store, { change, only }: Params, { rollout }: Stamp
 }
 
 /** The parts of the same change that were not stopped and undone. Undefined unless `command` is such a part. */
-async function seriesOf(store: Store, command: string) {
-  const prefix = parsePartId(command)?.series;
+async function storedSeries(store: Store, command: string) {
+  const prefix = seriesOf(command);
   if (prefix === undefined) return undefined;
   const has = await partsNotReverted(store, prefix);
   return has(command) ? { prefix, has } : undefined;
 }
 
-export async function partsNotReverted(store: Journal, series: string): Promise<(part: string) => boolean> {
+async function partsNotReverted(store: Journal, series: string): Promise<(part: string) => boolean> {
   const reverts = new Set<string>();
   for await (const each of changesBack(store, { requestText: revertIdOf(series) })) reverts.add(commandIdOf(each));
   // An operator may give a command the id of a part, followed by a number.
@@ -289,6 +290,13 @@ function rowNamed(store: Store, change: string): ChangeRow {
     throw new QuorateError('not-found', `no entity was changed at ${change}`, { remedy: listRemedy });
   return row;
 }
+
+const filesFreed = (config: string): QuorateError =>
+  new QuorateError(
+    'contents-missing',
+    `the earlier files of the config ${config} were freed to make room for newer ones`,
+    'Apply the earlier files again with `quorate apply`, or restore a snapshot.',
+  );
 
 function notKept(store: Store, what: string): QuorateError {
   const start = journalBeginning(requireMeta(store));

@@ -21,7 +21,7 @@ import type { StatusBoard } from '../watch/status-board.js';
 import { hasDiverged } from './diverged-log.js';
 import { foreignAlarm } from './foreign-alarm.js';
 import { GateKeeper, type GateKeeperDeps } from './gate-keeper.js';
-import { JournalTrimmer } from './journal-trimmer.js';
+import { Housekeeper } from './housekeeper.js';
 import { ModelWatch, type ModelWatchDeps } from './model-comparison.js';
 
 export interface LeaderDutiesDeps {
@@ -47,7 +47,7 @@ export class LeaderDuties {
   readonly #stopListening: () => void;
   readonly #modelWatch: ModelWatch;
   readonly #gateKeeper: GateKeeper;
-  readonly #trimmer: JournalTrimmer;
+  readonly #housekeeper: Housekeeper;
   #stopWatching: (() => void) | undefined;
   /** When each blank member was last called back. */
   readonly #calledBackAt = new Map<string, number>();
@@ -60,7 +60,7 @@ export class LeaderDuties {
     this.#context = context;
     this.#deps = deps;
     this.#gateKeeper = new GateKeeper(context, deps);
-    this.#trimmer = new JournalTrimmer(context, deps);
+    this.#housekeeper = new Housekeeper(context, deps);
     this.#modelWatch = new ModelWatch(context, deps);
     // As a follower, learn from the leader's status how far it has published.
     const { events, storage, nodeId } = context;
@@ -106,7 +106,7 @@ export class LeaderDuties {
   /** Stops the duties when leadership is lost or the member stops. */
   stop(): void {
     this.#modelWatch.stop();
-    this.#trimmer.stop();
+    this.#housekeeper.stop();
     this.#gateKeeper.stop();
     this.#stopWatching?.();
     this.#stopWatching = undefined;
@@ -190,7 +190,8 @@ export class LeaderDuties {
     this.#watchPeers();
     this.#watchStatuses();
     this.#gateKeeper.look();
-    this.#trimmer.look();
+    this.#housekeeper.look();
+    this.#housekeeper.watchRoom();
   }
 
   #watchPeers(): void {

@@ -10,10 +10,13 @@ import type { ApiBatchResult, ApiResult, ApiVerb } from '../../../messaging/wire
 import { shorterHistory, shorterUndoPlan } from './shortened.js';
 
 /**
- * A page ends with the item that reaches this size. With the largest entity as that item, it still fits NATS's default
- * message limit, so nothing is read or encoded in vain.
+ * The smallest `max_payload` that `check nats` accepts, less room for headers. A leaf node on the way may have it, and
+ * closes its link for a larger message.
  */
-export const pageBytesMax = 512 * 1024;
+const portableBytesMax = 508 * 1024;
+
+/** A page ends with the item that reaches this size. With the largest config as that item, it is still portable. */
+export const pageBytesMax = 256 * 1024;
 
 /** Verbs that answer with pages, and the field that holds the items. */
 const pages = {
@@ -44,8 +47,9 @@ export function encodeAnswer(verb: string, result: unknown, { node, bytesMax }: 
   for (let fitting = result; ; ) {
     // The first attempt fits nearly always, so the result is encoded only once.
     const bytes = Buffer.from(JSON.stringify({ v: protocolVersion, ok: true, node, result: fitting }));
-    if (bytes.byteLength <= bytesMax) return bytes;
+    if (bytes.byteLength <= Math.min(bytesMax, portableBytesMax)) return bytes;
     const smaller = shorter(verb, fitting);
+    if (smaller === null && bytes.byteLength <= bytesMax) return bytes;
     if (smaller === null)
       throw new QuorateError(
         'too-large',

@@ -15,7 +15,7 @@ type ReadVerb = { [Verb in ApiVerb]: (typeof apiVerbs)[Verb]['changes'] extends 
  * Number of reads of each verb that may run at once. It is lower for verbs that hold more data between their steps. The
  * type requires a row for every read but the status, which must answer however busy the controller is.
  */
-const runningMax: Readonly<Record<Exclude<ReadVerb, 'status.get'> | 'snapshot.read', number>> = {
+const runningMax: Readonly<Record<Exclude<ReadVerb, 'status.get' | `content.${string}`> | 'snapshot.read', number>> = {
   'model.get': 512,
   'model.list': 32,
   'model.changes': 32,

@@ -11,6 +11,10 @@ export const storageMetrics: MetricTable = {
     ),
     ['database'],
   ),
+  quorate_contents_bytes: gauge(
+    'Size of the stored files of configs, uncompressed; the limit is 1 GiB',
+    of(({ status }) => status.storage?.contentBytes ?? null),
+  ),
   quorate_storage_free_bytes: gauge(
     'Free space on the file system of the data directory',
     ({ freeBytes }) => freeBytes,

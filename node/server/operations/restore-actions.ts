@@ -6,6 +6,7 @@ import type { Position } from '../../../messaging/wire/position.js';
 import { propose, refusalOf, requireMeta } from '../../member/callers/requests.js';
 import { createTimeline } from '../../member/start/timeline.js';
 import { backupAnswerSchema, restoreAnswerSchema } from '../../member/transport/peer-messages.js';
+import { isGateRaised } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
 import type { Actions, BackupAnswer, RestoreFile } from '../../workflows/actions.js';
 import type { RestoreAnswer, RestoreFacts } from '../../workflows/facts.js';
@@ -36,10 +37,15 @@ export function createRestoreActions(sources: WorkflowSources) {
     if (manifest === undefined) return { type: 'missing', reason: `${nodeId} does not have the file` };
     const { clusterName, createdAt, countByKind } = manifest;
     const { position, clusterId } = manifest.meta;
-    const { routers: all, ...compared } = await restoreFiles.differences(sha256);
+    const { fetchers = [], routers: all, ...compared } = await restoreFiles.differences(sha256);
     const online = (ids: readonly string[]) => ids.filter((id) => sources.routers()?.reports.presence.mayBeOnline(id));
     const routers = { changed: online(all.changed), stopped: online(all.stopped) };
-    return { type: 'whole', cluster: clusterName, clusterId, position, createdAt, countByKind, ...compared, routers };
+    const contents = manifest.blocksSha256 && {
+      isEnabled: isGateRaised(storage.model, 'contents'),
+      plainOnly: fetchers.filter((id) => sources.routers()?.reports.presence.isPlainOnly(id)),
+    };
+    const file = { cluster: clusterName, clusterId, position, createdAt, countByKind };
+    return { type: 'whole', ...file, ...compared, routers, ...(contents && { contents }) };
   }
 
   async function gather(file: RestoreFile): Promise<RestoreFacts> {

@@ -14,6 +14,7 @@ export const alarmCodes = [
   'storage-full',
   'no-free-space',
   'disk-slow',
+  'contents-nearly-full',
   'data-dir-lost',
   'cannot-open-files',
   'writes-stalled',

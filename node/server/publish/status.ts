@@ -111,6 +111,7 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
     storage: {
       raftBytes: storage.raft.sizeBytes(),
       modelBytes: storage.model.sizeBytes(),
+      contentBytes: storage.model.contents.totalBytes(),
       entities: { ...storage.model.countsByKind() },
     },
     ...(sources.nats !== undefined && { nats: sources.nats }),

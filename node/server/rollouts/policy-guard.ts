@@ -20,9 +20,9 @@ import { afterWrites } from '../../../messaging/rules/rollout-policy/pending-wri
 import { checkPolicy, policyText } from '../../../messaging/rules/rollout-policy/settings.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { withoutStagedData } from '../../../messaging/wire/kinds/config.js';
-import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { CurrentPolicy, PolicyView, RolloutPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
+import type { RolloutStart } from '../../../messaging/wire/schemas/stages.js';
 import { failedChangeSchema, type RolloutPlan, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import { propose, type RequestContext, readBarrier, requireMeta } from '../../member/callers/requests.js';
@@ -126,7 +126,7 @@ export class PolicyGuard {
    * @throws QuorateError `policy-violation`; `check-failed` if no stage could pass, with or without a policy
    */
   admit(
-    rollout: ApiParsedParams<'rollout.start'> & Pick<ProposedRollout, 'holders'>,
+    rollout: RolloutStart & Pick<ProposedRollout, 'holders'>,
     failures: StagedRollout['failures'],
     isOverridden: boolean,
   ): Pick<StagedRollout, 'reservation' | 'overridesPolicy' | 'failures' | 'repeats'> {

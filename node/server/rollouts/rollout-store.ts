@@ -4,14 +4,15 @@ import { rolloutEventOf } from '../../../messaging/rules/rollout/events.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { revertIdOf } from '../../../messaging/wire/identifiers.js';
 import type { Position } from '../../../messaging/wire/position.js';
-import type { RolloutPlan, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import type { RolloutPlan, StagedRollout, StoredPlan } from '../../../messaging/wire/schemas/stages.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import { propose, refusalOf, requireMeta } from '../../member/callers/requests.js';
 import type { Replica } from '../../member/replica.js';
-import { type ModelStore, positionOfRow, rolloutKey } from '../../model/index.js';
+import { type ModelStore, positionOfRow, rolloutKey, unfinishedRollout } from '../../model/index.js';
 import { changesBack, firstOf } from '../changes/past-changes.js';
 import type { EventPublisher } from '../publish/events.js';
 import { withCanaries } from './participants.js';
+import { readStoredPlan } from './read-plan.js';
 
 interface Leader {
   readonly replica: Replica;
@@ -46,10 +47,26 @@ export class RolloutStore {
     throw new QuorateError('not-found', `there is no rollout ${id}`, { remedy: 'See `quorate rollout status`.' });
   }
 
+  /** Call this before {@link planOf}: a new leader has yet to read a plan that is stored as contents. */
+  async loadPlan(): Promise<void> {
+    const { model } = this.#storage;
+    for (
+      let id = unfinishedRollout(model)?.id;
+      id !== undefined && this.#plan?.id !== id;
+      id = unfinishedRollout(model)?.id
+    ) {
+      const stored = model.record('rolloutPlan', rolloutKey);
+      if (stored === undefined) return;
+      const plan = 'contents' in stored ? await readStoredPlan(model, stored) : stored;
+      this.#plan = { id, plan };
+    }
+  }
+
   /** Routers that have gone early are in the stage that they joined. @throws QuorateError `not-found` */
   planOf({ id, early }: StagedRollout): RolloutPlan {
     const plan = this.#plan?.id === id ? this.#plan.plan : this.#storage.model.record('rolloutPlan', rolloutKey);
     if (plan === undefined) throw new QuorateError('not-found', `the rollout ${id} has ended`);
+    if ('contents' in plan) throw new QuorateError('behind', 'the leader is still reading the plan of the rollout');
     this.#plan = { id, plan };
     return withCanaries(plan, early);
   }
@@ -74,13 +91,23 @@ export class RolloutStore {
     return this.put(leader, { ...rollout, ...changes, revision: rollout.revision + 1 }, null);
   }
 
-  async put({ replica }: Leader, rollout: StagedRollout, plan: RolloutPlan | null): Promise<StagedRollout> {
+  async put(
+    { replica }: Leader,
+    rollout: StagedRollout,
+    plan: RolloutPlan | null,
+    storedPlan?: StoredPlan,
+  ): Promise<StagedRollout> {
     const before = this.current();
-    const entry = await propose(unlessPaused(replica, this.#storage.model), { type: 'rollout.put', rollout, plan });
+    const entry = await propose(unlessPaused(replica, this.#storage.model), {
+      type: 'rollout.put',
+      rollout,
+      plan: storedPlan ?? plan,
+    });
     if (entry.outcome.type !== 'rollout') {
       const refusal = refusalOf(entry.outcome);
       throw plan === null && refusal.code === 'version-mismatch' ? overtaken() : refusal;
     }
+    if (plan !== null && storedPlan !== undefined) this.#plan = { id: rollout.id, plan };
     const stored = this.named(rollout.id);
     const event = rolloutEventOf(before, stored);
     if (event !== null)

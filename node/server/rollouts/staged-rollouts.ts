@@ -3,6 +3,7 @@
  * Any other moves only when its command polls, so it stands still as soon as that command is killed.
  */
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { endOfRollout } from '../../../messaging/rules/rollout/events.js';
 import {
   isRefusedWrite,
@@ -20,6 +21,7 @@ import { revertIdOf } from '../../../messaging/wire/identifiers.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { formatPosition } from '../../../messaging/wire/position.js';
 import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
+import type { RolloutStart, StoredPlan } from '../../../messaging/wire/schemas/stages.js';
 import {
   type FailedChange,
   isPaused,
@@ -27,7 +29,6 @@ import {
   isUnfinished,
   type RolloutPlan,
   type RolloutView,
-  refuseLargePlan,
   type StagedRollout,
 } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
@@ -62,6 +63,7 @@ interface Deps {
 }
 
 const driversMax = 16;
+const checkedPerTurn = 50;
 const reasonCharactersMax = 2_000;
 
 export class StagedRollouts {
@@ -88,7 +90,8 @@ export class StagedRollouts {
   }
 
   /** The planned writes of the unfinished rollout. */
-  plannedWrites(): RolloutPlan['writes'] {
+  async plannedWrites(): Promise<RolloutPlan['writes']> {
+    await this.#store.loadPlan();
     const rollout = this.#store.current();
     return rollout !== undefined && isUnfinished(rollout) ? this.#store.planOf(rollout).writes : [];
   }
@@ -113,13 +116,17 @@ export class StagedRollouts {
 
   start(
     leading: LeaderContext,
-    { plan, retry, replaces, ...given }: ApiParsedParams<'rollout.start'> & Pick<StagedRollout, 'message'>,
+    { plan, retry, replaces, ...given }: RolloutStart & Pick<StagedRollout, 'message'>,
+    storedPlan?: StoredPlan,
   ): Promise<StagedRollout> {
     return this.#inTurn(leading, async () => {
       const startedBy = leading.by;
       const startedAt = this.#clock.now();
       checkPlan(plan);
-      for (const planned of plan.writes) commandOf(planned, { requestId: given.id, at: startedAt, by: startedBy });
+      for (const [at, planned] of plan.writes.entries()) {
+        commandOf(planned, { requestId: given.id, at: startedAt, by: startedBy });
+        if (storedPlan !== undefined && at % checkedPerTurn === 0) await nextTurn();
+      }
       const found = this.#store.current();
       if (found?.id === given.id) return found;
       await this.#store.refuseUsedId(given.id);
@@ -136,6 +143,7 @@ export class StagedRollouts {
         leading,
         { ...given, ...begun, ...admitted, onlineAtStart, replaced, startedBy, startedAt, stages, offline: [] },
         plan,
+        storedPlan,
       );
       this.#judge.restart(leading, rollout);
       return rollout;
@@ -191,6 +199,7 @@ export class StagedRollouts {
 
   async view(leading: LeaderContext, { drives, details }: ApiParsedParams<'rollout.get'>): Promise<RolloutView> {
     await readBarrier(leading.replica);
+    await this.#store.loadPlan();
     const found = this.#store.current();
     // Anybody may read, so only the polls of an operator who has advanced the rollout move it.
     const isDriver = drives && found?.drivers?.includes(leading.by) === true;
@@ -501,13 +510,16 @@ export class StagedRollouts {
   }
 
   #inTurn<Result>({ replica }: LeaderContext, work: () => Promise<Result>): Promise<Result> {
-    return this.#queue.run(() => readBarrier(replica).then(work));
+    return this.#queue.run(() =>
+      readBarrier(replica)
+        .then(() => this.#store.loadPlan())
+        .then(work),
+    );
   }
 }
 
-/** @throws QuorateError `too-large` | `invalid-request` */
+/** @throws QuorateError `invalid-request` */
 function checkPlan(plan: RolloutPlan): void {
-  refuseLargePlan(plan);
   const last = plan.stages.length;
   const wrong = plan.writes.find(
     ({ stage, shared, kind, type }) =>

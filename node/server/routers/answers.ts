@@ -1,4 +1,5 @@
 /** Answers the requests of routers that any member can serve: hellos, and requests for the model or its changes. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { parseJson } from '../../../messaging/clients/api/client.js';
 import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
@@ -15,9 +16,10 @@ import {
 import { anyControllerQueue, subjectToken } from '../../../messaging/wire/subjects.js';
 import type { OwnCounters, RouterServiceOptions } from './contract.js';
 import type { DirectedDelivery } from './directed/index.js';
-import { answerHello, type HelloFacts, refusalByModel } from './greeting/hello.js';
+import { answerHello, type HelloFacts, refusalAsPlainOnly, refusalByModel } from './greeting/hello.js';
 import { serviceLimits as limits } from './limits.js';
 import { kindOfHello, overloaded, type RouterMessages } from './messages.js';
+import { SharedBlocks } from './sync/shared-blocks.js';
 import { SharedChanges } from './sync/shared-changes.js';
 import { SharedDifference } from './sync/shared-difference.js';
 import { SharedModel, type Wanted } from './sync/shared-model.js';
@@ -38,6 +40,7 @@ export interface RouterAnswersOptions
   readonly now: () => number;
   readonly helloIn: (message: Msg) => HelloRequest;
   readonly facts: (hello: HelloRequest) => HelloFacts;
+  readonly isPlainOnly: (router: string) => boolean;
 }
 
 const addressSchema = partRequestSchema.pick({ controller: true });
@@ -48,6 +51,7 @@ export class RouterAnswers {
   readonly #model: SharedModel;
   readonly #changes: SharedChanges;
   readonly #difference: SharedDifference;
+  readonly #blocks: SharedBlocks;
   readonly #pacer: SyncPacer;
   readonly #split: SplitAnswers;
   #answering: Subscription[] = [];
@@ -68,6 +72,7 @@ export class RouterAnswers {
       yieldTurn: () => nextTurn(),
       paced: this.#pacer.paced,
     });
+    this.#blocks = new SharedBlocks(model);
     this.#changes = new SharedChanges({ reader: model, controller: nodeId });
     this.#difference = new SharedDifference({ reader: model, controller: nodeId });
   }
@@ -182,10 +187,12 @@ export class RouterAnswers {
         remedy:
           'Start that cluster again. Otherwise, keep its model with `quorate import model.json`, and then make its routers follow this cluster: `quorate routers adopt`.',
       });
-    const disabled = refusalByModel(router, this.#options.model);
-    if (disabled !== null) {
+    const refusal =
+      refusalByModel(router, this.#options.model) ??
+      (this.#options.isPlainOnly(router) ? refusalAsPlainOnly(router, this.#options.model) : null);
+    if (refusal !== null) {
       this.#options.counters.refused += 1;
-      throw QuorateError.fromWire(this.#signed(disabled));
+      throw QuorateError.fromWire(this.#signed(refusal));
     }
     await refuseLostMark(this.#options, history);
     if (request.undo !== undefined) {
@@ -199,7 +206,15 @@ export class RouterAnswers {
     return this.#split.first(request, (bytesMax) => this.#wholeAnswer(message, { ...request, bytesMax }));
   }
 
-  async #wholeAnswer(message: Msg, { router, history, want, bytesMax = Infinity }: SyncRequest): Promise<Uint8Array> {
+  async #wholeAnswer(
+    message: Msg,
+    { router, history, want, blocks, bytesMax = Infinity }: SyncRequest,
+  ): Promise<Uint8Array> {
+    if (blocks !== undefined) {
+      // This member may not have applied the change yet.
+      if (!this.#blocks.mayRead(router, blocks)) await this.#options.readBarrier?.();
+      return this.#pacer.paced(() => this.#blocks.answer(router, blocks, bytesMax));
+    }
     // After a loss, two histories have the same positions, and a restore can make the marks of both known.
     if (want.what === 'model' && want.from && history && this.#options.model.descendsFrom?.(history) === false)
       want.from = undefined;

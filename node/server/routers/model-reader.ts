@@ -35,6 +35,7 @@ export interface RouterModelReader {
   entity(kind: string, id: string): Entity | undefined;
   /** Whether the router was disabled when it was last deleted. */
   wasDeletedDisabled?(router: string): boolean;
+  packedBlock?(hash: string): Uint8Array | undefined;
   kinds(): readonly string[];
   /** Up to `limit` entities of a kind whose ids follow `after`, ordered by id. */
   entities(kind: string, after: string | undefined, limit: number): readonly Entity[];
@@ -98,6 +99,7 @@ export function readerOf(store: ModelStore, leadership?: () => string | undefine
     },
     entity: (kind, id) => store.get(kind, id),
     wasDeletedDisabled: (router) => store.record('deletedRouter', router) !== undefined,
+    packedBlock: (hash) => store.contents.packed(hash),
     kinds: () => Object.keys(store.countsByKind()),
     entities: (kind, after, limit) => store.list(kind, { after, limit }),
   };

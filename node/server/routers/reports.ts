@@ -79,7 +79,7 @@ export class RouterReports {
     return (await this.#options.directed?.untouchedBy(changes)) ?? new Set();
   }
 
-  get presence(): Pick<Presence, 'online' | 'mayBeOnline' | 'requests' | 'census'> {
+  get presence(): Pick<Presence, 'online' | 'mayBeOnline' | 'requests' | 'census' | 'isPlainOnly' | 'isRefused'> {
     return this.#options.presence;
   }
 

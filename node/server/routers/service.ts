@@ -14,6 +14,7 @@ import type { HistoryMark } from '../../../messaging/wire/history-mark.js';
 import { identifierSchema } from '../../../messaging/wire/identifiers.js';
 import { isSamePosition, type Position } from '../../../messaging/wire/position.js';
 import { protocolVersion } from '../../../messaging/wire/protocol.js';
+import { contentsVersion } from '../../../messaging/wire/schemas/contents.js';
 import { type RouterEvent, routerEventSchema } from '../../../messaging/wire/schemas/events.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import {
@@ -38,6 +39,7 @@ import {
   modelFactsOf,
   namesOthers,
   offersDirected,
+  refusalAsPlainOnly,
   refusalByModel,
   refusalOf,
 } from './greeting/hello.js';
@@ -117,6 +119,7 @@ export class RouterService {
       messages: this.#messages,
       helloIn: (message) => this.#helloIn(message),
       facts: (hello) => this.#facts(hello),
+      isPlainOnly: (router) => this.#presence.isPlainOnly(router),
     });
     this.#alerts = new RouterAlerts({ ...shared, messages: this.#messages });
     this.#endpoints = new EndpointBroadcast({ ...options, holdings: () => this.#presence.views.holdings(this.#now()) });
@@ -208,6 +211,9 @@ export class RouterService {
   /** Call this with applied changes, so that a router is notified immediately when it is disabled or enabled. */
   changed(changes: readonly { readonly entity: Entity }[]): void {
     if (changes.length > 0) this.#directed.changed();
+    if (this.#options.isLeader() && changes.some(({ entity }) => ['config', 'router'].includes(entity.kind)))
+      for (const router of this.#presence.awaitingPlainData())
+        if (refusalAsPlainOnly(router, this.#options.model) === null) this.#nudge(router, 'its configs are plain data');
     for (const { entity } of changes) {
       if (entity.kind !== 'router') continue;
       if (this.#options.isLeader() && this.#options.model.entity('router', entity.id) === undefined)
@@ -476,6 +482,8 @@ export class RouterService {
       protocol: this.#options.protocol,
       position: this.#options.model.position(),
       ...modelFactsOf(hello.router, this.#options.model),
+      plainOnlyRefusal:
+        hello.protocol.max < contentsVersion ? refusalAsPlainOnly(hello.router, this.#options.model) : null,
       endpoints: this.#options.endpoints(),
     };
   }

@@ -7,6 +7,7 @@ import { tryOr } from '../../../messaging/util/try-or.js';
 import { countsInWords, someNames } from '../../../messaging/util/words.js';
 import { entitySchema } from '../../../messaging/wire/schemas/model.js';
 import { openReadOnly, tableNames, withDatabase } from '../database.js';
+import { countDamagedBlocks } from './content-tables.js';
 
 /** Maximum number of faulty rows that are reported individually. */
 const namedMax = 5;
@@ -32,11 +33,12 @@ export function readModel(path: string): { readonly sentence: string; readonly w
       if (!isEntity(body, kind, id, name)) bad.push(`${kind} ${id}`);
     }
     const sentence = countsInWords(Object.fromEntries(counts)) || 'no entities';
-    if (bad.length === 0) return { sentence, wrong: [] };
-    return {
-      sentence,
-      wrong: [`Entities whose stored data is not valid: ${someNames(bad, namedMax)}.`],
-    };
+    const blocks = countDamagedBlocks(database);
+    const wrong = [
+      ...(bad.length > 0 ? [`Entities whose stored data is not valid: ${someNames(bad, namedMax)}.`] : []),
+      ...(blocks > 0 ? [`Blocks of stored files that do not match their hash: ${blocks}.`] : []),
+    ];
+    return { sentence, wrong };
   });
 }
 

@@ -27,6 +27,7 @@ import { modelSchema } from '../schema.js';
 import { unsealSnapshot } from '../snapshots/backup-messages.js';
 import { metaOf } from '../snapshots/inspect.js';
 import type { SelfDurableModelStore } from '../types.js';
+import { ContentTables } from './content-tables.js';
 import { EntityTable } from './entity-table.js';
 import { JournalTable } from './journal-table.js';
 import { cacheKibibytesFor } from './page-cache.js';
@@ -48,9 +49,10 @@ export class SqliteModelStore implements SelfDurableModelStore {
    * Whether `#meta` still has to be written. Every batch changes the meta, but it is written only once, at the commit.
    */
   #isMetaUnwritten = false;
-  /** Both tables cache what they hold, so `#reload` replaces them after a rollback. */
+  /** The tables cache what they hold, so `#reload` replaces them after a rollback. */
   #entities!: EntityTable;
   #journal!: JournalTable;
+  contents!: ContentTables;
   /** The entity that was written last, and its JSON. It is cached because the journal row needs the same JSON. */
   #lastEntity: Entity | undefined;
   #lastBody = '';
@@ -322,6 +324,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
       unsealSnapshot(this.#database);
       this.#meta = metaOf(this.#database);
       this.#entities = new EntityTable(this.#database);
+      this.contents = new ContentTables(this.#database);
       this.#sizeCache();
       this.#journal = new JournalTable(this.#database, (entity) => this.#bodyOf(entity));
       this.#journal.buildIndexes();

@@ -3,14 +3,18 @@
  * routers. Entities are compared by their bodies, because the same version number may have different contents in two
  * timelines. Runs in the worker thread.
  */
+
 import { hash } from 'node:crypto';
+import { expandData } from '../../../messaging/contents/expand.js';
+import { verifiedBlocks } from '../../../messaging/contents/read.js';
+import { hasReferences } from '../../../messaging/contents/references.js';
 import { isTextChange, lineDiff, splitAtTexts } from '../../../messaging/rules/model/line-diff.js';
 import { affectedRouters } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { visibleLine } from '../../../messaging/util/escapes.js';
 import { withMasks } from '../../../messaging/util/masks.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { plural } from '../../../messaging/util/words.js';
-import { nextOfConfig, withoutStagedData } from '../../../messaging/wire/kinds/config.js';
+import { configIdsOf, nextOfConfig, withoutStagedData } from '../../../messaging/wire/kinds/config.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { type EntityDifference, entityDifferenceSchema } from '../../../messaging/wire/schemas/router.js';
@@ -100,9 +104,25 @@ export function compareRestore(modelPath: string, path: string): RestoreComparis
         kinds.includes('config') || kinds.includes('router') ? routersAndConfigs(database, schema) : [];
       const routers = affectedRouters(read('main'), read('file').map(withoutStagedData));
       const diffs = textDiffs(database, differences.find(({ kind }) => kind === 'config')?.names.changed ?? []);
-      return { differences, routers, ...(diffs.length > 0 && { diffs }) };
+      const fetchers = routersWithReferences(database);
+      return { differences, routers, ...(diffs.length > 0 && { diffs }), ...(fetchers.length > 0 && { fetchers }) };
     });
   });
+}
+
+function routersWithReferences(database: ReturnType<typeof openReadOnly>): readonly string[] {
+  const ofKind = (kind: string) =>
+    database
+      .prepare<[string], string>(`SELECT body FROM file.entities WHERE kind = ? AND ${hasReadableBody}`)
+      .pluck()
+      .iterate(kind);
+  const configs = new Set<string>();
+  for (const body of ofKind('config')) {
+    const { id, spec }: Entity = JSON.parse(body);
+    if (hasReferences(spec['data'])) configs.add(id);
+  }
+  const routers = configs.size === 0 ? [] : Array.from(ofKind('router'), (body): Entity => JSON.parse(body));
+  return routers.filter((router) => configIdsOf(router).some((id) => configs.has(id))).map(({ id }) => id);
 }
 
 /** Maximum size of all diffs, so that the answer fits into one message. */
@@ -118,9 +138,18 @@ function textDiffs(database: ReturnType<typeof openReadOnly>, configs: readonly 
       WHERE kind = 'config' AND theirs.name = ?`,
     )
     .raw();
+  const blocksOf = (schema: string) =>
+    verifiedBlocks((hash) =>
+      database
+        .prepare<[string], Buffer>(
+          `SELECT packed FROM ${schema}.blocks JOIN ${schema}.block_bodies ON id = body_id WHERE hash = ?`,
+        )
+        .pluck()
+        .get(hash),
+    );
   return configs.flatMap((config) => {
-    const [before, after] = (bodies.get(config) ?? []).map((body) =>
-      tryOr((): unknown => JSON.parse(body).spec.data, undefined),
+    const [before, after] = (bodies.get(config) ?? []).map((body, side) =>
+      tryOr(() => expandData(JSON.parse(body).spec.data, blocksOf(side === 0 ? 'main' : 'file')), undefined),
     );
     const changes = splitAtTexts(withMasks({ field: 'data', before, after }));
     if (changes.length === 0) return [];

@@ -8,10 +8,12 @@
  * compacted. Together with SQLite's integrity check and the checksums of the manifest and of the messages
  * (`backup-messages.ts`), it protects all data in the file.
  */
+
 import { createHash } from 'node:crypto';
 import { copyFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
+import type { PackedBlocks } from '../../../messaging/contents/read.js';
 import { whyUnreadable } from '../../../messaging/files/source.js';
 import { isSqliteFile, snapshotHeaderProblem } from '../../../messaging/files/sqlite-header.js';
 import { makeTemporaryFolder } from '../../../messaging/files/work-folder.js';
@@ -29,11 +31,13 @@ import {
 } from '../database.js';
 import { sha256OfFile, sideFiles, sizeOf } from '../directory/files.js';
 import { hashContents, hashUndoMarks } from '../model/content-hash.js';
+import { ContentTables, countDamagedBlocks, hashContentTables } from '../model/content-tables.js';
 import { modelSchema } from '../schema.js';
 import { type SnapshotFile, type SnapshotManifest, snapshotOrigins } from '../types.js';
 import { areMessagesWhole } from './backup-messages.js';
 
-export const snapshotFormatVersion = 1;
+/** Version 2 has the contents of files. A snapshot without any is written as version 1. */
+export const snapshotFormatVersion = 2;
 
 const membersSchema = z.array(z.string());
 
@@ -90,6 +94,7 @@ const manifestSchema = z.looseObject({
   contentSha256: z.string(),
   messagesSha256: z.string().optional(),
   undoesSha256: z.string().optional(),
+  blocksSha256: z.string().optional(),
 });
 
 export function writeManifest(database: Connection, manifest: SnapshotManifest): void {
@@ -178,6 +183,13 @@ export function entitiesOfSnapshot<Entity>(path: string, read: (body: unknown, a
   });
 }
 
+export function withBlocksOfSnapshot(path: string, read: (packed: PackedBlocks) => void): void {
+  withSnapshot(path, (database) => {
+    const contents = new ContentTables(database);
+    read((hash) => contents.packed(hash));
+  });
+}
+
 /** Whether an inspection failed because of the file itself, and not because the inspection could not run. */
 export function isVerdictOnFile(error: unknown): boolean {
   return (
@@ -204,6 +216,8 @@ function verify(database: Connection, name: string): SnapshotManifest {
   // An earlier release saves the marks from a disk without their checksum.
   if (manifest.undoesSha256 !== undefined && hashUndoMarks(database) !== manifest.undoesSha256)
     throw invalid(name, 'the marks of its undos do not match their checksum');
+  if (hashContentTables(database) !== manifest.blocksSha256 || countDamagedBlocks(database) > 0)
+    throw invalid(name, 'the files of its configs do not match their checksums');
   if (JSON.stringify(metaOf(database)) !== JSON.stringify(manifest.meta))
     throw invalid(name, 'its position does not match its manifest');
   return manifest;

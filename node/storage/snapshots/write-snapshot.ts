@@ -7,6 +7,7 @@ import { QuorateError } from '../../../messaging/wire/errors.js';
 import { openReadOnly, schemaVersionOf, translate, withDatabase } from '../database.js';
 import { removeDatabase, sha256OfFile, sizeOf } from '../directory/files.js';
 import { hashContents, hashUndoMarks } from '../model/content-hash.js';
+import { hashContentTables } from '../model/content-tables.js';
 import { Database } from '../sqlite.js';
 import type { SnapshotFile, SnapshotManifest } from '../types.js';
 import { moveMessagesOut } from './backup-messages.js';
@@ -54,8 +55,10 @@ function sealCopy(path: string, author: SnapshotAuthor): SnapshotManifest {
     // A member of 0.11.0 installs a snapshot as its model, and expects the messages in the journal.
     const messages = author.origin === 'transfer' ? {} : moveMessagesOut(copy);
     const undoesSha256 = hashUndoMarks(copy);
+    const blocksSha256 = hashContentTables(copy);
     const manifest: SnapshotManifest = {
-      formatVersion: snapshotFormatVersion,
+      // An earlier release would read the entities without their contents.
+      formatVersion: blocksSha256 === undefined ? 1 : snapshotFormatVersion,
       schemaVersion: schemaVersionOf(copy),
       ...author,
       meta,
@@ -63,6 +66,7 @@ function sealCopy(path: string, author: SnapshotAuthor): SnapshotManifest {
       contentSha256: hashContents(copy).whole,
       ...messages,
       ...(undoesSha256 !== undefined && { undoesSha256 }),
+      ...(blocksSha256 !== undefined && { blocksSha256 }),
     };
     writeManifest(copy, manifest);
     return manifest;

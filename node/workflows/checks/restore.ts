@@ -84,6 +84,22 @@ export const membersReachable: Check = {
 
 export const restoreUnderstood = baselineCheck('restore-understood');
 
+export const contentsUnderstood: Check = {
+  name: 'contents-understood',
+  remedy:
+    'Upgrade them to 0.13.0 or later. Or use `quorate apply -f FILE --prune`, which stores plain data for those that need it.',
+  answer: withFile(({ contents }) => {
+    if (contents === undefined) return ok('no config in the file has stored files');
+    const { isEnabled, plainOnly } = contents;
+    if (!isEnabled) return fail('the file has stored files, which the controllers have not enabled yet');
+    return plainOnly.length === 0
+      ? ok('every known router can fetch the stored files of its configs')
+      : fail(
+          `${plural(plainOnly.length, 'router')} could not fetch the stored files of their configs (${namesText(plainOnly, plainOnly.length)})`,
+        );
+  }),
+};
+
 export const membersDiskSpace: Check = {
   name: 'members-disk-space',
   remedy: 'Free or add space on the disks of their data directories.',

@@ -510,6 +510,12 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ['ok', restore, {}, /all members support/],
     ['fail', restore, beforeBaseline, /accepts no changes/],
   ],
+  'contents-understood': [
+    ['ok', restore, {}, /no config in the file has stored files/],
+    ['ok', restore, file({ ...healthyFile(), contents: { isEnabled: true, plainOnly: [] } }), /can fetch/],
+    ['fail', restore, file({ ...healthyFile(), contents: { isEnabled: false, plainOnly: [] } }), /not enabled/],
+    ['fail', restore, file({ ...healthyFile(), contents: { isEnabled: true, plainOnly: ['old'] } }), /\(old\)/],
+  ],
   'members-disk-space': [
     ['ok', restore, {}, /have enough disk space/],
     ['fail', restore, answers({ b: { diskFreeBytes: 1_000 } }), /not enough disk space: b has 1000 bytes free of/],

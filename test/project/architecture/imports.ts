@@ -22,6 +22,7 @@ const messagingRooms = [
   'util',
   'wire',
   'files',
+  'contents',
   'nats',
   'clients',
   'rules',
@@ -33,7 +34,7 @@ const messagingRooms = [
 /** The parts of the router client, from the lowest layer up. Each may import those before it. */
 const routerRooms = [
   ...['clock', 'limits', 'log-codes', 'alerts', 'options', 'sync', 'model-view', 'connection', 'disk'],
-  ...['apply', 'config', 'program', 'session', 'client-api', 'client', 'agent', 'index'],
+  ...['contents', 'apply', 'config', 'program', 'session', 'client-api', 'client', 'agent', 'index'],
 ].map((room) => `messaging/clients/router/${room}`);
 const belowRouter = [...messagingRooms.slice(0, messagingRooms.indexOf('messaging/clients')), 'messaging/clients/api'];
 
@@ -48,6 +49,7 @@ const belowServer = ['messaging', 'node/raft', 'node/storage', 'node/model', 'no
 const consoleRooms = [
   'package-paths',
   'local',
+  'contents',
   'presentation',
   'entity-rules',
   'model-files',

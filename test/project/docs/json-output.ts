@@ -207,7 +207,6 @@ const lostServicesSchema = z.object({
   /** The names of the services that a router loses. */
   services: z.array(z.string()),
 });
-const partsSchema = z.array(z.object({ rollout: stagedRolloutSchema, routers: rolloutSchema.optional() }));
 const undoneSchema = z.object({
   ...apiVerbs['model.undo'].result.shape,
   /** The failed changes that the undo has brought back. Absent if none is known. */
@@ -218,8 +217,6 @@ const undoneSchema = z.object({
   routers: rolloutSchema.optional(),
   /** With stages, the last rollout. */
   rollout: stagedRolloutSchema.optional(),
-  /** For an undo in parts, the rollouts of this run. */
-  parts: partsSchema.optional(),
 });
 const changedSchema = z.object({
   entity: entitySchema,
@@ -278,10 +275,8 @@ const appliedFilesSchema = z.object({
   routers: rolloutSchema.optional(),
   /** With stages, the completed rollout. */
   rollout: stagedRolloutSchema.optional(),
-  /** For a change in parts, the rollouts of this run. */
-  parts: partsSchema.optional(),
-  /** With stages and `--dry-run`, the routers that each stage adds, and its part if there are several. */
-  stages: z.array(z.object({ routers: z.array(z.string()), part: z.int().optional() })).optional(),
+  /** With stages and `--dry-run`, the routers that each stage adds. */
+  stages: z.array(z.object({ routers: z.array(z.string()) })).optional(),
   /** With stages and `--dry-run`, the changes that reach all their routers with the last stage. */
   unstaged: z.array(z.object({ kind: z.string(), id: z.string(), name: z.string() })).optional(),
 });

@@ -3,18 +3,21 @@
 import { leafRoutersMax } from '../../../console/auth/operator/leaf.js';
 import { revocationsMax } from '../../../console/auth/operator/revocations.js';
 import { votersMax } from '../../../console/auth/plan-file.js';
+import { folderDepthMax } from '../../../console/contents/file-names.js';
 import { pastBytesMax, pastEventsMax } from '../../../console/inspect/events.js';
-import { folderDepthMax, folderFilesMax } from '../../../console/model-files/formats/file-names.js';
 import * as shown from '../../../console/tui/state/limits.js';
 import { routerLimits } from '../../../messaging/clients/router/limits.js';
+import { contentsBytesMax, fileBytesMax, folderBytesMax, folderFilesMax } from '../../../messaging/contents/blocks.js';
+import { planBytesMax } from '../../../messaging/contents/stored-plan.js';
 import { tagsMax, tagValueLengthMax } from '../../../messaging/rules/model/labels.js';
+import { selectorTermsMax } from '../../../messaging/rules/model/selector.js';
 import { messageBytesMax } from '../../../messaging/wire/change-message.js';
 import { dataBytesMax, documentDepthMax, smallDocumentBytesMax } from '../../../messaging/wire/kinds/document.js';
 import { roleAttributesMax, rolesMax } from '../../../messaging/wire/kinds/kind.js';
 import { configTypesReportedMax } from '../../../messaging/wire/schemas/rollout.js';
 import { bakeMsMax } from '../../../messaging/wire/schemas/rollout-policy.js';
 import { addressesMax, controllersMax } from '../../../messaging/wire/schemas/router.js';
-import { planBytesMax, stagesMax } from '../../../messaging/wire/schemas/stages.js';
+import { stagesMax } from '../../../messaging/wire/schemas/stages.js';
 import { waitingMax } from '../../../node/member/callers/proposals.js';
 import { defaultCompaction, keptBytes } from '../../../node/member/disk/compaction.js';
 import { divergencesMax } from '../../../node/model/divergences.js';
@@ -54,10 +57,16 @@ export const limitRows: readonly (readonly [resource: string, limit: string])[] 
     'the data of a config, and the schema of its type',
     `${size(dataBytesMax)} and ${size(smallDocumentBytesMax)} as JSON, nested ${documentDepthMax} deep`,
   ],
-  ['a delivered folder', `${folderFilesMax.toLocaleString('en')} files, ${folderDepthMax} levels deep`],
+  ['a stored file', size(fileBytesMax)],
+  [
+    'a delivered folder',
+    `${size(folderBytesMax)} in ${folderFilesMax.toLocaleString('en')} files, ${folderDepthMax} levels deep`,
+  ],
+  ['all stored files of a cluster', size(contentsBytesMax)],
+  ['the terms of a selector', `${selectorTermsMax}`],
   ['config types that one router handles', `${configTypesReportedMax}`],
   ['the message of a change', `${messageBytesMax} bytes`],
-  ['a rollout', `${stagesMax} stages, and a plan of ${size(planBytesMax)}. A larger change goes in parts.`],
+  ['a rollout', `${stagesMax} stages, and a plan of ${size(planBytesMax)}, without stored files`],
   ['the bake time of a policy', `${bakeMsMax / 3_600_000} hours`],
   [
     'writes in flight',

@@ -1,8 +1,11 @@
 /** Uses the feature behind each gate on a cluster of one controller, so that its model and history hold what is new. */
+
 import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import Database from 'better-sqlite3';
 import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
+import { packBlock } from '../../../messaging/contents/blocks.js';
+import { buildFile } from '../../../messaging/contents/build.js';
 import { connectRouter } from '../../../messaging/index.js';
 import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { temporaryDirectory } from '../../../messaging/testing/temporary-directory.js';
@@ -252,6 +255,12 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
   'large-configs': async ({ api }) => {
     const data = { text: 'x'.repeat(200_000) };
     await api.request('model.update', { kind: 'config', id: 'large', patch: { spec: { data } } });
+    return true;
+  },
+  contents: async ({ api }) => {
+    const blocks: string[] = [];
+    buildFile(Buffer.from('text'), (_hash, block) => blocks.push(Buffer.from(packBlock(block)).toString('base64')));
+    await api.request('content.put', { blocks });
     return true;
   },
   'change-messages': async (scene) => {

@@ -104,7 +104,7 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
   pipelineKey = 'ci';
   const longer = `7 to 22${'.'.repeat(2_000)}`;
   writeFileSync(at('sites.csv'), read('sites.csv').replaceAll('9 to 18', longer));
-  t.regex(await followNext(), /298 changes in 2 parts is complete/);
+  t.regex(await followNext(), /rollout of config shop-1 and 297 other changes is complete/);
   t.is([...hours.values()].filter((each) => each === longer).length, 295);
   for (const shop of shops) await shop.serves(longer);
 

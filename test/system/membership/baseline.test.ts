@@ -27,6 +27,7 @@ const key = {
 } as const;
 
 const requests: { readonly [V in (typeof verbsBehindBaseline)[number] | 'rollout.get']: ApiParams<V> } = {
+  'content.put': { blocks: [''] },
   'model.create': service,
   'model.import': { entity: { ...service, version: 7, createdAt: 1, updatedAt: 2, tags: {}, spec: {} } },
   'model.update': { ...service, patch: {} },

@@ -1,9 +1,9 @@
-/** Work that a pipeline must be able to do without an override, and what it learns of a change in parts. */
+/** Work that a pipeline must be able to do without an override. */
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
-import { checkUndo, driveAll, prepareEdit, startPrepared } from '../../../console/write/dialogs.js';
+import { checkUndo, driveDetached, prepareEdit, startPrepared } from '../../../console/write/dialogs.js';
 import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
 import { temporaryDirectory } from '../../../messaging/testing/temporary-directory.js';
 import { eventually } from '../../../messaging/testing/wait.js';
@@ -15,7 +15,7 @@ ava.after.always(end);
 const all = (version: number): string => applyLine(withVersion(liveConfigs, version));
 const undoIn = (output: string): string => /[Uu]ndo it(?: with)?: quorate (model undo \S+)/.exec(output)?.[1] ?? '';
 
-test('twelve new sites and a live one go out in parts, and have one undo', async (t) => {
+test('twelve new sites and a live one go out in one rollout, and have one undo', async (t) => {
   const before = await stored();
   const files = { ...before, ...withVersion(['s0', ...newSites(12)], 1) };
   const output = await succeed(applyLine(files));
@@ -37,17 +37,13 @@ test('a dry run shows its plan while a rollout is paused, and the same files lea
   await succeed('rollout resume');
 });
 
-test('whatever reports a part says which it is, what stays and what is left', async (t) => {
+test('a large rollout that was interrupted is resumed from its stored plan', async (t) => {
   await interrupt(`${all(4)} --bake 1s`, /stage 1 of/);
-  for (const line of ['rollout resume', 'rollout status'])
-    t.regex(await succeed(line), /part 1 of 2.*Part 1 stays, on (s\d, ){4}s\d\..*5 changes are left/s, line);
-  const { lastRollout } = await cluster.api.request('status.get', {}, { node: 'leader' });
-  t.regex(`${lastRollout?.title} ${lastRollout?.message}`, /part 1 of 2.*5 changes are left/);
-  t.regex(await succeed(all(4)), /Part 2 of 2/);
-  t.notRegex(await succeed('rollout status'), /left|stay/);
+  await succeed('rollout resume');
+  t.deepEqual(await stored(), withVersion(liveConfigs, 4));
 });
 
-test('the console rolls a large undo out in parts', async (t) => {
+test('the console rolls a large undo out', async (t) => {
   const client = cluster.api;
   const undo = { change: undoIn(await succeed(all(5))).split(' ')[2] ?? '' };
   const author = { access: async () => 'admin' as const, hasStaticKey: false };
@@ -59,7 +55,7 @@ test('the console rolls a large undo out in parts', async (t) => {
     sizes: parseStages('1,100%') ?? [],
     bakeMs: 100,
   });
-  await driveAll(planning, await startPrepared(client, prepared), prepared.series);
+  await driveDetached(planning, await startPrepared(client, prepared));
   t.deepEqual(await stored(), withVersion(liveConfigs, 4));
 });
 
@@ -92,12 +88,11 @@ test('the advice of a refused undo leads back through any number of later change
   t.like(JSON.parse(await succeed('model get service chain --json')).entity, { tags: { v: '0' } });
 });
 
-test('a refused continuation says what stays, and its undo has no warning about missing stages', async (t) => {
+test('a large change that has failed is retried only on request, and the undo of its undo has no warning about missing stages', async (t) => {
   await succeed('rollout policy set --stages 1,100% --bake 100ms --retry manual --yes');
   refused.set('s9', 9);
-  t.regex((await run(all(9))).output, /part 2 of 2.*rollout-failed/s);
-  t.regex((await run(all(9))).output, /stopped before part 2\. Part 1 stays, on s0.*Correct the change/s);
-  t.regex(await succeed('rollout status'), /left, including this part.*--retry-failed/);
+  t.regex((await run(all(9))).output, /rollout-failed/);
+  t.regex((await run(all(9))).output, /--retry-failed/);
   refused.clear();
   const undo = undoIn(await succeed(`${all(9)} --retry-failed`));
   const redo = undoIn(await succeed(`${undo} --yes`));
@@ -137,5 +132,5 @@ test('a large correction begins at once on the canary that has failed', async (t
   await succeed('rollout policy set --stages 1,100% --bake 1h --yes');
   refused.set('s9', 7);
   t.regex((await run(applyLine({ ...withVersion(liveConfigs, 4), s9: 7 }))).output, /rollout-failed/);
-  t.like(JSON.parse(await succeed(`${all(8)} --dry-run --json`)).stages[0], { routers: ['s9'], part: 1 });
+  t.like(JSON.parse(await succeed(`${all(8)} --dry-run --json`)).stages[0], { routers: ['s9'] });
 });

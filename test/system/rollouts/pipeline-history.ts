@@ -11,8 +11,6 @@ interface Write {
 export interface Change {
   /** The command that undoes it, as it was printed. */
   undo: string;
-  /** The files, if the change has stopped before its end. */
-  unfinished?: Sites | undefined;
 }
 
 export class PipelineHistory {

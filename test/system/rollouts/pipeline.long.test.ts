@@ -1,9 +1,9 @@
 /**
  * Draws the jobs of a pipeline, and what goes wrong with them. A plain map is the model, and four rules must hold:
  * 1. After exit code 0, every online router runs what the files say.
- * 2. The undo of any earlier or stopped change restores exactly what that change replaced. It overwrites a later change
+ * 2. The undo of any earlier change restores exactly what that change replaced. It overwrites a later change
  *    only with `--overwrite`.
- * 3. After a failure, the output names every router that keeps a part of the change.
+ * 3. After a failure, nothing of the change stays.
  * 4. Following the printed remedy makes progress, without an override.
  * After each job, `routers configs` must also name the change that each site really runs.
  */
@@ -14,7 +14,7 @@ import * as fc from 'fast-check';
 import { eventually } from '../../../messaging/testing/wait.js';
 import { callWorkflow } from '../../support/cli.js';
 import { testSeed } from '../../support/seed.js';
-import { type Change, PipelineHistory } from './pipeline-history.js';
+import { PipelineHistory } from './pipeline-history.js';
 import {
   applyLine,
   liveConfigs,
@@ -31,8 +31,6 @@ interface Model {
   sites: Sites;
   readonly commits: Sites[];
   readonly history: PipelineHistory;
-  /** A change that has stopped, and that nothing has followed. */
-  stopped?: Change | undefined;
 }
 
 const mishaps = ['none', 'canary fails', 'late router fails', 'cancelled', 'aborted', 'paused'] as const;
@@ -69,20 +67,12 @@ function followingRemedies(world: PipelineWorld, line: string): Promise<string> 
   return attempt(2);
 }
 
-/** Records what a command has written. If it began with a later part, it has continued a stopped change. */
-function record(model: Model, sites: Sites, output: string, files?: Sites): Change {
-  const { history, stopped } = model;
-  const undo = /[Uu]ndo (?:it|the completed parts)(?: with)?: quorate (model undo [\w@]+)/.exec(output)?.[1] ?? '';
-  const isSame = (change: Change | undefined) => files !== undefined && isDeepStrictEqual(change?.unfinished, files);
-  const isContinued = /Part [2-9] of/.test(output) && !/Part 1 of/.test(output);
-  const continued = isContinued ? history.changes.findLast(isSame) : undefined;
-  if (isSame(stopped)) assert.equal(continued, stopped, output);
-  if (continued !== undefined) assert.ok(!history.isOverwritten(continued), output);
-  const change = Object.assign(continued ?? {}, { undo, unfinished: undefined });
-  history.record(change, model.sites, sites);
-  if (history.changes.includes(change)) assert.notEqual(undo, '', output);
-  Object.assign(model, { sites, stopped: undefined });
-  return change;
+/** Records what a command has written. */
+function record(model: Model, sites: Sites, output: string): void {
+  const change = { undo: /[Uu]ndo it(?: with)?: quorate (model undo [\w@]+)/.exec(output)?.[1] ?? '' };
+  model.history.record(change, model.sites, sites);
+  if (model.history.changes.includes(change)) assert.notEqual(change.undo, '', output);
+  model.sites = sites;
 }
 
 /** Rules 1 and 2. */
@@ -92,7 +82,7 @@ async function complete(model: Model, world: PipelineWorld, line: string, wanted
   for (const config of liveConfigs)
     for (const id of routersOf(config).filter((each) => world.online.has(each)))
       assert.equal(world.versionOn(id, config), wanted[config], `${id}: ${output}`);
-  record(model, wanted, output, line.startsWith('apply') ? wanted : undefined);
+  record(model, wanted, output);
 }
 
 /** Returns the output if the change has stopped for good. Otherwise, the same command is to finish it. */
@@ -106,7 +96,7 @@ async function suffer(
   if (mishap === 'none' || changed.length === 0) return undefined;
   if (mishap === 'paused') return void (await world.run(`${line} --until-stage 1`));
   if (mishap === 'cancelled' || mishap === 'aborted') {
-    await world.interrupt(`${line} --bake 500ms`, changed.length > 8 ? /Part 2 of[\s\S]*stage 1 of/ : /stage 1 of/);
+    await world.interrupt(`${line} --bake 500ms`, /stage 1 of/);
     const abort = mishap === 'aborted' ? await world.run('rollout abort') : undefined;
     return abort?.code === 0 ? abort.output : undefined;
   }
@@ -124,11 +114,8 @@ function push(name: string, filesOf: (model: Model) => Sites, mishap: Mishap = '
     const changed = liveSites.filter((id) => world.online.has(id) && files[id] !== model.sites[id]);
     const failure = await suffer(world, mishap, files, changed);
     if (failure === undefined) return complete(model, world, applyLine(files), files);
-    const sites = await world.stored();
     // Rule 3.
-    for (const id of liveSites) if (sites[id] !== model.sites[id]) assert.match(failure, new RegExp(`\\b${id}\\b`));
-    const change = Object.assign(record(model, sites, failure), { unfinished: files });
-    if (model.history.changes.includes(change)) model.stopped = change;
+    assert.deepEqual(await world.stored(), model.sites, failure);
   });
 }
 
@@ -245,17 +232,10 @@ async function live(sequence: Iterable<Job>): Promise<void> {
 
 for (const [title, sequence] of Object.entries({
   'a revert does not continue a finished change': [change(0, 10), change(0, 5), revert(1), undo()],
-  'an abort names what stays, and the rest shares its undo': [change(0, 10, 'aborted'), revert(0), undo()],
+  'an aborted change is made again, and has one undo': [change(0, 10, 'aborted'), revert(0), undo()],
   'a revert does not continue a change that was corrected': [
     change(0, 10, 'late router fails'),
     change(5, 10),
-    revert(1),
-    undo(),
-  ],
-  'a change that has stopped and was undone is over': [
-    change(0, 10, 'late router fails'),
-    undo(),
-    cherryPick(1),
     revert(1),
     undo(),
   ],

@@ -77,7 +77,7 @@ test.serial('files that a rollout is about to depart from do not count as unchan
   await succeed(`diff -f ${fleet(82)}`);
 });
 
-test.serial('a large change goes out in parts under the policy, although some parts concern no router', async (t) => {
+test.serial('a large change goes out under the policy, although most of it concerns no router', async (t) => {
   const large = Array.from(
     { length: 9 },
     (_, at) => `{kind: config, name: c${at}, spec: {type: web.v1, data: {text: ${'x'.repeat(60_000)}}}}`,

@@ -168,13 +168,14 @@ const [plain, lab] = ['tags: {}', 'tags: {site: lab}'];
 /**
  * Two checks need routers, and concern only `apply`: see replaced-rollout.long.test.ts and harmless-work.long.test.ts. For
  * `large-data`, see smallest-payload.long.test.ts, for `baseline`, earlier-release.long.test.ts, and for
- * `enabled-routers`, enabled-routers.long.test.ts. `hand-edits` is in returns.long.test.ts.
+ * `enabled-routers`, enabled-routers.long.test.ts. `hand-edits` is in returns.long.test.ts, and
+ * `plain-readers` in plain-readers.long.test.ts.
  */
 const table: Readonly<
   Record<
     Exclude<
       keyof typeof writeChecks,
-      'replacement' | 'rejected-files' | 'large-data' | 'baseline' | 'enabled-routers' | 'hand-edits'
+      'replacement' | 'rejected-files' | 'large-data' | 'baseline' | 'enabled-routers' | 'hand-edits' | 'plain-readers'
     >,
     readonly Row[]
   >

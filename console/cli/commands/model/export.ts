@@ -1,5 +1,6 @@
 /** `quorate export`: writes the whole model as text. */
 
+import { hasReferences } from '../../../../messaging/contents/references.js';
 import { replaceFileSync } from '../../../../messaging/files/atomic-file.js';
 import { destinationOf, replaceAt, writeStream } from '../../../../messaging/files/destination.js';
 import { reasonOf } from '../../../../messaging/files/text-file.js';
@@ -8,6 +9,9 @@ import { softwareVersion } from '../../../../messaging/version.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { withoutStagedData } from '../../../../messaging/wire/kinds/config.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import { loadAllFiles } from '../../../contents/download.js';
+import { plainFormOf } from '../../../contents/stored-form.js';
 import { readWhole } from '../../../model/read.js';
 import { type ExportSyntax, exportOf, writeExport } from '../../../model-files/formats/export-file.js';
 import { countsInWords, plural } from '../../../presentation/format.js';
@@ -48,13 +52,20 @@ export const exportCommand = defineCommand({
     const { file } = given;
     const destination = file === undefined ? undefined : writing(file, () => destinationOf(file));
     const syntax: ExportSyntax = given.format ?? syntaxOf(given.file ?? '');
-    const model = await withSession(context, given, ({ client }) => readWhole(context, client));
-    // An export holds only the stable data of a config that is being rolled out.
-    const made = exportOf(
-      { ...model, entities: model.entities.map(withoutStagedData) },
-      given.cluster,
-      softwareVersion,
-    );
+    const model = await withSession(context, given, async ({ client }) => {
+      const whole = await readWhole(context, client);
+      // An export holds only the stable data of a config that is being rolled out.
+      const entities = whole.entities.map(withoutStagedData);
+      await context.out.during(
+        'Fetching the files of configs',
+        loadAllFiles(
+          client,
+          entities.filter(({ kind }) => kind === 'config'),
+        ),
+      );
+      return { ...whole, entities: syntax === 'csv' ? entities.map(inTable) : entities };
+    });
+    const made = exportOf(model, given.cluster, softwareVersion);
     // CSV cannot escape control characters, so they are made harmless when the output goes to a terminal.
     const pieces = (isTerminal: boolean) =>
       writeExport(made, syntax).map((piece) => (isTerminal && syntax === 'csv' ? harmlessLines(piece) : piece));
@@ -75,6 +86,20 @@ export const exportCommand = defineCommand({
     ]);
   },
 });
+
+/** A table has no place for stored files, so they go into its cells. @throws QuorateError `too-large` if that would lose anything */
+function inTable(entity: Entity): Entity {
+  if (entity.kind !== 'config' || !hasReferences(entity.spec)) return entity;
+  const plain = plainFormOf(entity.spec['data']);
+  if (plain.problem === undefined && plain.losses.length === 0)
+    return { ...entity, spec: { ...entity.spec, data: plain.data } };
+  const problem = plain.problem ?? `it would lose its ${plain.losses.join('; ')}`;
+  throw new QuorateError(
+    'too-large',
+    `a table cannot hold the config ${entity.name}: ${problem}`,
+    'Export as JSON or YAML.',
+  );
+}
 
 function syntaxOf(file: string): ExportSyntax {
   if (/\.csv$/i.test(file)) return 'csv';

@@ -7,6 +7,8 @@ import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import { changeNameSchema, type PastChange } from '../../../../messaging/wire/schemas/changes.js';
+import { loadPastFiles } from '../../../contents/past-files.js';
+import { withFiles } from '../../../contents/views.js';
 import { findChange, type HistorySource, readHistory, withSnapshotHistory } from '../../../model/read.js';
 import { undoChange } from '../../../model/undo.js';
 import { changeColumns } from '../../../presentation/columns/changes.js';
@@ -95,7 +97,7 @@ export const modelHistoryCommand = defineCommand({
           const all = `${changes.length === 0 ? 'No changes' : 'These are all changes'} ${span}.`;
           const more = limit < limitMax ? `--limit ${Math.min(limit * 5, limitMax)}` : '--since instead of --limit';
           return {
-            json: context.out.json ? withMasks(json) : json,
+            json: context.out.json ? withMasks(withFiles(json)) : json,
             lines: changes.length === 0 ? [] : tableLines(context.out, changes, columns(context)),
             notes: next === null ? [all, ...gaps] : [`To see older changes, give ${more}.`],
           };
@@ -103,7 +105,13 @@ export const modelHistoryCommand = defineCommand({
         from && `Reading ${from}`,
       );
     return from === undefined
-      ? withSession(context, given, ({ client }) => print((params) => client.request('model.history', params)))
+      ? withSession(context, given, ({ client }) =>
+          print(async (params) => {
+            const page = await client.request('model.history', params);
+            await loadPastFiles(client, page.changes, context.out.json);
+            return page;
+          }),
+        )
       : withRegularFile(from, (file) => withSnapshotHistory(file, print));
   },
 });
@@ -138,6 +146,7 @@ export const modelDiffCommand = defineSessionCommand({
         `the values of the change ${formatPosition(found.position)} are not kept any more`,
         `The history keeps only the newest large values. See the present ones: \`quorate model get ${kind} ${shellOperands(ref)}\`.`,
       );
+    await loadPastFiles(client, [found], out.json);
     const fields = fieldsOf(found);
     const missing = `the version of the ${kind} ${ref} before ${formatPosition(found.position)} ${whyNoBefore(found)}`;
     if (found.tooLarge === true)
@@ -152,7 +161,7 @@ export const modelDiffCommand = defineSessionCommand({
         missing,
         `See the entity after the change: \`quorate model history ${kind} ${shellOperands(ref, ' --json')}\`.`,
       );
-    if (out.json) return out.printJson(withMasks({ change: found, fields }));
+    if (out.json) return out.printJson(withMasks({ change: withFiles(found), fields }));
     out.note(`${changeHead(found)}`);
     const changes = shownFieldsOf(found) ?? [];
     // A table would cut a value that is wider than its column.

@@ -5,6 +5,8 @@ import { entityCountsOf } from '../../../../messaging/rules/health/judge/members
 import { parseSelector } from '../../../../messaging/rules/model/selector.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import { loadAllFiles } from '../../../contents/download.js';
+import { withFiles } from '../../../contents/views.js';
 import { getEntity, isKnownKind, kinds, listAll } from '../../../model/read.js';
 import { entityYaml } from '../../../model-files/formats/entity-document.js';
 import { entityFieldColumns, labelColumn } from '../../../presentation/columns/entities.js';
@@ -84,7 +86,9 @@ export const modelListCommand = defineCommand({
         const { entities, position } = await listAll(client, { ...given, kind }, selects);
         if (entities.length === 0 && !isKnownKind(kind))
           throw new QuorateError('unknown-kind', `there is no kind "${kind}"`, { remedy: didYouMean(kind, kinds) });
-        const json = { entities, position };
+        const hasFiles = out.json && kind === 'config';
+        if (hasFiles) await loadAllFiles(client, entities);
+        const json = { entities: hasFiles ? withFiles(entities) : entities, position };
         const none = `There is no ${kind}${given.filter === undefined ? '' : ` whose name or id contains "${given.filter}"`}${given.selector.length === 0 ? '' : ` with ${given.selector.join(',')}`}.`;
         if (entities.length === 0) return { json, lines: [], notes: [none] };
         // A table of a million rows takes long to format, so it is made only if it is shown.
@@ -136,6 +140,8 @@ export const modelGetCommand = defineSessionCommand({
   async run(context, given, { client }) {
     const { out } = context;
     const found = await out.during('Asking the leader', getEntity(client, given.kind, given.ref, given.stale));
-    out.result(found, () => entityYaml(found.entity).trimEnd());
+    await out.during('Fetching its files', loadAllFiles(client, found.entity));
+    const shown = withFiles(found);
+    out.result(shown, () => (out.json ? '' : entityYaml(shown.entity).trimEnd()));
   },
 });

@@ -7,8 +7,7 @@ import {
   unfinished,
   watchRollout,
 } from '../../../rollout/flows/control.js';
-import { judgeRollout, printCompleted, warnOfOtherParts } from '../../../rollout/flows/follow.js';
-import { continueRollout } from '../../../rollout/flows/parts.js';
+import { continueRollout, judgeRollout, printCompleted } from '../../../rollout/flows/follow.js';
 import { clientSettings, understoodSetting, watchSetting, yesSetting } from '../../config/common.js';
 import { driveSettings, waitSettings } from '../../flags/rollout.js';
 import { always, defineGroup, defineSessionCommand } from '../../framework/command.js';
@@ -50,7 +49,6 @@ const resumeCommand = defineSessionCommand({
       timeoutMs: given.waitTimeoutMs,
     });
     printCompleted(context, await judgeRollout(context, client, ended));
-    await warnOfOtherParts(context, client, ended.rollout);
   },
 });
 

@@ -1,6 +1,7 @@
 import { hasLines, isTextChange, lineDiff } from '../../../../messaging/rules/model/line-diff.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { withMasks } from '../../../../messaging/util/masks.js';
+import { withEditableFiles, withFiles } from '../../../contents/views.js';
 import type { Conflict } from '../../../model-files/apply/merge-edit.js';
 import { entityYaml } from '../../../model-files/formats/entity-document.js';
 import { type FieldChange, fieldChanges, shownChanges } from '../../../presentation/field-changes.js';
@@ -145,11 +146,11 @@ export function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: numb
     return [
       ...sentenceLines(glyphs.warn, 'All of this will be deleted.', width, 'warn'),
       [],
-      ...(base === null ? [] : textLines(entityYaml(withMasks(base)), width)),
+      ...(base === null ? [] : textLines(entityYaml(withMasks(withFiles(base))), width)),
     ];
   }
   if (document === null) return [];
-  const changes = shownChanges(fieldChanges(base, document));
+  const changes = shownChanges(fieldChanges(base && withEditableFiles(base), document));
   return [
     [{ text: ` ${plural(changes.length, 'field')}`, tone: 'strong' }, dim(base === null ? '' : ' would change')],
     ...changes.flatMap((change) => changeOfField(change, width)),

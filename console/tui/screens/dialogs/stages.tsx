@@ -4,7 +4,7 @@ import { plural } from '../../../presentation/format.js';
 import { changeText, undoWarnings } from '../../../presentation/past-changes.js';
 import { stageText } from '../../../presentation/stages.js';
 import { glyphs } from '../../../presentation/tones.js';
-import { planLines, stageLines } from '../../../rollout/plan/plan-text.js';
+import { planLines } from '../../../rollout/plan/plan-text.js';
 import { formOf } from '../../state/actions/stage-form.js';
 import { stagesConfirmation } from '../../state/actions/stages.js';
 import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay, UndoOverlay } from '../../state/overlays.js';
@@ -117,12 +117,7 @@ function sentencesOf({ routerName }: Viewport, aim: StagesOverlay['aim']): reado
   const drives = 'The leader drives the rollout, and undoes it if a stage fails. It continues if you quit.';
   if (aim.type === 'start') {
     if (aim.prepared === null) return [];
-    const { planned, series } = aim.prepared;
-    if (series !== undefined)
-      return [
-        ...stageLines({ series, warnings: [] }).map((line) => line.trim()),
-        'If you quit, no further part begins. The same undo continues with the rest.',
-      ];
+    const { planned } = aim.prepared;
     const stages = planned.plan.stages.map(
       (routers, at) => `stage ${at + 1}: ${namesText(routers.map(routerName), routers.length)}`,
     );

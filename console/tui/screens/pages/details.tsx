@@ -7,6 +7,7 @@ import type { WireError } from '../../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
+import { withFiles } from '../../../contents/views.js';
 import { entityYaml } from '../../../model-files/formats/entity-document.js';
 import { aimedText } from '../../../presentation/aimed-commands.js';
 import { memberState } from '../../../presentation/columns/members.js';
@@ -232,7 +233,7 @@ export function entityLines(viewport: Viewport, entity: Entity): readonly Spans[
   const { width } = viewport;
   return [
     headingSpans({ title: `${entity.kind} ${entity.name}`, width }),
-    ...textLines(entityYaml(withMasks(entity)), width),
+    ...textLines(entityYaml(withMasks(withFiles(entity))), width),
   ];
 }
 
@@ -268,7 +269,7 @@ export function EntityScreen({
         title,
         ...problem,
         ...runningLines(running, width),
-        ...textLines(entityYaml(withMasks(entity.entity)), width),
+        ...textLines(entityYaml(withMasks(withFiles(entity.entity))), width),
       ]}
     />
   );

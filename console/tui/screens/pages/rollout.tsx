@@ -25,7 +25,6 @@ import {
   stageText,
 } from '../../../presentation/stages.js';
 import { glyphs } from '../../../presentation/tones.js';
-import { partShown } from '../../state/data/rollout.js';
 import { outcomeRows } from '../../state/layout.js';
 import { type RolloutState, rolloutLevels } from '../../state/lists/rollout-rows.js';
 import type { RolloutData, RouterData } from '../../state/state.js';
@@ -74,7 +73,6 @@ export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo, pol
   const routersInfo = routers.readAt === null ? [] : ageSpans(viewport, routers.readAt, routers.error?.message ?? null);
   const overall = value === null ? problemSpans(error) : isUndo ? undoSpans : spoken ? [] : barSpans(value, width - 2);
   const policySpans: Spans = policy === null ? [] : [dim(` ${policy}`)];
-  const part = partShown(rollout);
   const subject = running?.title ?? (position === null ? null : formatPosition(position));
   const title =
     ended === null
@@ -92,7 +90,6 @@ export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo, pol
         }
         width={width}
       />
-      {part === null ? null : <Line spans={[dim(` ${part}`)]} width={width} />}
       <ListScreen pane={pane} title="Routers" info={routersInfo} />
     </Box>
   );

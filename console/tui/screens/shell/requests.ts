@@ -4,6 +4,10 @@ import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { planChanged } from '../../../../messaging/rules/operations/confirmed-plan.js';
 import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { Beginning } from '../../../../messaging/wire/schemas/operations.js';
+import { rootsOfEntities } from '../../../contents/copies.js';
+import { loadSmallFiles } from '../../../contents/download.js';
+import { loadPastFiles, loadUndoFiles } from '../../../contents/past-files.js';
+import { upload } from '../../../contents/upload.js';
 import { allRunningConfigs } from '../../../model-access/read-running.js';
 import { begin, planBeginning } from '../../../operations/leaderless.js';
 import { planOperation } from '../../../operations/plan-operation.js';
@@ -27,6 +31,7 @@ export async function ask(
     withConsoleRemedy(item, keyFor(keymap, 'palette'), origin.aim);
   const outcome = await outcomeOf(async () => {
     const value = await send(effect, planning);
+    await loadShownFiles(planning.client, value);
     return 'findings' in value ? { ...value, findings: value.findings.map(adapted) } : value;
   });
   const shown = outcome.ok ? outcome : { ...outcome, error: adapted(outcome.error) };
@@ -62,14 +67,25 @@ async function send({ request, timeoutMs, isRetry }: RequestEffect, planning: Pl
       more: false,
       configs: { rows: await allRunningConfigs(client, request.params.configs, options) },
     };
-  if (request.verb === 'model.plan-undo')
-    return checkUndo(
-      planning,
-      request.params,
-      await client.request(request.verb, { ...request.params, writes: true }, options),
-    );
+  if (request.verb === 'model.plan-undo') {
+    const plan = await client.request(request.verb, { ...request.params, writes: true }, options);
+    await loadUndoFiles(client, plan);
+    return checkUndo(planning, request.params, plan);
+  }
+  if (request.verb === 'model.create') await upload(client, rootsOfEntities([request.params]));
+  if (request.verb === 'model.update')
+    await upload(client, rootsOfEntities([{ ...request.params, ...request.params.patch }]));
   if (isFirst) await recheck(request, timeoutMs, client);
   return client.request(request.verb, request.params, options);
+}
+
+/** A screen describes the files that cannot be fetched, so a failure must not cost it the answer. */
+async function loadShownFiles(client: ApiClient, answer: Awaited<ReturnType<typeof send>>): Promise<void> {
+  const load = () => {
+    if ('forgotten' in answer) return loadPastFiles(client, answer.changes);
+    return loadSmallFiles(client, 'entity' in answer ? answer.entity : 'entities' in answer ? answer.entities : []);
+  };
+  await load().catch(() => undefined);
 }
 
 /** @throws QuorateError `plan-changed` */

@@ -14,7 +14,7 @@ import { homeFolder } from '../../../local/user-folders.js';
 import { readLocal, upload } from '../../../operations/snapshot-upload.js';
 import { accessOf } from '../../../session/access.js';
 import { loginRefusalOf } from '../../../session/cluster-view.js';
-import { checkEdit, driveAll, type Planning, prepareEdit, startPrepared } from '../../../write/dialogs.js';
+import { checkEdit, driveDetached, type Planning, prepareEdit, startPrepared } from '../../../write/dialogs.js';
 import { authorOf } from '../../../write/intent.js';
 import type { Clusters, OwnCluster } from '../../state/clusters.js';
 import { preparingOf } from '../../state/data/snapshots.js';
@@ -337,10 +337,10 @@ async function performStaged(
     case 'start-rollout': {
       const { number, prepared } = effect;
       const outcome = await outcomeOf(() => startPrepared(planning.client, prepared));
-      return { type: 'rollout-started', number, outcome, series: prepared.series };
+      return { type: 'rollout-started', number, outcome };
     }
     case 'drive-rollout': {
-      const outcome = await outcomeOf(() => driveAll(planning, effect.rollout, effect.series));
+      const outcome = await outcomeOf(() => driveDetached(planning, effect.rollout));
       return { type: 'rollout-driven', outcome, keptIn: effect.keptIn };
     }
   }

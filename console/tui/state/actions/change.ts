@@ -8,6 +8,7 @@ import { isUncertainAfter } from '../../../../messaging/clients/api/may-be-done.
 import { patched } from '../../../../messaging/rules/model/patch.js';
 import { toQuorateError, type WireError } from '../../../../messaging/wire/errors.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import { withEditableFiles } from '../../../contents/views.js';
 import { mergeEdit } from '../../../model-files/apply/merge-edit.js';
 import { type EntityDocument, entityYaml, parseEdited, patchOf } from '../../../model-files/formats/entity-document.js';
 import { isYamlBoolean } from '../../../model-files/formats/unquoted.js';
@@ -122,7 +123,7 @@ function judge(state: State, dialog: ChangeOverlay, settled?: EntityDocument): S
     if (dialog.base !== null) patchOf(dialog.base, document);
     // Taking the quotes from "False" is a change, which only the check finds.
     const mayChange = settled === undefined && document.unquoted?.some(isYamlBoolean) === true;
-    if (dialog.base !== null && !mayChange && fieldChanges(dialog.base, document).length === 0)
+    if (dialog.base !== null && !mayChange && fieldChanges(withEditableFiles(dialog.base), document).length === 0)
       return flashed(withView(state, { overlay: null }), 'info', 'Nothing was changed.', discardEdit(dialog.keptIn));
     if ((document.name ?? dialog.base?.name) === undefined) return invalid(state, dialog, nameless(dialog.entityKind));
     return check(state, { ...dialog, document });

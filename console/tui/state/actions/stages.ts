@@ -1,10 +1,10 @@
 /** The dialog that starts the rollout of an edited config, or continues, completes or aborts the unfinished one. */
 
-import { partSentences } from '../../../../messaging/rules/rollout/parts.js';
 import { promotionRefusal } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { builtInStages, defaultBakeMs, parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import type { QuorateError } from '../../../../messaging/wire/errors.js';
 import { isUnfinished, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
+import { withEditableFiles } from '../../../contents/views.js';
 import { patchOf } from '../../../model-files/formats/entity-document.js';
 import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
@@ -28,7 +28,7 @@ import { readForm } from './stage-form.js';
 export function offersStages({ entityKind, base, document }: ChangeOverlay): boolean {
   const staged = { config: 'spec.data', router: 'spec.configs' }[entityKind];
   if (base === null || document === null) return false;
-  return fieldChanges(base, document).some(({ field }) => field === staged);
+  return fieldChanges(base && withEditableFiles(base), document).some(({ field }) => field === staged);
 }
 
 /** Whether an edit of a config leads to its stages without a key. */
@@ -105,8 +105,6 @@ export function rolloutHere(state: State): StagedRollout | null {
   return rollout != null && isUnfinished(rollout) ? rollout : null;
 }
 
-const routersNamedMax = 20;
-
 export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'abort'): Step<State> {
   const rollout = rolloutHere(state);
   const barred = barredBy(state, 'deploy');
@@ -119,11 +117,8 @@ export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'a
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
   const refusal = type === 'promote' ? shownRefusal(state) : null;
   if (refusal !== null) return [flash(state, 'warn', refusal.message, refusal.remedy), []];
-  const { progress, completedParts } = state.rollout.staged ?? {};
-  const warnings = [
-    ...(type === 'promote' ? indirectHarmWarnings(progress) : []),
-    ...partSentences(type === 'abort' ? { ...rollout, state: 'undone' } : rollout, completedParts, routersNamedMax),
-  ];
+  const { progress } = state.rollout.staged ?? {};
+  const warnings = [...(type === 'promote' ? indirectHarmWarnings(progress) : [])];
   return [opening(state, { type, rollout, warnings }, { step: 'shown' })[0], []];
 }
 
@@ -179,21 +174,12 @@ export function showStagePlan(state: State, { number, outcome }: MessageOf<'stag
 }
 
 /** The rollout is driven even if the operator has closed the dialog in the meantime. */
-export function takeRolloutStarted(
-  state: State,
-  { number, outcome, series }: MessageOf<'rollout-started'>,
-): Step<State> {
+export function takeRolloutStarted(state: State, { number, outcome }: MessageOf<'rollout-started'>): Step<State> {
   const dialog = dialogFor(state, number);
   if (!outcome.ok) return [refused(state, dialog, outcome), []];
   const [shown, effects] = dialog === null ? [state, []] : goTo(state, 'rollout');
   const keptIn = dialog && editFileOf(state);
-  return [
-    shown,
-    [
-      ...effects,
-      { type: 'drive-rollout', rollout: outcome.value, ...(keptIn && { keptIn }), ...(series && { series }) },
-    ],
-  ];
+  return [shown, [...effects, { type: 'drive-rollout', rollout: outcome.value, ...(keptIn && { keptIn }) }]];
 }
 
 /** An edit counts as stored only when its rollout is complete. */
@@ -213,17 +199,10 @@ function takeRolloutOutcome(state: State, outcome: Outcome<StagedRollout>, keptI
   if (!outcome.ok) return refused(state, null, outcome);
   const rollout = outcome.value;
   const what = `The rollout of ${rollout.title}`;
-  const parts = partSentences(rollout);
-  if (rollout.state === 'completed')
-    return flash(state, parts.length > 0 ? 'warn' : 'info', `${what} is complete.`, parts.join(' '));
+  if (rollout.state === 'completed') return flash(state, 'info', `${what} is complete.`);
   // The Rollout screen shows the cause too.
   const hint = keptIn === undefined ? causeText(rollout) : `Your edit is kept in ${keptIn}. ${causeText(rollout)}`;
-  return flash(
-    state,
-    'warn',
-    `${what} was ${undoneText(rollout)}; ${sparedText(rollout)}.`,
-    [...parts, hint].join(' '),
-  );
+  return flash(state, 'warn', `${what} was ${undoneText(rollout)}; ${sparedText(rollout)}.`, hint);
 }
 
 function refused(state: State, dialog: StagesOverlay | null, { error }: Extract<Outcome<never>, { ok: false }>): State {

@@ -4,16 +4,13 @@
  */
 
 import { endOfRollout } from '../../../../messaging/rules/rollout/events.js';
-import { partSentences } from '../../../../messaging/rules/rollout/parts.js';
 import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
 import { type EndedRollout, isUnfinished } from '../../../../messaging/wire/schemas/stages.js';
 import { rejectingRouters, servingStatus } from '../../../presentation/rejections.js';
 import { rejectionsPollMs, rolloutPollMs, rolloutSettledPollMs } from '../limits.js';
 import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest, unread } from '../poll.js';
-import { mayAsk, placeOf, type RolloutData, type State } from '../state.js';
-
-const routersNamedMax = 3;
+import { mayAsk, placeOf, type State } from '../state.js';
 
 /** Starts following the change at `of`, or the newest change if `of` is null. */
 export function followRollout(state: State, of: Position | null): Step<State> {
@@ -49,12 +46,6 @@ export function outcomeShown(state: State): EndedRollout | null {
   return state.rollout.of === null || followsUndo(state) ? lastRolloutOf(state) : null;
 }
 
-/** What is left and what stays, if the unfinished rollout is part of a larger change. */
-export function partShown({ staged }: RolloutData): string | null {
-  if (staged?.rollout == null || !isUnfinished(staged.rollout)) return null;
-  return partSentences(staged.rollout, staged.completedParts, routersNamedMax).toReversed().join(' ') || null;
-}
-
 /** Whether the followed change is the undo of the last rollout, whose progress must not look like a success. */
 export function followsUndo(state: State): boolean {
   const last = lastRolloutOf(state);
@@ -74,8 +65,8 @@ export function takeStagedRollout(state: State, { outcome }: AnswerTo<'rollout.g
     isUnfinished(view.rollout) &&
     view.rollout.id === rollout.staged?.rollout?.id &&
     view.rollout.stages[0] === rollout.staged.rollout.stages[0];
-  const { details, completedParts } = view.details === undefined && isSame ? (rollout.staged ?? view) : view;
-  const staged = { ...view, details, completedParts };
+  const { details } = view.details === undefined && isSame ? (rollout.staged ?? view) : view;
+  const staged = { ...view, details };
   const value = view.progress?.routers ?? (isSame ? rollout.value : null);
   return { ...state, rollout: answered({ ...rollout, staged, value }, now, rolloutPollMs) };
 }

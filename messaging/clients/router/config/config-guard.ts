@@ -82,6 +82,10 @@ export class ConfigGuard {
     return refusal ? { state: 'refused', reason: refusal.reason } : { state: 'running' };
   }
 
+  get contents(): readonly (Content | null)[] {
+    return [this.#state.running, this.#state.wanted, ...this.#state.probation.map(({ content }) => content)];
+  }
+
   get drift(): readonly string[] {
     return this.#drift;
   }

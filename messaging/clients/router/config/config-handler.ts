@@ -1,5 +1,7 @@
 /** The handler that a program passes to `onConfig`, and the calls to it, each of which has a time limit. */
 
+import { expandData } from '../../../contents/expand.js';
+import { type Blocks, noBlocks } from '../../../contents/read.js';
 import { formatDuration } from '../../../util/words.js';
 import { QuorateError } from '../../../wire/errors.js';
 import type { JsonMap } from '../../../wire/kinds/document.js';
@@ -60,9 +62,11 @@ export interface ApplyCall {
   readonly mayHaveHarmed?: boolean;
 }
 
-/** A handler whose result depends on more than the data: see variants.ts. */
+/** A handler whose result depends on more than the data: see variants.ts. It gets data with references, and reads only the files that it needs. */
 export interface RenderingHandler extends ConfigHandler {
   readonly rendering?: {
+    /** Called once, before any other method. */
+    readFrom?(blocks: Blocks): void;
     /** Renders the running data again. Returns a hash of the result, or undefined if the program has exactly that. */
     fingerprint(data: JsonMap, signal: AbortSignal): Promise<string | undefined>;
     /** The files that somebody else has changed. */
@@ -134,10 +138,12 @@ export class HandlerCalls {
   readonly times: Times = { ...defaultTimes };
   readonly #handler: RenderingHandler;
   readonly #clock: RouterClock;
+  readonly #blocks: Blocks;
   readonly #stopping = new AbortController();
 
   /** @throws QuorateError `invalid-config` */
-  constructor(handler: RenderingHandler, clock: RouterClock) {
+  constructor(handler: RenderingHandler, clock: RouterClock, blocks = noBlocks) {
+    this.#blocks = blocks;
     this.#handler = handler;
     this.#clock = clock;
     if (typeof handler?.apply !== 'function') throw invalid('the handler has no function `apply`');
@@ -150,6 +156,7 @@ export class HandlerCalls {
       this.times[name] = value;
     }
     this.rendering = handler.rendering;
+    this.rendering?.readFrom?.(blocks);
   }
 
   get traits(): HandlerTraits {
@@ -186,7 +193,9 @@ export class HandlerCalls {
   async apply(data: JsonMap | null, about: ApplyCall, onLateEnd: () => void): Promise<CallFailure | null> {
     let call: Promise<unknown> = Promise.resolve();
     const failure = await this.#call('apply', this.times.applyTimeoutMs, (context) => {
-      call = Promise.resolve(this.#handler.apply(structuredClone(data) ?? undefined, { ...context, ...about }));
+      const copy = structuredClone(data) ?? undefined;
+      const given = this.rendering ? copy : (expandData(copy, this.#blocks) as JsonMap | undefined);
+      call = Promise.resolve(this.#handler.apply(given, { ...context, ...about }));
       return call;
     });
     if (failure?.cause !== 'timeout') return failure;

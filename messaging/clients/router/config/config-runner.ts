@@ -10,6 +10,7 @@ import { type Applied, configTypesReportedMax, driftReportedMax } from '../../..
 import type { UndoAnswer, UndoQuestion } from '../../../wire/schemas/router.js';
 import { isBefore, mergeReports, reasonOf, type Subject } from '../apply/verdicts.js';
 import type { RouterClock } from '../clock.js';
+import type { LocalContents } from '../contents/local-contents.js';
 import type { RouterLogCodeName } from '../log-codes.js';
 import type { ModelView, RouterChange } from '../model-view.js';
 import type { RouterLog } from '../options.js';
@@ -20,6 +21,7 @@ import { ConfigStore, type ConfigStoreOptions } from './config-store.js';
 import { ConfigVersions } from './config-versions.js';
 import { hashesByType } from './data-by-type.js';
 import type { ConfigTypes } from './effective-config.js';
+import { concernsConfigsOf } from './effective-config.js';
 import type { HeldConfigs } from './held-configs.js';
 import { standingIn } from './holds.js';
 import { healthOfRules, namingRule } from './rule-health.js';
@@ -27,6 +29,7 @@ import { RuleNotices } from './rule-notices.js';
 
 export interface ConfigRunnerOptions extends ConfigStoreOptions {
   readonly model: ModelView;
+  readonly contents: Pick<LocalContents, 'has' | 'blocks'>;
   readonly held: Pick<HeldConfigs, 'holdOf' | 'release' | 'state'>;
   readonly clock: RouterClock;
   readonly log: RouterLog;
@@ -75,7 +78,7 @@ export class ConfigRunner {
       throw new QuorateError('invalid-config', `the router cannot add a handler for the config type ${type}`, {
         remedy: `Call onConfig once for each type, and for at most ${configTypesReportedMax} types.`,
       });
-    const calls = new HandlerCalls(handler, this.#options.clock);
+    const calls = new HandlerCalls(handler, this.#options.clock, this.#options.contents.blocks);
     const notices = calls.rendering && new RuleNotices([type].flat(), calls.rendering, this.#options);
     const handled: Handled = { calls, notices, versions: new ConfigVersions({ ...this.#options, types: type }) };
     this.#handled.set(type, handled);
@@ -95,13 +98,18 @@ export class ConfigRunner {
     };
   }
 
-  push({ entity: { kind, id }, position, source }: RouterChange): void {
-    if (kind === 'config' || (kind === 'router' && id === this.#options.router)) this.#follow(position, source);
+  push({ entity, position, source }: RouterChange): void {
+    if (concernsConfigsOf(this.#options.router, entity)) this.#follow(position, source);
   }
 
   /** Call this after the model's position or the router's phase has changed. */
   refresh(): void {
     this.#follow(this.#options.model.position);
+  }
+
+  /** The data that a program runs, or may return to. */
+  inUse(): unknown {
+    return [...this.#handled].map(([types, { guard }]) => guard && [this.#store.recordOf(types), guard.contents]);
   }
 
   retry(): void {
@@ -209,6 +217,7 @@ export class ConfigRunner {
       // may be older than the data that was being tried.
       const seen = record.wanted?.position;
       if (phase === 'syncing' || (phase !== 'live' && seen !== undefined && isBefore(position, seen))) continue;
+      if (!this.#options.contents.has(content.data)) continue;
       guard.want(content, position, state, versions.isStaged);
       if (state === 'disabled') this.#store.disabled = true;
     }

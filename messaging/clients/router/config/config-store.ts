@@ -2,10 +2,12 @@
  * The file in which a router keeps its last good configs, and what it was trying when it stopped. A file that cannot be
  * read or written raises an alarm, but never keeps the router from applying a config.
  */
+
 import { createHash } from 'node:crypto';
 import { readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { hasReferences } from '../../../contents/references.js';
 import { isNotFound, replaceFile } from '../../../files/atomic-file.js';
 import { SerialQueue } from '../../../util/serial-queue.js';
 import { parseOrUndefined } from '../../../util/try-or.js';
@@ -73,7 +75,8 @@ const stateSchema = z.object({
   disabled: z.boolean(),
   records: z.array(recordSchema),
 });
-const fileSchema = z.object({ format: z.literal(1), sha256: z.string(), state: z.unknown() });
+/** Format 2 has references, which an earlier release would apply as data. */
+const fileSchema = z.object({ format: z.literal([1, 2]), sha256: z.string(), state: z.unknown() });
 
 export function contentOf(data: JsonMap | null): Content {
   return { key: sha256Of(data), data };
@@ -161,7 +164,11 @@ export class ConfigStore {
       .run(async () => {
         const text = this.#text();
         if (text === this.#written) return;
-        await replaceFile(this.#path, `{"format":1,"sha256":"${sha256Of(JSON.parse(text))}","state":${text}}\n`);
+        const format = hasReferences(this.#records) ? 2 : 1;
+        await replaceFile(
+          this.#path,
+          `{"format":${format},"sha256":"${sha256Of(JSON.parse(text))}","state":${text}}\n`,
+        );
         this.#written = text;
       })
       .catch((error: unknown) =>

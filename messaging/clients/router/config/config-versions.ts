@@ -2,7 +2,7 @@
  * Follows the router's configs of one handler through the model, and turns verdicts on data into verdicts on versions of
  * entities. A verdict belongs to the configs that have changed, or to the router's own entity if it has only lost one.
  */
-import { isDeepStrictEqual } from 'node:util';
+import { isSameContent } from '../../../contents/compare.js';
 import { nextOfConfig } from '../../../wire/kinds/config.js';
 import type { JsonMap } from '../../../wire/kinds/document.js';
 import type { Position } from '../../../wire/position.js';
@@ -94,7 +94,10 @@ export class ConfigVersions {
       if (this.#open.length === 0) this.#reach(position);
       return newest.content;
     }
-    const content = contentOf(joinedData(types, (type) => this.#effective(type)?.data ?? null));
+    const joined = joinedData(types, (type) => this.#effective(type)?.data ?? null);
+    // The same files may be stored as texts or as references.
+    const known = [saved.latest, saved.good].find((each) => each !== null && isSameContent(each.data, joined));
+    const content = contentOf(known?.data ?? joined);
     const isAfterApplied =
       this.#open.length === 0 && this.#settled?.outcome === null && newest?.content.key !== content.key;
     // The first version after a start is compared with what the previous process ran.
@@ -103,7 +106,7 @@ export class ConfigVersions {
       newest?.parts.map(({ data }) => data) ??
       [types].flat().map((type) => (ran === null ? undefined : dataOfType(types, ran.data, type)));
     const changed = parts.map(
-      ({ data }, at) => !isDeepStrictEqual(data, earlier[at]) || (!isAfterApplied && newest?.changed[at] === true),
+      ({ data }, at) => !isSameContent(data, earlier[at]) || (!isAfterApplied && newest?.changed[at] === true),
     );
     this.#open.push({ parts, changed, content, until: position });
     this.#skip(this.#open.length - limits.openVersionsMax);

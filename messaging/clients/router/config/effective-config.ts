@@ -38,3 +38,7 @@ export function joinedData(types: ConfigTypes, dataOf: (type: string) => JsonMap
   const present = types.map((type) => [type, dataOf(type)]).filter(([, data]) => data !== null);
   return present.length === 0 ? null : Object.fromEntries(present);
 }
+
+/** Whether a change of this entity can change the configs of the router. */
+export const concernsConfigsOf = (router: string, { kind, id }: Entity): boolean =>
+  kind === 'config' || (kind === 'router' && id === router);

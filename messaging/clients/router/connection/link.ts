@@ -6,6 +6,7 @@ import { arrivalsOn } from '../../../nats/dial/received-bytes.js';
 import { requestAnswer } from '../../../nats/requests/request.js';
 import { compiled } from '../../../util/compiled-schema.js';
 import { parseOrUndefined } from '../../../util/try-or.js';
+import type { BlocksQuestion } from '../../../wire/schemas/router.js';
 import {
   type SyncRequest,
   type UndoAnswer,
@@ -35,6 +36,8 @@ export class RouterLink {
   readonly dialer: Dialer;
   readonly subscriptions: Subscriptions;
   readonly download: Download;
+  /** Files are fetched beside the model, so that a large folder delays no change. */
+  readonly #blocks: Download;
   readonly search: Search;
   readonly leaderSearch: LeaderSearch;
   readonly #options: LinkOptions;
@@ -52,12 +55,14 @@ export class RouterLink {
       ...options,
       subscribe: (connection) => this.subscriptions.subscribe(connection),
       onDown: () => {
+        this.#blocks.disconnected();
         this.leaderSearch.end();
         this.subscriptions.broadcasts.reset();
       },
     });
     this.dialer = dialer;
     this.download = new Download((body, controller) => this.#sendSync(body, controller), clock);
+    this.#blocks = new Download((body, controller) => this.#sendSync(body, controller), clock);
     this.#trials = {
       router,
       origin: () => options.origin?.(),
@@ -230,6 +235,11 @@ export class RouterLink {
     const origin = this.#trials.origin();
     const request = trialRequest(this.#options.router, origin);
     return contactIn(await this.#answerTo(this.#subjectOf('sync'), request, limits.helloTimeoutMs), origin);
+  }
+
+  /** Resolves to null if no whole answer arrives. */
+  askForBlocks(blocks: BlocksQuestion): Promise<Uint8Array | null> {
+    return this.#blocks.fetch({ ...trialRequest(this.#options.router, this.#trials.origin()), blocks });
   }
 
   /** Undefined if no controller says. */

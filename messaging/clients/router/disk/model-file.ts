@@ -2,9 +2,11 @@
  * The file in which a router keeps its model. It is a JSON export with the router's id and scope added to the header,
  * so `quorate import` can read it. Reading never throws: if the file cannot be used, the result gives the reason.
  */
+
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { referencesOf } from '../../../contents/references.js';
 import { isNotFound, replaceFile, replaceFileSync } from '../../../files/atomic-file.js';
 import { parseOrUndefined } from '../../../util/try-or.js';
 import { formatDuration } from '../../../util/words.js';
@@ -53,7 +55,7 @@ export type ModelFinding =
 
 const fileSchema = z.object({
   format: z.literal('quorate-export'),
-  formatVersion: z.literal(1),
+  formatVersion: z.literal([1, 2]),
   cluster: z.string(),
   clusterId: z.string().nullable(),
   router: z.string().optional(),
@@ -70,7 +72,7 @@ const fileSchema = z.object({
   /** The mark has its own hash, because a damaged mark would look like proof of a loss. */
   history: historyMarkSchema.extend({ sha256: z.string() }).optional(),
 });
-const newerFileSchema = z.object({ format: z.literal('quorate-export'), formatVersion: z.int().min(2) });
+const newerFileSchema = z.object({ format: z.literal('quorate-export'), formatVersion: z.int().min(3) });
 type SavedFile = z.infer<typeof fileSchema>;
 
 const confirmationSchema = z.object({ position: positionSchema, liveAt: z.number() });
@@ -169,7 +171,8 @@ function* piecesOf({ cluster, router, scope }: Owner, copy: ModelCopy): Generato
   const counts = [...Map.groupBy(entities, ({ kind }) => kind)].map(([kind, ofKind]) => [kind, ofKind.length]);
   const head = {
     format: 'quorate-export',
-    formatVersion: 1,
+    // An earlier release would take references for data.
+    formatVersion: entities.some((entity) => referencesOf(entity).length > 0) ? 2 : 1,
     cluster,
     clusterId,
     router,

@@ -1,4 +1,5 @@
 /** Connects the program's handlers, those of `onApply` and `onConfig`, with the router's heartbeats. */
+
 import { QuorateError } from '../../../wire/errors.js';
 import type { Position } from '../../../wire/position.js';
 import type { Applied } from '../../../wire/schemas/rollout.js';
@@ -9,10 +10,12 @@ import { ConfigRunner, type ConfigRunnerOptions } from '../config/config-runner.
 import { routerLimits as limits } from '../limits.js';
 import type { RouterLogCodeName } from '../log-codes.js';
 import type { RouterChange } from '../model-view.js';
+import type { DeliveryGate } from './delivery-gate.js';
 import { ReportPacer } from './report-pacer.js';
 
 export interface ReporterOptions extends Omit<ConfigRunnerOptions, 'onProgress' | 'onRejected'> {
   readonly sendHeartbeat: () => void;
+  readonly gate: Pick<DeliveryGate, 'pass'>;
 }
 
 export class Reporter {
@@ -63,13 +66,13 @@ export class Reporter {
   }
 
   push(change: RouterChange): void {
-    if (this.#cancelWait === null) this.#applier?.push(change);
+    if (this.#cancelWait === null) this.#toApplier((applier) => applier.push(change));
     this.configs.push(change);
   }
 
   /** Records that every change up to `position` has been pushed. */
   reached(position: Position): void {
-    if (this.#cancelWait === null) this.#applier?.reached(position);
+    if (this.#cancelWait === null) this.#toApplier((applier) => applier.reached(position));
     this.configs.refresh();
   }
 
@@ -114,9 +117,16 @@ export class Reporter {
     const { model } = this.#options;
     const { position } = model;
     if (position === null) return;
-    for (const entity of model.kinds().flatMap((kind) => model.list(kind)))
-      this.#applier?.push({ type: 'created', entity, position, source: 'model' });
-    this.#applier?.reached(position);
+    const entities = model.kinds().flatMap((kind) => model.list(kind));
+    this.#toApplier((applier) => {
+      for (const entity of entities) applier.push({ type: 'created', entity, position, source: 'model' });
+      applier.reached(position);
+    });
+  }
+
+  #toApplier(tell: (applier: Applier) => void): void {
+    const applier = this.#applier;
+    if (applier !== null) this.#options.gate.pass(() => tell(applier));
   }
 
   #changed(): void {

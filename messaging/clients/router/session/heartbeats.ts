@@ -23,7 +23,12 @@ export class Heartbeats {
   send(
     effect: RouterEffect & { readonly effect: 'heartbeat' },
     state: RouterState,
-    { applied, isQuiet, nowMs }: { applied: Heartbeat['applied']; isQuiet: boolean; nowMs: number },
+    {
+      applied,
+      isQuiet,
+      fileBytes,
+      nowMs,
+    }: { applied: Heartbeat['applied']; isQuiet: boolean; fileBytes?: number | undefined; nowMs: number },
   ): void {
     const { link, local } = this;
     const { session } = state;
@@ -34,7 +39,7 @@ export class Heartbeats {
       applied,
       quiet: isQuiet || this.isPositionWatched || undefined,
       reachIndex: state.follow.mode.name === 'directed' ? (local.model.reach?.index ?? 0) : undefined,
-      loadedBytes: phaseOf(state) === 'syncing' ? link.download.loadedBytes : undefined,
+      loadedBytes: phaseOf(state) === 'syncing' ? link.download.loadedBytes : fileBytes,
       link: link.quality.state,
       report: effect.reports === 'sha256' ? local.model.report() : undefined,
       sum: effect.reports === 'sum' ? local.model.sum() : undefined,

@@ -10,11 +10,13 @@ import type { RouterClock } from '../clock.js';
 import { AuthorityKeeper } from '../connection/authority-keeper.js';
 import { RouterLink } from '../connection/link.js';
 import type { Opener } from '../connection/link-options.js';
+import type { ContentFetcher } from '../contents/content-fetcher.js';
 import type { ModelFinding } from '../disk/model-file.js';
 import { routerLimits as limits } from '../limits.js';
 import type { RouterLogCodeName } from '../log-codes.js';
 import type { RouterChange } from '../model-view.js';
 import type { RouterLog, RouterOptions } from '../options.js';
+import type { DeliveryGate } from '../program/delivery-gate.js';
 import type { LocalModel } from '../program/local-model.js';
 import { copyOf } from '../program/program-copies.js';
 import type { ProgramEvents } from '../program/program-events.js';
@@ -51,6 +53,8 @@ export interface SessionOptions {
   readonly local: LocalModel;
   readonly reporter: Reporter;
   readonly events: Pick<ProgramEvents, 'emitter' | 'changed'>;
+  readonly contents: ContentFetcher;
+  readonly gate: DeliveryGate;
   readonly isClosing: () => boolean;
 }
 
@@ -65,6 +69,8 @@ export class Session {
   readonly #local;
   readonly #reporter;
   readonly #events;
+  readonly #contents;
+  readonly #gate;
   readonly #isClosing;
   readonly #authority: AuthorityKeeper;
   readonly #servers: KnownServers;
@@ -78,7 +84,7 @@ export class Session {
 
   constructor(
     options: RouterOptions,
-    { open, awaitsKey, lastServer, clock, log, local, reporter, events, isClosing }: SessionOptions,
+    { open, awaitsKey, lastServer, clock, log, local, reporter, events, contents, gate, isClosing }: SessionOptions,
   ) {
     this.#awaitsKey = awaitsKey;
     this.#clock = clock;
@@ -86,6 +92,8 @@ export class Session {
     this.#local = local;
     this.#reporter = reporter;
     this.#events = events;
+    this.#contents = contents;
+    this.#gate = gate;
     this.#isClosing = isClosing;
     this.#wantedKeepaliveMs = options.keepaliveMs ?? 0;
     this.#authority = new AuthorityKeeper(options, clock, log);
@@ -142,6 +150,7 @@ export class Session {
       effects.push(...this.#reduce({ input: 'model-read', position, part }));
       created = this.#local.model.replace(entities, position, part);
       this.#local.liveAt = liveAt;
+      this.#contents.follow();
       this.#log('info', 'started with the saved model', {
         entities: entities.length,
         ageMs: this.#local.staleAt(this.#clock.wallMs())?.ageMs,
@@ -155,7 +164,7 @@ export class Session {
     setImmediate(() => {
       if (this.#isClosing()) return;
       for (const effect of effects) this.#perform(effect);
-      for (const change of created) this.#events.changed(change);
+      for (const change of created) this.#gate.pass(() => this.#events.changed(change));
       if (wantsDirected(this.#state.settings)) this.#requests.setDirected(true);
       if (!this.#isClosing()) this.link.start();
     });
@@ -227,6 +236,7 @@ export class Session {
         return this.heartbeats.send(effect, this.#state, {
           applied: this.#reporter.reportInHeartbeat(),
           isQuiet: this.#contact.isQuiet,
+          fileBytes: this.#contents.loadedBytes,
           nowMs: this.#clock.now(),
         });
       case 'timer':
@@ -247,11 +257,13 @@ export class Session {
         if (effect.phase === 'live') {
           this.#local.isStale = false;
           this.link.download.cancel();
+          this.#contents.follow();
           this.#reporter.hurry();
         }
         this.#reporter.phaseChanged();
         this.#log('info', effect.phase);
-        this.#events.emitter.emit('phase', effect.phase);
+        if (effect.phase !== 'live') this.#events.emitter.emit('phase', effect.phase);
+        else this.#gate.pass(() => this.phase === 'live' && this.#events.emitter.emit('phase', 'live'));
         return;
       case 'count':
         this.counters[effect.counter] += 1;

@@ -288,6 +288,7 @@ export function heartbeatOf(state: RouterState, session: Session): Omit<Heartbea
     ...(succeeds.length > 0 && succeeds.length <= predecessorsMax && { succeeds }),
     controller: session.controller,
     protocolVersion: session.protocolVersion,
+    ...(state.settings.protocol.max > session.protocolVersion && { protocolMax: state.settings.protocol.max }),
     version: settings.version,
     scope: settings.scope,
     indexTypes: [...settings.indexTypes],

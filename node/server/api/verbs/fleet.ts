@@ -1,16 +1,14 @@
 /** Verbs about routers and rollouts. */
 
 import { stagedSizeRefusal } from '../../../../messaging/rules/model/large-data.js';
-import { parsePartId } from '../../../../messaging/wire/identifiers.js';
 import type { ApiParsedParams, ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { RolloutPlan } from '../../../../messaging/wire/schemas/stages.js';
 import { type RequestContext, readBarrier } from '../../../member/callers/requests.js';
-import { changesBack, firstOf } from '../../changes/past-changes.js';
 import type { Context } from '../../context/index.js';
 import type { BaselineBarrier } from '../../leader/baseline-barrier.js';
-import { CompletedPartsReader } from '../../rollouts/completed-parts.js';
 import { ConfigHistory } from '../../rollouts/config-history.js';
+import { givenPlan } from '../../rollouts/read-plan.js';
 import type { ReportCounter } from '../../rollouts/report-counter.js';
 import { RolloutTimer } from '../../rollouts/rollout-timer.js';
 import { runningConfigs, withVerdicts } from '../../rollouts/running-configs.js';
@@ -78,7 +76,7 @@ const idBefore = (id: string): string =>
 export function rolloutVerbs(
   context: Context,
   { replica, routerService }: Serving,
-  { policy, schemas, deployGuard, currentGuard, messageOf, write }: Writer,
+  { policy, references, schemas, deployGuard, currentGuard, messageOf, write }: Writer,
   counter: ReportCounter,
   { stagedRollouts, barrier }: { readonly stagedRollouts: StagedRollouts; readonly barrier: BaselineBarrier },
 ) {
@@ -97,39 +95,45 @@ export function rolloutVerbs(
     if (barrier.isOpen) await stagedRollouts.attend((from) => leading({ from }));
   });
 
-  function refuseLargeData(plan: RolloutPlan): void {
+  function refuseUndeliverable(plan: RolloutPlan): void {
     const payloadBytesMax = context.connections.service.info?.max_payload ?? Infinity;
-    const refusal = stagedSizeRefusal(plan, (id) => context.storage.model.get('config', id), payloadBytesMax);
+    const refusal =
+      references.refusalOf(plan.writes) ??
+      stagedSizeRefusal(plan, (id) => context.storage.model.get('config', id), payloadBytesMax);
     if (refusal !== undefined) throw refusal;
   }
 
-  const completedParts = new CompletedPartsReader(context.storage);
-  /** A later run continues a change in parts, and may have another message. */
-  async function messageOfSeries(id: string): Promise<string | undefined> {
-    const series = parsePartId(id)?.series;
-    return series && (await firstOf(changesBack(context.storage.model, { requestText: series })))?.message;
+  async function planOf(given: Parameters<typeof givenPlan>[1], isDeployKey = false): Promise<RolloutPlan> {
+    if (given.storedPlan !== undefined) await readBarrier(replica());
+    const plan = await givenPlan(context.storage.model, given);
+    const guarded = isDeployKey ? (await currentGuard()).plan(plan) : plan;
+    // The guard drops the tags that only an administrator may write, which it cannot do in stored contents.
+    if (given.storedPlan !== undefined && isDeployKey) deployGuard.checkDriving(plan.writes, true);
+    return guarded;
   }
 
   const verbs = {
-    'rollout.start': async (params, context) => {
-      const plan = context.isDeployKey ? (await currentGuard()).plan(params.plan) : params.plan;
-      const message = (await messageOfSeries(params.id)) ?? messageOf(context);
-      refuseLargeData(plan);
-      return stagedRollouts.start(leading(context), { ...params, plan, ...(message !== undefined && { message }) });
+    'rollout.start': async ({ plan: inline, storedPlan, ...params }, context) => {
+      const plan = await planOf({ plan: inline, storedPlan }, context.isDeployKey);
+      const message = messageOf(context);
+      refuseUndeliverable(plan);
+      return stagedRollouts.start(
+        leading(context),
+        { ...params, plan, ...(message !== undefined && { message }) },
+        storedPlan,
+      );
     },
     'rollout.advance': async (params, context) => {
-      if (context.isDeployKey) (await currentGuard()).checkDriving(stagedRollouts.plannedWrites(), false);
+      if (context.isDeployKey) (await currentGuard()).checkDriving(await stagedRollouts.plannedWrites(), false);
       return stagedRollouts.advance(leading(context), params);
     },
     'rollout.end': async (params, context) => {
       if (context.isDeployKey)
-        (await currentGuard()).checkDriving(stagedRollouts.plannedWrites(), params.as === 'undone');
+        (await currentGuard()).checkDriving(await stagedRollouts.plannedWrites(), params.as === 'undone');
       return stagedRollouts.end(leading(context), params);
     },
     'rollout.get': async (params, context) => {
-      const found = await stagedRollouts.view(leading(context), params);
-      const series = params.series ?? (params.details ? parsePartId(found.rollout?.id ?? '')?.series : undefined);
-      const view = series === undefined ? found : { ...found, completedParts: await completedParts.of(series) };
+      const view = await stagedRollouts.view(leading(context), params);
       return params.policy ? { ...view, policy: policy.view() } : view;
     },
     'rollout.set-policy': (params, context) => policy.set(replica(), params.policy, context),

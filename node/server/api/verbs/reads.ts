@@ -1,10 +1,12 @@
 /** Verbs that read the model and its journal. */
 
+import { referencesOf } from '../../../../messaging/contents/references.js';
 import { jsonBytes } from '../../../../messaging/util/json-size.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { Position } from '../../../../messaging/wire/position.js';
 import type { ApiParsedParams, ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import type { RequestContext } from '../../../member/callers/requests.js';
 import { readBarrier, requireMeta } from '../../../member/callers/requests.js';
 import type { ModelStore } from '../../../model/index.js';
 import type { Storage } from '../../../storage/index.js';
@@ -46,21 +48,43 @@ export function readVerbs({ storage, connections }: Context, { replica, position
       };
     },
 
-    'model.list': async (params) => {
+    'model.list': async (params, context) => {
       await linearizable(params.stale);
-      return pageReading(storage.model, params, position);
+      const read = pageReading(storage.model, params, position);
+      return () => {
+        const page = read();
+        refuseIncompleteCopy(context, page?.entities ?? []);
+        return page;
+      };
     },
 
     'model.changes':
-      ({ after, limit }) =>
-      () =>
-        changesAfter(storage, after, limit),
+      ({ after, limit }, context) =>
+      () => {
+        const page = changesAfter(storage, after, limit);
+        refuseIncompleteCopy(
+          context,
+          page.changes.map(({ entity }) => entity),
+        );
+        return page;
+      },
 
     'model.history': async (params) => {
       await readBarrier(replica());
       return answerHistory(storage.model, params, connections.service.info?.max_payload);
     },
   } satisfies Partial<ApiHandlers>;
+}
+
+/** A command of 0.12.0 would export a reference as if it were the data. Commands name their origin, and later ones their version. */
+function refuseIncompleteCopy({ origin, protocolMax }: RequestContext, entities: readonly Entity[]): void {
+  const config = origin !== null && protocolMax === undefined && entities.find((each) => referencesOf(each).length > 0);
+  if (config)
+    throw new QuorateError(
+      'unsupported-version',
+      `the config ${config.name} has stored files, which this version of the command cannot read`,
+      'Upgrade quorate on this machine to 0.13.0 or later.',
+    );
 }
 
 function changesAfter(storage: Storage, after: Position | null, limit: number): ApiResult<'model.changes'> {

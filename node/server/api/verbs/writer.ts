@@ -7,6 +7,7 @@ import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type RequestContext, readBarrier, refusalOf } from '../../../member/callers/requests.js';
 import { type ChangeRow, type EntityCommand, type Outcome, type Stamp, valuesSetBy } from '../../../model/index.js';
 import { EntityWrites, partOfStamp } from '../../changes/entity-writes.js';
+import { ReferenceGuard } from '../../changes/reference-guard.js';
 import type { Context } from '../../context/index.js';
 import type { KeyRegister } from '../../enrolment/register.js';
 import { PolicyGuard } from '../../rollouts/policy-guard.js';
@@ -24,10 +25,12 @@ export function createWriter(context: Context, { replica, routerService, meta }:
     events,
     reports: () => routerService().reports,
   });
+  const references = new ReferenceGuard(storage.model, () => routerService().reports.presence);
   const writes = new EntityWrites(
     storage.model,
     (term) => state.leadershipId(term),
     (command) => policy.withFleet(command),
+    references,
   );
 
   /**
@@ -80,6 +83,7 @@ export function createWriter(context: Context, { replica, routerService, meta }:
 
   return {
     policy,
+    references,
     schemas: writes.schemas,
     deployGuard,
     currentGuard,

@@ -4,6 +4,7 @@ import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type RequestContext, readBarrier, refusalOf } from '../../../member/callers/requests.js';
 import {
   type EntityCommand,
+  pendingWriteOf,
   prepareCreate,
   prepareDelete,
   prepareImport,
@@ -44,7 +45,7 @@ export function writeVerbs({ position }: Serving, writer: Writer) {
 export function undoVerbs(
   { storage }: Context,
   { replica, routerService }: Serving,
-  { policy, schemas, deployGuard, stamp, write }: Writer,
+  { policy, references, schemas, deployGuard, stamp, write }: Writer,
   repeats: Idempotency,
   history: History,
 ) {
@@ -68,7 +69,9 @@ export function undoVerbs(
         await readBarrier(replica());
         const undo = await planUndo(storage.model, params, stamp(context), schemas);
         const commands = context.isDeployKey ? undo.commands.map((each) => deployGuard.command(each)) : undo.commands;
-        const refusal = undo.plan.mayRun ? policy.refusalOfAll(undo.commands) : null;
+        const refusal = undo.plan.mayRun
+          ? (references.refusalOf(undo.commands.map(pendingWriteOf)) ?? policy.refusalOfAll(undo.commands))
+          : null;
         if (refusal !== null) throw refusal;
         return runUndo({ ...undo, commands }, (command) => write(command, true));
       }),

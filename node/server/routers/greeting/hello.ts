@@ -1,5 +1,6 @@
 /** Decides how a controller answers a router's hello. Pure. */
 
+import { configWithReferences } from '../../../../messaging/rules/model/plain-readers.js';
 import { revokedTag } from '../../../../messaging/rules/registers/revocation.js';
 import { isDisabledRouter } from '../../../../messaging/rules/rollout/router-effects.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
@@ -33,6 +34,8 @@ export interface HelloFacts {
   /** The router's entity, or null if the router is not in the model. */
   readonly router: Entity | null;
   readonly wasDeletedDisabled?: boolean;
+  /** See {@link refusalAsPlainOnly}. */
+  readonly plainOnlyRefusal?: WireError | null;
   readonly endpoints: EndpointList | null;
   /** Whether another process with this id came online first. */
   readonly isTwin?: boolean;
@@ -65,7 +68,24 @@ export function refusalOf(hello: HelloRequest, facts: HelloFacts): WireError | n
       remedy: 'Upgrade the router.',
     }).toWire();
   }
-  return null;
+  return facts.plainOnlyRefusal ?? null;
+}
+
+/** For a router that cannot fetch contents: the refusal if one of its configs has a reference. It then keeps what it runs. */
+export function refusalAsPlainOnly(router: string, model: RouterReader): WireError | null {
+  const config = configWithReferences(model.entity('router', router) ?? { spec: {} }, (id) =>
+    model.entity('config', id),
+  );
+  if (config === undefined) return null;
+  return new QuorateError(
+    'unsupported-version',
+    `the router is too old to fetch the stored files of the config ${config.name}`,
+    {
+      remedy:
+        'Upgrade the router to 0.13.0 or later, or run `quorate apply` again, which stores its configs as plain data.',
+      details: { plainOnly: true },
+    },
+  ).toWire();
 }
 
 /** Returns a refusal if the router is disabled in the model, regardless of its version. Otherwise returns null. */

@@ -12,6 +12,7 @@ import { ignoringErrors, tryOr } from '../../../../messaging/util/try-or.js';
 export const knownRouterSchema = z.object({
   id: z.string(),
   version: z.string(),
+  protocolMax: z.int().optional(),
   /** Milliseconds since 1970. */
   heardAt: z.number(),
   directed: z.boolean().optional(),

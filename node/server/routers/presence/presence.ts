@@ -26,6 +26,7 @@ import { reasonForHello, recordHeartbeat, recordHello } from './record-updates.j
 import {
   awaySentence,
   isBehind,
+  isPlainOnly,
   lacksNothing,
   newRecord,
   repeatsRecord,
@@ -70,6 +71,7 @@ export class Presence {
   readonly #differing = new Set<Seen>();
   /** Routers that report a problem or are pending, so that a status need not read every record. */
   readonly #troubled = new Set<Seen>();
+  readonly #awaitingPlainData = new Set<Seen>();
   readonly #liveness: Liveness;
   /** The position of the controller's model that the caller passed in last. */
   #model: Position | null = null;
@@ -131,6 +133,7 @@ export class Presence {
     const seen = this.#hear(hello.router, nowMs, false);
     if (seen === null) return;
     this.#noteModel(seen, hello);
+    if (seen.protocolMax !== undefined && seen.protocolMax !== hello.protocol.max) this.#storedChanges += 1;
     recordHello(seen, hello, refused, model, nowMs);
     this.#model = model;
     this.#watchProgress(seen, hello, this.#lifted(seen).position, nowMs);
@@ -372,6 +375,20 @@ export class Presence {
     return seen?.online === true ? seen.applied : undefined;
   }
 
+  isPlainOnly(router: string): boolean {
+    const seen = this.#routers.get(router);
+    return seen !== undefined && isPlainOnly(seen);
+  }
+
+  isRefused(router: string): boolean {
+    return Boolean(this.refusalOf(router));
+  }
+
+  /** The routers that are refused until their configs are plain. */
+  awaitingPlainData(): readonly string[] {
+    return [...this.#awaitingPlainData].filter((seen) => this.#routers.get(seen.id) === seen).map(({ id }) => id);
+  }
+
   protocolOf(router: string): number {
     return this.#routers.get(router)?.protocolVersion ?? 0;
   }
@@ -396,9 +413,11 @@ export class Presence {
 
   /** Adds the routers that an earlier run or another member has heard. They count as away until they send a message. */
   recall(known: readonly KnownRouter[], nowMs: number, now: number): void {
-    for (const { id, version, heardAt, directed = false, keepaliveMs, offline, registered } of known) {
+    for (const { id, version, protocolMax, heardAt, directed = false, keepaliveMs, offline, registered } of known) {
       const held = this.#routers.get(id);
       const heardAtMs = nowMs - Math.max(0, now - heardAt);
+      if (held?.online === false && version !== '' && heardAtMs > held.heardAt)
+        Object.assign(held, { version, protocolMax });
       if (held?.online === false) held.heardAt = Math.max(held.heardAt, heardAtMs);
       if (held !== undefined) continue;
       const seen = this.#hear(id, nowMs, false);
@@ -406,6 +425,7 @@ export class Presence {
         Object.assign(seen, {
           recalled: true,
           version,
+          protocolMax,
           directed,
           keepaliveMs,
           storedOffline: offline,
@@ -422,9 +442,10 @@ export class Presence {
     return [...this.#routers.values()]
       .sort((one, other) => other.heardAt - one.heardAt)
       .slice(0, limit)
-      .map(({ id, version, heardAt, directed, keepaliveMs, registered }) => ({
+      .map(({ id, version, protocolMax, heardAt, directed, keepaliveMs, registered }) => ({
         id,
         version,
+        ...(protocolMax !== undefined && { protocolMax }),
         ...(directed && { directed }),
         ...(registered && { registered }),
         ...(keepaliveMs !== undefined && { keepaliveMs, offline: !this.mayBeOnline(id) }),
@@ -481,6 +502,8 @@ export class Presence {
       applied?.health?.healthy === false;
     if ((online && isTroubled) || seen.stall.cause !== undefined) this.#troubled.add(seen);
     else this.#troubled.delete(seen);
+    if (refused?.details?.['plainOnly'] === true) this.#awaitingPlainData.add(seen);
+    else this.#awaitingPlainData.delete(seen);
     const storedOffline = seen.keepaliveMs === undefined ? undefined : !online;
     if (storedOffline !== seen.storedOffline) this.#storedChanges += 1;
     seen.storedOffline = storedOffline;

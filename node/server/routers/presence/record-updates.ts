@@ -22,6 +22,7 @@ export function recordHello(
   Object.assign(seen, {
     incarnation: hello.incarnation,
     version: hello.version,
+    protocolMax: hello.protocol.max,
     endpoints: hello.endpoints === undefined ? seen.endpoints : hello.endpoints,
     clusterId: hello.clusterId ?? null,
     succeeds: hello.succeeds,
@@ -62,6 +63,7 @@ export function recordHeartbeat(
     incarnation: heartbeat.incarnation,
     version: heartbeat.version,
     protocolVersion: heartbeat.protocolVersion,
+    protocolMax: heartbeat.protocolMax ?? heartbeat.protocolVersion,
     controller: heartbeat.controller,
     scope: heartbeat.scope ?? 'whole',
     hearsAll: heartbeat.broadcasts === 'heard',

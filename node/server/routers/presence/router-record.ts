@@ -5,6 +5,7 @@ import { hasReached } from '../../../../messaging/rules/rollout/reports.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';
 import type { HistoryMark, KeptModel } from '../../../../messaging/wire/history-mark.js';
 import { comparable, type IndexType, isSamePosition, type Position } from '../../../../messaging/wire/position.js';
+import { contentsVersion } from '../../../../messaging/wire/schemas/contents.js';
 import { type Applied, reasonCharactersMax, stuckAfterMs } from '../../../../messaging/wire/schemas/rollout.js';
 import type { Heartbeat, RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { ContentsReport } from '../verification/expected-contents.js';
@@ -31,6 +32,8 @@ export interface Seen {
   incarnation: number;
   version: string;
   protocolVersion: number | null;
+  /** The router's own highest version. Absent if it has not said. */
+  protocolMax?: number | undefined;
   controller: string | null;
   scope: 'whole' | 'own';
   /** Whether the router receives only the changes of its part, and whether broadcasts of such changes reach it. */
@@ -123,6 +126,10 @@ export interface ReportedModel {
    */
   readonly generation: number;
 }
+
+/** Whether the router has connected with a version that cannot fetch contents. One that has only been named has no `version`. */
+export const isPlainOnly = ({ protocolMax, version }: Pick<Seen, 'protocolMax' | 'version'>): boolean =>
+  protocolMax === undefined ? version !== '' : protocolMax < contentsVersion;
 
 export function newRecord(id: string, heardAt: number, silentSince: number): Seen {
   return {

@@ -2,7 +2,7 @@ import { wireFormOf } from '../../../../messaging/rules/rollout/programs.js';
 import type { Position } from '../../../../messaging/wire/position.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { Liveness, PresenceState } from './liveness.js';
-import { newRecord, reportedModelOf, type Seen, type Standing } from './router-record.js';
+import { isPlainOnly, newRecord, reportedModelOf, type Seen, type Standing } from './router-record.js';
 import type { EndedSession, Report } from './sessions.js';
 
 /** What directed delivery needs to know about a router. */
@@ -71,6 +71,7 @@ export function viewOf(
     online: seen.online,
     version: seen.version,
     protocolVersion: seen.protocolVersion,
+    ...(isPlainOnly(seen) && { plainOnly: true }),
     position: report.position,
     applied: report.applied && wireFormOf(report.applied),
     endpointsIndex: seen.endpoints?.index ?? 0,

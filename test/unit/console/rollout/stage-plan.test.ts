@@ -99,12 +99,12 @@ test('a write that takes a name waits for the write that frees it', (t) => {
   );
 });
 
-test('stages that make no sense, and plans that are too large, are refused', (t) => {
+test('stages that make no sense are refused, and a large plan is one plan', (t) => {
   for (const text of ['0', '0%', '101%', '1.5', '-1', '1,,2', '50%,10%', '100%,100%', '5,5', 'a b'])
     t.throws(() => parseStages(text), { code: 'usage' }, text);
   t.is(parseStages('None'), null);
   const large = ids.map((id) => entity('config', id, { type: 'web.v1', data: { text: 'x'.repeat(60_000) } }));
-  t.throws(() => planOf(fleet, [...large, config('web', 81)], everyone, '1'), { code: 'too-large' });
+  t.is(planOf(fleet, [...large, config('web', 81)], everyone, '1')?.plan.writes.length, large.length + 1);
 });
 
 test('a change may stop only as many routers as the first stage has, because a stopped router reports no harm', (t) => {

@@ -13,7 +13,7 @@ import type { Context } from '../../../../node/server/context/index.js';
 import { KeyRegister } from '../../../../node/server/enrolment/register.js';
 import { LeaderDuties, type LeaderDutiesDeps } from '../../../../node/server/leader/duties.js';
 import { GateKeeper, type GateKeeperDeps } from '../../../../node/server/leader/gate-keeper.js';
-import { JournalTrimmer } from '../../../../node/server/leader/journal-trimmer.js';
+import { Housekeeper } from '../../../../node/server/leader/housekeeper.js';
 import { PolicyGuard } from '../../../../node/server/rollouts/policy-guard.js';
 import { StagedRollouts } from '../../../../node/server/rollouts/staged-rollouts.js';
 import { Model } from '../../../core/model/support.js';
@@ -38,7 +38,7 @@ const attempts: Readonly<Record<string, Attempt>> = {
     const large = new LargeChanges();
     large.add({ index: 1, requestId: 'huge' }, 2 ** 32, false);
     context.storage.model.largeChanges = () => large;
-    new JournalTrimmer(context, { replica }).look();
+    new Housekeeper(context, { replica }).look();
   },
   'describe a member': (context, replica) => {
     const { clusterId } = requireMeta(context.storage.model);

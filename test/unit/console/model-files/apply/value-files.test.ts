@@ -1,12 +1,18 @@
 /** `!file` in a config, and `field` in an agent's rule. */
+
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { textOfField } from '../../../../../console/agent/field.js';
+import { fileOfField } from '../../../../../console/agent/field.js';
 import { applySetting } from '../../../../../console/cli/flags/router.js';
+import { knownBlocks } from '../../../../../console/contents/known.js';
+import { inlineBytesMax } from '../../../../../console/contents/stored-form.js';
 import { readFiles } from '../../../../../console/model/input.js';
 import { ValueFiles } from '../../../../../console/model-files/apply/value-files.js';
 import { parseEdited } from '../../../../../console/model-files/formats/entity-document.js';
+import { fileBytesMax } from '../../../../../messaging/contents/blocks.js';
+import { noBlocks } from '../../../../../messaging/contents/read.js';
+import { hasReferences } from '../../../../../messaging/contents/references.js';
 import { temporaryDirectory } from '../../../../support/temporary-directory.js';
 
 const config = (value: string): string => `kind: config\nname: web\nspec:\n  data:\n    conf: ${value}\n`;
@@ -29,16 +35,28 @@ for (const [name, content, problem] of [
   ['../fleet-secrets/key', '', 'leads outside'],
   ['/value', '', 'is an absolute path'],
   ['.', '', 'is not a regular file'],
-  ['value', 'a\0', 'is binary'],
-  ['value', Buffer.from('é', 'latin1'), 'is binary, or is not saved as UTF-8'],
-  ['value', 'é'.repeat(123_000), 'is too large'],
-  ['value', '\n'.repeat(123_000), 'is too large: '],
+  ['value', Buffer.alloc(fileBytesMax + 1), 'has more than 16 MiB'],
 ] as const)
   test(`!file ${name} is refused if it ${problem}`, async (t) => {
     const fleet = fleetWith({ 'web.yaml': config(`!file ${name}`), value: content });
     const message = `web.yaml:5: ${path.resolve(fleet, name)} ${problem}`;
     await t.throwsAsync(read(fleet), { code: 'invalid-config', message: (said) => said.includes(message) });
   });
+
+test('!file is a text in the data if it is small, and a reference to the same bytes otherwise', async (t) => {
+  for (const [content, isText] of [
+    ['\ufeffé\r\n'.repeat(1_000), true],
+    ['a'.repeat(inlineBytesMax + 1), false],
+    ['a\0', false],
+    [Buffer.from('é', 'latin1'), false],
+  ] as const) {
+    const [document] = await read(fleetWith({ 'web.yaml': config('!file value'), value: content }));
+    t.is(hasReferences(document?.spec), !isText);
+    t.deepEqual(Buffer.from(fileOfField(document?.spec?.['data'], 'conf', knownBlocks)), Buffer.from(content));
+  }
+});
+
+const textOfField = (data: unknown, field: string): string => fileOfField(data, field, noBlocks).toString();
 
 test('a path may leave the folder of its YAML file only within what -f has named', async (t) => {
   const fleet = fleetWith({ 'sites/web.yaml': config('!file ../port'), port: '80' });

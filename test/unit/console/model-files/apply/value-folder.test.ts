@@ -1,79 +1,125 @@
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { truncateSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
+import { knownBlocks } from '../../../../../console/contents/known.js';
 import { readFiles } from '../../../../../console/model/input.js';
+import { fileBytesMax, folderFilesMax, isFileEntry } from '../../../../../messaging/contents/blocks.js';
+import { readFile, readFolder } from '../../../../../messaging/contents/read.js';
+import { rootsIn } from '../../../../../messaging/contents/references.js';
 import { temporaryDirectory } from '../../../../support/temporary-directory.js';
+import { emptyFolder, executable, link, type Tree, writeTree } from '../../../../support/trees.js';
 
-/** A text that begins with `->` makes a link. */
-async function read(files: Record<string, string | Buffer>, folder = 'conf.d') {
+async function read(files: Tree, { folder = 'conf.d', prepare = (_fleet: string): void => {} } = {}) {
   const fleet = path.join(temporaryDirectory('git'), 'fleet');
   const config = `{ kind: config, name: web, spec: { type: web.v1, data: { files: !folder ${folder} } } }`;
-  for (const [name, text] of Object.entries({ 'web.yaml': config, '../outside/a': 'secret', ...files })) {
-    const file = path.join(fleet, name);
-    mkdirSync(path.dirname(file), { recursive: true });
-    if (String(text).startsWith('->')) symlinkSync(String(text).slice(2), file);
-    else writeFileSync(file, text);
-  }
+  writeTree(fleet, { 'web.yaml': config, '../outside/a': 'secret', ...files });
+  prepare(fleet);
   const { documents, notes } = await readFiles([fleet], { kind: undefined });
-  return { count: documents.length, notes, files: Object.entries(Object(documents[0]?.spec?.['data']).files) };
+  const entries = readFolder(knownBlocks, rootsIn(documents[0]?.spec)[0] ?? '').map((entry) => {
+    if (!isFileEntry(entry)) return [entry.path, entry.type === 'link' ? link(entry.target) : emptyFolder];
+    const text = readFile(knownBlocks, entry.hash).toString('latin1');
+    return [entry.path, entry.type === 'executable' ? executable(text) : text];
+  });
+  return { count: documents.length, notes, files: Object.fromEntries(entries) };
 }
 
+const inFolder = (tree: Tree): Tree =>
+  Object.fromEntries(Object.entries(tree).map(([name, entry]) => [`conf.d/${name}`, entry]));
+
 test('a folder is its files by name, without leftovers, and none of them is read as entities', async (t) => {
-  const leftovers = [
-    '.gitkeep',
-    '.git/HEAD',
-    'a.conf~',
-    '.a.conf.swp',
-    '#a#',
-    'a.orig',
-    '.DS_Store',
-    '._a',
-    'sub/.gitignore',
-  ];
-  const found = await read({
-    ...Object.fromEntries(leftovers.map((name) => [`conf.d/${name}`, Buffer.from([0])])),
-    'conf.d/sub/rules.yaml': 'groups: []\r\n',
-    'conf.d/Ä b.conf': '\ufeff1',
-    'conf.d/.htpasswd': '',
-    'conf.d/linked.json': '->../shared.json',
-    'conf.d/on': '->sub',
-    'shared.json': '{}',
-  });
-  t.deepEqual(found, {
-    count: 1,
-    notes: [],
-    files: [
-      ['.htpasswd', ''],
-      ['linked.json', '{}'],
-      ['on/rules.yaml', 'groups: []\r\n'],
-      ['sub/rules.yaml', 'groups: []\r\n'],
-      ['Ä b.conf', '\ufeff1'],
-    ],
-  });
+  const leftovers = ['.gitkeep', 'a.conf~', '.a.conf.swp', '#a#', 'a.orig', '.DS_Store', '._a', 'sub/.gitignore'];
+  const delivered = {
+    'sub/rules.yaml': 'groups: []\r\n',
+    'Ä b.conf': '\xef\xbb\xbf1',
+    'latin-1': 'caf\xe9\0',
+    '.htpasswd': '',
+    'VPN_BACKUP_1.conf': 'no copy',
+    hook: executable('#!/bin/sh\n'),
+    spool: emptyFolder,
+  };
+  const found = await read(
+    inFolder({ ...Object.fromEntries([...leftovers, 'hook_BASE_12'].map((name) => [name, '\0'])), ...delivered }),
+  );
+  t.deepEqual(found, { count: 1, notes: [], files: delivered });
 });
 
-test('a folder with only .gitkeep is an empty map, with a warning', async (t) => {
+test('a link stays a link, unless it leads to another file of the fleet', async (t) => {
+  const links = {
+    on: link('sub'),
+    'sub/up': link('..'),
+    'enabled/a': link('../sub/a'),
+    absolute: link('/etc/web/sub/a'),
+    masked: link('/dev/null'),
+    broken: link('gone'),
+    outside: link('../../outside/a'),
+    'outside-folder': link('../../outside'),
+    escaping: link('sub/up/../../outside/a'),
+  };
+  const followed = { shared: link('../shared.json'), through: link('on/a'), twice: link('enabled/a') };
+  const { files } = await read({ ...inFolder({ 'sub/a': 'a', ...links, ...followed }), 'shared.json': '{}' });
+  t.deepEqual(files, { 'sub/a': 'a', ...links, shared: '{}', through: 'a', twice: 'a' });
+});
+
+const checkout =
+  (...tracked: string[]) =>
+  (cwd: string): void => {
+    execFileSync('git', ['init', '--quiet', '..'], { cwd });
+    execFileSync('git', ['add', '--force', '--', 'web.yaml', ...tracked], { cwd });
+  };
+
+test('git decides: what it tracks arrives, and what it ignores does not, not even through a link', async (t) => {
+  const tracked = { 'a.orig': 'tracked', 'a.key': 'tracked' };
+  const others = { new: 'new', 'b.orig': '', 'b.key': 'secret', 'cache/a': 'secret', hidden: link('b.key') };
+  const { files } = await read(
+    { ...inFolder({ ...tracked, ...others }), '../.gitignore': '*.key\ncache/\n' },
+    { prepare: checkout('conf.d/a.orig', 'conf.d/a.key') },
+  );
+  t.deepEqual(files, { ...tracked, new: 'new', hidden: link('b.key') });
+});
+
+test('a folder that git ignores as a whole arrives whole', async (t) => {
+  const { files } = await read({ 'conf.d/a.key': 'a', '.gitignore': 'conf.d/\n*.key\n' }, { prepare: checkout() });
+  t.deepEqual(files, { 'a.key': 'a' });
+});
+
+test('a folder with only .gitkeep has no files, with a warning', async (t) => {
   const { files, notes } = await read({ 'conf.d/.gitkeep': '' });
-  t.deepEqual(files, []);
+  t.deepEqual(files, {});
   t.regex(notes.join(), /conf\.d has no files, so agents remove/);
 });
 
-const many = Object.fromEntries(Array.from({ length: 1_001 }, (_, at) => [`conf.d/${at}`, '']));
-const refusals: Record<string, [Parameters<typeof read>[0], RegExp, string?]> = {
+const numbered = (count: number, entry: (at: number) => Tree[string]): Tree =>
+  Object.fromEntries(Array.from({ length: count }, (_, at) => [String(at), entry(at)]));
+/** Each of seven folders has ten links to the next one. */
+const multiplied = Object.fromEntries(
+  Array.from({ length: 70 }, (_, at) => [`l${at % 7}/${at}`, link(`../l${(at % 7) + 1}`)]),
+);
+const grow =
+  (count: number, bytes: number) =>
+  (fleet: string): void => {
+    for (let at = 0; at < count; at += 1) truncateSync(path.join(fleet, `conf.d/${at}`), bytes);
+  };
+const five = inFolder(numbered(5, () => ''));
+const refusals: Record<string, [Tree, RegExp, Parameters<typeof read>[1]?]> = {
   'a missing folder': [{}, /conf\.d cannot be read/],
   'a file': [{ 'conf.d': '' }, /is not a folder/],
-  'a binary file': [{ 'conf.d/logo.png': Buffer.from([0]) }, /conf\.d\/logo\.png is binary/],
   'names in two cases': [{ 'conf.d/a/x': '', 'conf.d/A/y': '' }, /differ only in case/],
   'names in two Unicode forms': [{ 'conf.d/\u00e9': '', 'conf.d/e\u0301': '' }, /Unicode form/],
-  'a link to a file outside': [{ 'conf.d/a': '->../../outside/a' }, /conf\.d\/a leads outside/],
-  'a link to a folder outside': [{ 'conf.d/a': '->../../outside' }, /conf\.d\/a leads outside/],
-  'a broken link': [{ 'conf.d/a': '->gone' }, /conf\.d\/a cannot be read/],
-  'a loop': [{ 'conf.d/a': '->.', 'conf.d/b.yaml': 'no entity' }, /leads back/],
+  'a loop through the fleet': [{ 'conf.d/a': link('../other'), 'other/b': link('../conf.d') }, /leads back/],
+  'links that multiply': [{ ...multiplied, 'l7/a': '', 'conf.d/a': link('../l0') }, /more than/],
   'a deep path': [{ 'conf.d/1/2/3/4/5/6/7/8/9': '' }, /more than 8 levels/],
-  'too many files': [many, /the limit is 1,000/],
-  'the folder of the YAML file': [{}, /contains the file that names it/, '.'],
+  'too many files': [inFolder(numbered(folderFilesMax + 1, () => '')), /more than 5,000 files/],
+  'a large file': [five, /0 has more than 16 MiB/, { prepare: grow(1, fileBytesMax + 1) }],
+  'too many bytes': [five, /it has more than 64 MiB/, { prepare: grow(5, fileBytesMax) }],
+  'the folder of the YAML file': [{}, /contains the file that names it/, { folder: '.' }],
 };
-for (const [title, [files, message, folder]] of Object.entries(refusals))
+for (const [title, [files, message, options]] of Object.entries(refusals))
   test(`${title} is refused`, async (t) => {
-    await t.throwsAsync(read(files, folder), { code: 'invalid-config', message });
+    await t.throwsAsync(read(files, options), { code: 'invalid-config', message });
   });
+
+test('a folder at the limits is read', async (t) => {
+  const { files } = await read(inFolder(numbered(folderFilesMax, () => '')), { prepare: grow(4, fileBytesMax) });
+  t.is(Object.keys(files).length, folderFilesMax);
+});

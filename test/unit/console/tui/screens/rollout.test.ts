@@ -6,7 +6,6 @@ import { shownRows } from '../../../../../console/tui/state/lists/rows.js';
 import type { Message } from '../../../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../../../console/tui/state/reduce.js';
 import type { State } from '../../../../../console/tui/state/state.js';
-import { newPartId, newSeries } from '../../../../../messaging/wire/identifiers.js';
 import type { Entity } from '../../../../../messaging/wire/schemas/model.js';
 import {
   answerOf,
@@ -23,15 +22,7 @@ import {
   tick,
   typing,
 } from '../../../../ui/console/fixtures.js';
-import {
-  fleet,
-  following,
-  rejectingState,
-  rollout,
-  stagedRollout,
-  stagedView,
-  watchingStages,
-} from '../../../../ui/console/fleet-fixtures.js';
+import { fleet, following, rejectingState, rollout } from '../../../../ui/console/fleet-fixtures.js';
 import { frameOf } from '../../../../ui/console/frame.js';
 
 const requests = (state: State, ...messages: readonly Message[]) =>
@@ -147,12 +138,4 @@ test('a tag becomes a column that can be sorted, and the same command hides it',
   const shown = stateAfter(read(healthyState(), ...keys('4')), ...command('column site'), ...command('sort tag:site'));
   t.regex(frameOf(shown), /Name +site↑ +Id.*\n.*a +berlin.*\n.*b +berlin.*\n.*ab +paris/u);
   t.notRegex(frameOf(stateAfter(shown, ...command('column site'))), /Name +site/u);
-});
-
-test('the screen of a part says what is left and what stays', (t) => {
-  const part = { ...stagedRollout, id: newPartId(newSeries('files'), 13, 6) };
-  const completedParts = { parts: 1, routers: ['a', 'b', 'c', 'd'], routerCount: 4, position: at(1) };
-  const frame = frameOf(watchingStages(rejectingState(), { ...stagedView, rollout: part, completedParts }));
-  t.regex(frame, /6 changes are left for later parts\. Part 1 stays, on a, b, c and 1 more\./);
-  t.is(frame.split('\n').length, frameOf(watchingStages(rejectingState())).split('\n').length);
 });

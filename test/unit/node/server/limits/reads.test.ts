@@ -1,4 +1,5 @@
 /** Many reads with large answers: how many run, which are merged, dropped or refused, and how many bytes are queued. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import type { Msg } from '../../../../../messaging/nats/connection.js';
@@ -18,6 +19,7 @@ import {
 import { stamp } from '../../../../core/model/support.js';
 import { clockAt, fakeContext } from '../../../../support/context.js';
 import { largeConfig } from '../../../../support/large-configs.js';
+import { MemoryModelStore } from '../../../../support/memory-model-store.js';
 import { ManualClock } from '../../../../system/router/support/manual-clock.js';
 
 const slots = readsRunningMax.get('model.list') ?? 0;
@@ -110,7 +112,7 @@ test('pages are not read while earlier answers have not reached NATS, nor after 
 test('small writes to large configs count the size of their answers', async (t) => {
   const config = largeConfig('list', 1);
   const model = { meta: () => undefined, get: () => config, outcomeOf: () => undefined };
-  const writes = new EntityWrites(model, () => 'leadership');
+  const writes = new EntityWrites({ ...model, contents: new MemoryModelStore().contents }, () => 'leadership');
   const proposed: (() => void)[] = [];
   const replica = {
     leadership: () => ({ role: 'leader', term: 1 }),

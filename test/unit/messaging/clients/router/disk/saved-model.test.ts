@@ -21,6 +21,6 @@ test('a router uses its saved model with a byte order mark and the line endings 
 });
 
 test('a saved model of a newer version is not called damaged', async (t) => {
-  const finding = await findingAfter((text) => text.replace('"formatVersion": 1', '"formatVersion": 2'));
+  const finding = await findingAfter((text) => text.replace('"formatVersion": 1', '"formatVersion": 3'));
   t.regex(JSON.stringify(finding), /"unreadable".*format of a newer version/);
 });

@@ -80,7 +80,7 @@ test('large entities make a page shorter, and the page reports that more follow'
   const store = storeWith(40, 100_000);
   const first = read(store, { limit: 1_000 });
   t.true(first.more);
-  t.is(first.ids.length, 6);
+  t.is(first.ids.length, 3);
   const ids = [...first.ids];
   for (let more = true; more; ) {
     const page = read(store, { limit: 1_000, after: ids.at(-1) });
@@ -95,5 +95,5 @@ test('the size limit of a page covers all of its pieces', (t) => {
   for (const entity of store.list('service', { limit: 20, filter: '999' }))
     store.replace({ ...entity, name: `wanted ${entity.id}`, tags: { long: 'x'.repeat(100_000) } }, []);
   const { ids, more, pieces } = read(store, { limit: 1_000, filter: 'wanted' });
-  t.deepEqual([ids.length, more, pieces], [6, true, 3]);
+  t.deepEqual([ids.length, more, pieces], [3, true, 2]);
 });

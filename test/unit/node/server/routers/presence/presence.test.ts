@@ -335,7 +335,7 @@ test('after a controller restarts, previously known routers are listed as offlin
   before.heartbeat(beat('r1'), standing, 1000);
   before.heartbeat(beat('r2'), standing, 3000);
   const known = before.lastHeard(4000, 1_000_000, 1);
-  t.deepEqual(known, [{ id: 'r2', version: '1', heardAt: 999_000 }]);
+  t.deepEqual(known, [{ id: 'r2', version: '1', protocolMax: 1, heardAt: 999_000 }]);
   after.recall(known, 50, 1_060_000);
   const [view] = after.views.view(standing, 50);
   t.like(view, { id: 'r2', online: false, version: '1', lastContactMs: 61_000 });

@@ -1,9 +1,9 @@
 /** The rules for the names in a delivered folder, which `!folder` and the agent share. Pure. */
-import { visibleLine } from '../../../messaging/util/escapes.js';
-import { formatCount } from '../../../messaging/util/words.js';
-import { shortened } from '../../../messaging/wire/kinds/document.js';
+import { folderFilesMax } from '../../messaging/contents/blocks.js';
+import { visibleLine } from '../../messaging/util/escapes.js';
+import { formatCount } from '../../messaging/util/words.js';
+import { shortened } from '../../messaging/wire/kinds/document.js';
 
-export const folderFilesMax = 1_000;
 /** The number of names in a path, including that of the file. */
 export const folderDepthMax = 8;
 const nameBytesMax = 255;
@@ -20,6 +20,7 @@ export function namesProblem(paths: readonly string[]): string | undefined {
   if (paths.length > folderFilesMax)
     return `it has ${formatCount(paths.length)} files; the limit is ${formatCount(folderFilesMax)}`;
   const files = new Set(paths);
+  if (files.size < paths.length) return 'it has a name twice';
   const spellings = new Map<string, string>();
   for (const path of paths) {
     const names = path.split('/');

@@ -1,4 +1,4 @@
-/** A change that is too large for one rollout, and the record that it leaves. */
+/** A change whose plan is too large for one log entry, and the record that it leaves. */
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -51,24 +51,23 @@ async function succeed(line: string): Promise<string> {
   return stdout + stderr;
 }
 
-test.serial('a failure stops the later parts, the same command continues, and one undo covers all', async (t) => {
+test.serial('a large change has one canary, one result and one undo', async (t) => {
   await eventually(async () => (await leader()).rolloutPolicy === null, { what: 'the feature rollout-policy' });
   await Promise.all(routers.map((each) => each.whenLive()));
   await succeed(`${apply(1)} --wait`);
   await succeed('rollout policy set --stages 1,100% --bake 200ms');
   const line = `${apply(2)} --stages @s10,100%`;
-  t.regex(await succeed(`${line} --dry-run`), /3 parts.*part 3: 2 stages \(1 \+ 6/s);
-  for (const flag of ['--detach', '--until-stage 1']) t.regex((await quorate(`${line} ${flag}`)).stderr, /too-large/);
+  t.regex(await succeed(`${line} --dry-run`), /2 stages \(1 \+ 20 routers\)/);
 
   faulty.rejects = 's20';
-  t.regex((await quorate(line)).stderr, /part 2 of 3.*Part 1 stays/s);
-  t.is(versions(), '2'.repeat(7) + '1'.repeat(14));
+  t.regex((await quorate(line)).stderr, /rollout-failed/);
+  t.is(versions(), '1'.repeat(21));
   faulty.rejects = '';
-  t.regex(await succeed(`${apply(3)} --dry-run`), /another change.*model\s+undo\s+r\d+@1/s);
-  t.is(JSON.parse((await quorate(`${line} --json`)).stdout).parts.length, 2);
+  await succeed(`${apply(2)} --stages @s20,100% --until-stage 1`);
+  await succeed('rollout resume');
   t.is(versions(), '2'.repeat(21));
 
-  t.regex(await succeed(`model undo ${await lastChange()} --yes`), /21 changes in 3 parts/);
+  await succeed(`model undo ${await lastChange()} --yes`);
   t.is(versions(), '1'.repeat(21));
 });
 
@@ -76,7 +75,7 @@ test.serial('an interrupted undo continues with the same command', async (t) => 
   await succeed(apply(2));
   const line = `model undo ${await lastChange()} --yes --stages 1,100% --bake 1s`;
   const first = await startQuorate([...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name]);
-  await first.waitForLog(/Part 2 of 3[\s\S]*stage 1 of/, 90_000);
+  await first.waitForLog(/stage 1 of/, 90_000);
   await first.kill();
   await succeed(line);
   t.is(versions(), '1'.repeat(21));
@@ -114,7 +113,7 @@ test.serial('after a restore, the record names the backup that has its earlier p
   t.true(readFileSync(saved).equals(bytes));
 });
 
-test.serial('shared configs that exceed a plan together get the advice to use two commits, which works', async (t) => {
+test.serial('large shared configs change in one rollout', async (t) => {
   const names = ['one', 'two', 'three'];
   const commit = (...versions: number[]): string =>
     `apply -f ${fileOf(
@@ -127,9 +126,6 @@ test.serial('shared configs that exceed a plan together get the advice to use tw
   for (const router of routers.slice(0, 2))
     for (const name of names) router.onConfig(`${name}.v1`, { apply() {}, probationMs: 0 });
   await succeed(`${commit(1, 1, 1)} --wait`);
-  const stages = '--stages 1,100% --bake 200ms';
-  const { stderr } = await quorate(`${commit(2, 2, 2)} ${stages}`);
-  t.regex(stderr.replaceAll(/\s+/g, ' '), /too-large.*Change these 3 shared configs in two commits/);
-  await succeed(`${commit(2, 2, 1)} ${stages}`);
-  await succeed(`${commit(2, 2, 2)} ${stages}`);
+  t.regex(await succeed(`${commit(2, 2, 2)} --stages 1,100% --bake 200ms`), /is complete/);
+  await succeed(commit(2, 2, 2).replace('apply', 'diff'));
 });

@@ -1,0 +1,57 @@
+/** Turns the references in the data of a config into files, as users see them. */
+import { isUtf8 } from 'node:buffer';
+import { type FolderEntry, isFileEntry } from './blocks.js';
+import { followLinks } from './links.js';
+import { type Blocks, readFile, readFolder } from './read.js';
+import { mapReferences } from './references.js';
+
+export const isText = (bytes: Uint8Array): boolean => isUtf8(bytes) && !bytes.includes(0);
+
+/** How the files that are not plain texts appear. */
+export interface FileView {
+  entries(entries: readonly FolderEntry[]): readonly FolderEntry[];
+  bytes(bytes: Buffer): unknown;
+  link(target: string): unknown;
+}
+
+/** For programs and people. */
+export const programView: FileView = {
+  entries: followLinks,
+  bytes: (bytes) => ({ '/base64': bytes.toString('base64') }),
+  link: (target) => ({ '/link': target }),
+};
+
+/** Every file is a string, with one character for each byte that is not text. */
+export const schemaView: FileView = {
+  entries: followLinks,
+  bytes: (bytes) => bytes.toString('latin1'),
+  link: (target) => target,
+};
+
+/**
+ * A file becomes its text, and a folder a map from paths to texts.
+ * @param isRead the files at any other place become empty texts, and their blocks are not needed
+ * @throws QuorateError `contents-missing`
+ */
+export function expandData(
+  data: unknown,
+  blocks: Blocks,
+  view = programView,
+  isRead: (path: readonly string[]) => boolean = () => true,
+): unknown {
+  const files = new Map<string, unknown>();
+  const fileAt = (root: string): unknown => {
+    const bytes = files.has(root) ? undefined : readFile(blocks, root);
+    if (bytes !== undefined) files.set(root, isText(bytes) ? bytes.toString() : view.bytes(bytes));
+    return files.get(root);
+  };
+  return mapReferences(data, ({ type, root }, path) => {
+    const read = isRead(path) ? fileAt : () => '';
+    if (type === 'file') return read(root);
+    const named = view.entries(readFolder(blocks, root)).flatMap((entry) => {
+      if (isFileEntry(entry)) return [[entry.path, read(entry.hash)]];
+      return entry.type === 'link' ? [[entry.path, view.link(entry.target)]] : [];
+    });
+    return Object.fromEntries(named);
+  });
+}
