@@ -8,9 +8,9 @@ change it prints its position, the number of entities, and their hash.
 `Router.configure` stands for your program: its outcome is reported to the controllers.
 In production, use a NATS library: the client in this file supports neither TLS nor NKeys.
 """
-import argparse, collections, decimal, hashlib, json, os, random, signal, socket, sys, time, urllib.parse
+import argparse, collections, decimal, hashlib, json, os, random, signal, socket, sys, time, urllib.parse, zlib
 
-VERSIONS = {"min": 1, "max": 1}
+VERSIONS = {"min": 1, "max": 15}
 INDEX_TYPES = ["legacy", "raft"]
 
 
@@ -85,13 +85,17 @@ def canonical(value):
 
 def is_stream_ack(body):
     """A JetStream stream that records a request replies too, usually before the controller."""
-    return {"stream", "seq"} <= json.loads(body).keys()
+    return {"stream", "seq"} <= json.loads(body.partition(b"\n")[0]).keys()
 
 
 def save(path, value):
+    write(path, json.dumps(value).encode())
+
+
+def write(path, data):
     """Replaces the file atomically. Only the owner can read it, because configs may hold secrets."""
-    with open(os.open(path + ".new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
-        json.dump(value, file)
+    with open(os.open(path + ".new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
+        file.write(data)
         file.flush()
         os.fsync(file.fileno())
     os.replace(path + ".new", path)
@@ -99,6 +103,80 @@ def save(path, value):
 
 def ids_of(endpoints):
     return [each["id"] for each in (endpoints or {}).get("controllers", [])]
+
+
+class Missing(Exception):
+    """Blocks must be fetched first. `gaps` maps their hashes to their places below the root."""
+
+    def __init__(self, config, root, gaps):
+        self.config, self.root, self.gaps = config, root, gaps
+
+
+class Contents:
+    """The files and folders to which configs refer. Each block is saved under its hash."""
+
+    def __init__(self, directory):
+        self.directory, self.used = directory, set()
+
+    def block(self, name):
+        """The type and the body of a block, or None if it is missing or damaged."""
+        self.used.add(name)
+        try:
+            with open(os.path.join(self.directory, name), "rb") as file:
+                data = file.read()
+        except FileNotFoundError:
+            return None
+        if hashlib.sha256(data).hexdigest() != name:
+            return None
+        return ("d", data[1:]) if data[:1] == b"d" else (chr(data[0]), json.loads(data[1:]))
+
+    def add(self, name, packed):
+        """False if the bytes are not that block."""
+        try:
+            data = zlib.decompressobj(-15).decompress(packed, 160 * 1024)
+        except zlib.error:
+            return False
+        if hashlib.sha256(data).hexdigest() != name:
+            return False
+        os.makedirs(self.directory, exist_ok=True)
+        write(os.path.join(self.directory, name), data)
+        return True
+
+    def gaps(self, name, place=()):
+        block = self.block(name)
+        if block is None:
+            yield name, place
+        elif block[0] != "d":
+            children = [entry["hash"] for entry in block[1] if "hash" in entry] if block[0] == "p" else block[1]
+            for number, child in enumerate(children):
+                yield from self.gaps(child, (*place, number))
+
+    def read(self, name):
+        """A file as bytes, or a folder as a map from paths to entries, of which the files have `bytes`."""
+        tag, body = self.block(name)
+        if tag == "l":
+            entries = [entry for page in body for entry in self.block(page)[1]]
+            return {each["path"]: {**each, "bytes": self.read(each["hash"])} if "hash" in each else each for each in entries}
+        return body if tag == "d" else b"".join(map(self.read, body))
+
+    def expand(self, config, value):
+        """Replaces the references in the data of a config."""
+        if isinstance(value, list):
+            return [self.expand(config, each) for each in value]
+        if not isinstance(value, dict):
+            return value
+        root = value.get("/file", value.get("/folder"))
+        if len(value) != 1 or not isinstance(root, str) or len(root) != 64 or root.strip("0123456789abcdef"):
+            return {key: self.expand(config, each) for key, each in value.items()}
+        gaps = dict(self.gaps(root))
+        if gaps:
+            raise Missing(config, root, gaps)
+        return self.read(root)
+
+    def keep_only_used(self):
+        for name in os.listdir(self.directory) if os.path.isdir(self.directory) else []:
+            if name not in self.used:
+                os.remove(os.path.join(self.directory, name))
 
 
 class Router:
@@ -116,7 +194,9 @@ class Router:
         if self.endpoints is None:
             self.alert("router.endpoints.fallback", "warning", "no good list of controllers: the configured servers are used")
         self.hello_at = self.beat_at = self.beat_sent_at = 0
-        self.rejected, self.config_id = {}, None
+        self.rejected, self.config_id, self.data = {}, None, None
+        self.contents = Contents(os.path.join(options.data_dir, "blocks"))
+        self.waiting, self.done = {}, None  # The offers that wait for files, and the position before them.
 
     # ---- the program
 
@@ -131,17 +211,22 @@ class Router:
         config = self.config("proxy.v1")  # The type is defined in tcp-router/fleet/proxy.v1.json.
         config_id = config and config["id"]
         if key == ("config", config_id) or (key == ("router", self.options.id) and config_id != self.config_id):
-            port = config and config["spec"]["data"]["listen"]
-            if config and port < 1024:
-                raise ValueError(f"port {port} is privileged")
-            self.config_id = config_id
+            self.contents.used.clear()
+            data = config and self.contents.expand(config_id, config["spec"]["data"])
+            if config and data["listen"] < 1024:
+                raise ValueError(f"port {data['listen']} is privileged")
+            self.config_id, self.data = config_id, data
+            self.contents.keep_only_used()
 
     def offer(self, entity, position):
         """`position` is None for the entities of the first model."""
         key = (entity["kind"], entity["id"])
         self.rejected.pop(key, None)
+        self.waiting.pop(key, None)
         try:
             self.configure(key)
+        except Missing as missing:
+            self.waiting[key] = (entity, position, missing)
         except Exception as error:
             rejection = {"kind": key[0], "id": key[1], "version": entity["version"], "reason": str(error)[:256]}
             self.rejected[key] = {**rejection, "position": position} if position else rejection
@@ -150,7 +235,9 @@ class Router:
         """Offers the rejected entities again, and returns the report."""
         for rejection in list(self.rejected.values()):
             self.offer(rejection, rejection.get("position"))
-        return {"position": self.held, "rejected": list(self.rejected.values())[::-1][:16], "rejectedCount": len(self.rejected)}
+        if not self.waiting:
+            self.done = self.held
+        return {"position": self.done, "rejected": list(self.rejected.values())[::-1][:16], "rejectedCount": len(self.rejected)}
 
     # ---- the connection
 
@@ -179,7 +266,9 @@ class Router:
                 self.hello()
             if self.alerts and self.session:
                 self.tell()
-            if not self.messages:
+            if self.waiting and self.session:
+                self.fetch_blocks()
+            elif not self.messages:
                 self.wait(0.1)
             while self.messages:
                 self.take(*self.messages.popleft())
@@ -191,7 +280,8 @@ class Router:
             while self.nats.received:
                 found, body = self.nats.received.popleft()
                 if found == subject and not is_stream_ack(body):
-                    return json.loads(body)
+                    head, _, rest = body.partition(b"\n")  # Blocks follow a line of JSON.
+                    return {**json.loads(head), "rest": rest}
                 if not found.startswith(self.inbox) and found != "PONG":  # Others are answers that came too late.
                     self.messages.append((found, body))
             if time.monotonic() >= end or (subject is None and self.messages):
@@ -274,7 +364,8 @@ class Router:
         self.nats.publish(self.own + "heartbeat", {
             "v": 1, "router": self.options.id, "incarnation": self.incarnation, "position": self.held,
             "endpoints": (self.endpoints or {}).get("position"), "controller": self.session["controller"],
-            "protocolVersion": self.session["protocolVersion"], "version": "python", "indexTypes": INDEX_TYPES,
+            "protocolVersion": self.session["protocolVersion"], "protocolMax": VERSIONS["max"],
+            "version": "python", "indexTypes": INDEX_TYPES,
             "counters": {}, "entities": len(self.model), "applied": self.applied(), **self.cluster_id(), **more,
         })
 
@@ -305,6 +396,8 @@ class Router:
             self.take_endpoints(message)
         elif subject == f"{self.base}to-router.{self.options.id}":
             if message["what"] == "hello-again":
+                if self.endpoints and message.get("lostEndpoints") == self.endpoints["position"]:
+                    self.endpoints["position"]["index"] = 0
                 self.hello_at = min(self.hello_at, time.monotonic() + random.uniform(0, 0.5))
             elif message["what"] == "reload" and self.session:
                 self.take_model()
@@ -373,6 +466,29 @@ class Router:
                     self.held = reply["position"]
                 self.failures = 0
                 return self.show()
+
+    def fetch_blocks(self):
+        """Makes one request, so that a newer config is noticed before the next."""
+        missing = next(iter(self.waiting.values()))[2]
+        gaps = list(missing.gaps.items())[:256]
+        reply = self.request("sync", {
+            "v": 1, "router": self.options.id, **self.cluster_id(), "want": {"what": "changes", "after": self.held},
+            "blocks": {"config": missing.config, "root": missing.root, "places": [place for _, place in gaps]},
+        }, 10) or {}
+        start, added = 0, False
+        for (name, _), size in zip(gaps, reply.get("sizes", [])):
+            if self.contents.add(name, reply["rest"][start:start + size]):
+                del missing.gaps[name]
+                added, self.failures = True, 0
+            start += size
+        if added and missing.gaps:
+            return
+        if not added:
+            self.pause(least=(reply.get("error", {}).get("details") or {}).get("retryAfterMs", 0) / 1000)
+        for entity, position, _ in list(self.waiting.values()):
+            self.offer(entity, position)
+        if not self.waiting:
+            self.show()
 
     def take_model(self):
         controller, cursor, position, model = None, None, None, {}

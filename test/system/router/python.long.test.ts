@@ -2,15 +2,23 @@
  * The Python router, which is written from docs/guides/routers.md with only the standard library, must hold the same model as
  * the controllers. promises-counted.long.test.ts also tests it with a killed leader and a restore.
  */
+
 import { execFileSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
+import { addPacked } from '../../../console/contents/known.js';
+import { upload } from '../../../console/contents/upload.js';
+import { rootsIn } from '../../../messaging/contents/references.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { rolloutText } from '../../../messaging/rules/rollout/reports.js';
 import { createWhenReady } from '../../../messaging/testing/create-entities.js';
+import { byCodeUnit } from '../../../messaging/wire/model/entity-hash.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { startCluster } from '../../support/cluster.js';
+import { seededRandom } from '../../support/random.js';
+import { link, randomText, storeTree } from '../../support/trees.js';
 import { eventually, patiently } from '../../support/wait.js';
 import { hasPython, startPythonRouter } from './support/python.js';
 
@@ -131,5 +139,43 @@ snake.take_difference({"position": at(3), "changes": created})
 print(snake.reached(at(2)))`;
     const output = execFileSync('python3', ['-B', '-c', program], { cwd: path.join(checkoutRoot, 'deploy') });
     t.is(output.toString(), '2\n2\ncontinued with 2 changes\nTrue\n');
+  },
+);
+
+(hasPython ? test : test.skip)(
+  'the Python router fetches a stored folder, and keeps only the blocks that it uses',
+  async (t) => {
+    t.timeout(180_000);
+    const cluster = await startCluster({ controllers: 1 });
+    t.teardown(() => cluster.end());
+    const router = await startPythonRouter(cluster);
+    await createWhenReady(cluster.api, { kind: 'configType', name: 'proxy.v1', spec: { schema: {} } });
+    await cluster.api.request('model.create', {
+      kind: 'config',
+      name: 'proxy',
+      spec: { type: 'proxy.v1', data: { listen: 8080 } },
+    });
+    await cluster.api.request('model.create', { kind: 'router', id: 'snake', name: 's', spec: { configs: ['proxy'] } });
+    const large = randomText(seededRandom(1), 700_000);
+    for (const small of ['one', 'two']) {
+      const packed = new Map<string, Uint8Array>();
+      const files = storeTree({ large, small, on: link('small') }, packed);
+      for (const block of packed.values()) addPacked(block);
+      await upload(cluster.api, rootsIn(files));
+      const patch = { spec: { data: { listen: 8080, files } } };
+      const { position } = await cluster.api.request('model.update', { kind: 'config', id: 'proxy', patch });
+      await eventually(
+        async () => rolloutText(await cluster.api.request('routers.rollout', { position })) === '1 applied',
+        { what: 'its report' },
+      );
+      t.deepEqual(
+        readdirSync(path.join(router.directory, 'blocks')).sort(byCodeUnit),
+        [...packed.keys()].sort(byCodeUnit),
+      );
+      const program = `import router; print({k: len(v.get("bytes", "")) for k, v in router.Contents("${router.directory}/blocks").read("${rootsIn(files)}").items()})`;
+      const sizes = execFileSync('python3', ['-B', '-c', program], { cwd: path.join(checkoutRoot, 'deploy') });
+      t.is(sizes.toString(), "{'large': 700000, 'on': 0, 'small': 3}\n");
+    }
+    await router.process.stop();
   },
 );
