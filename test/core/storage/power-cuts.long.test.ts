@@ -1,13 +1,22 @@
 /** Cuts the power of a real ext4 with a journal: the image behind a loop device holds only what has reached the disk. */
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import fs, { mkdirSync, readFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import test from 'ava';
+import { rootsIn } from '../../../messaging/contents/references.js';
+import { applyBatch, type Command } from '../../../node/model/index.js';
 import { WriteMark, writeMarkNames } from '../../../node/storage/directory/write-mark.js';
+import { openStorage, type Storage } from '../../../node/storage/index.js';
 import { SqliteRaftStore } from '../../../node/storage/log/raft-store.js';
+import { seededRandom } from '../../support/random.js';
+import { testSeed } from '../../support/seed.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { randomText, schemaSha256, storeTree } from '../../support/trees.js';
+import { normal, stamp } from '../model/support.js';
 import { entriesFrom } from './raft-store-contract.js';
+import { begin, identity, transfer } from './storage-contract.js';
 
 const withLoops = process.getuid?.() === 0 && spawnSync('losetup', ['--find']).status === 0 ? test.serial : test.skip;
 
@@ -95,4 +104,59 @@ test.serial('after a failed sync, the write mark stays, and no later write succe
     t.throws(() => store.persist({ hardState: { term, vote: 'n1', commit: 0 } }), { code: 'disk-failed' });
   t.deepEqual(writeMarkNames(folder), marks);
   store.close();
+});
+
+withLoops('a power cut keeps an upload whole, across a change of leader, a compaction and a snapshot', async (t) => {
+  t.timeout(300_000);
+  const image = join(temporaryDirectory('power'), 'disk');
+  execFileSync('mkfs.ext4', ['-q', '-b', '4096', '-J', 'size=4', '-N', '256', image, '320M']);
+  const open = (folder: string, nodeId: string) =>
+    openStorage({ clusterName: 'c', softwareVersion: 'test', now: Date.now, directory: join(folder, nodeId), nodeId });
+  const packed = new Map<string, Uint8Array>();
+  const files = storeTree({ small: 'one', large: randomText(seededRandom(testSeed()), 150_000) }, packed);
+  const created = (kind: string, spec: Record<string, unknown>): Command => ({
+    ...stamp({ schemaSha256 }),
+    type: 'create',
+    kind,
+    id: 'web',
+    name: 'web',
+    tags: {},
+    spec,
+  });
+  const commands: Command[] = [
+    ...packed.values().map((block): Command => ({ type: 'content.put', blocks: [block], at: 1 })),
+    created('configType', { schema: {} }),
+    created('config', { type: 'web', data: { files } }),
+  ];
+  /** What a member has once it has applied its log, as it does at a start. */
+  const contentsIn = ({ model, raft }: Storage) => {
+    const applied = model.meta()?.position.index ?? raft.lastIndex();
+    if (applied < raft.lastIndex()) applyBatch(model, raft.entries(applied + 1, raft.lastIndex() + 1, Infinity) ?? []);
+    const blocks = [...packed.keys()].map((hash) => [model.contents.row(hash), model.contents.packed(hash)]);
+    return { blocks, hold: model.contents.hold('config', 'web') };
+  };
+  await mounted(image, async (folder) => {
+    const members = [open(folder, 'n1'), open(folder, 'n2')] as const;
+    const [leader, follower] = members;
+    await begin(leader);
+    for (const [at, command] of commands.entries()) {
+      const [index, term] = [at + 2, at < 3 ? 1 : 2];
+      const entries = [normal(index, command, term)];
+      leader.raft.persist({ entries, hardState: { term, vote: '', commit: index } });
+      t.not(applyBatch(leader.model, entries)[0]?.type, 'refused');
+      if (at % 4 === 1) await leader.compactLog(index);
+      if (at % 4 === 2 || at === commands.length - 1) {
+        const staged = await transfer(leader, await leader.snapshotForFollowers(index), follower, 100_000);
+        await follower.install({ staged, identity: { ...identity, nodeId: 'n2' } });
+      }
+      execFileSync('cp', ['--sparse=always', '--remove-destination', image, `${image}-cut`]);
+      await mounted(`${image}-cut`, async (after) => {
+        const found = [open(after, 'n1'), open(after, 'n2')];
+        t.deepEqual(found.map(contentsIn), members.map(contentsIn));
+        for (const each of found) await each.close();
+      });
+    }
+    t.deepEqual(contentsIn(follower).hold?.roots, rootsIn(files));
+    for (const each of members) await each.close();
+  });
 });

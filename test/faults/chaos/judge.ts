@@ -3,7 +3,7 @@
  */
 import type { ModelChange } from '../../../messaging/wire/schemas/model.js';
 import { checkEntityHistory, describeHistory } from '../simulator/entity-history.js';
-import type { Acknowledged, History } from './clients.js';
+import { type Acknowledged, entityKind, type History } from './clients.js';
 
 export interface Evidence {
   readonly history: History;
@@ -112,7 +112,7 @@ function lost(changes: readonly ModelChange[], acknowledged: readonly Acknowledg
 function uninvited(changes: readonly ModelChange[], invited: ReadonlySet<number>): string[] {
   const seen = new Set<number>();
   return changes.flatMap((change) => {
-    if (change.type === 'deleted') return [];
+    if (change.type === 'deleted' || change.entity.kind !== entityKind) return [];
     const value = writtenBy(change);
     const isTwice = seen.has(value);
     seen.add(value);

@@ -3,6 +3,7 @@
  * joins, and one is removed. Then the faults stop, the cluster must recover within a time limit, and `judge` checks the
  * clients' history and the journals.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ApiClient, createApiClient } from '../../../messaging/clients/api/client.js';
 import type { Position } from '../../../messaging/index.js';
@@ -18,6 +19,7 @@ import { judge } from './judge.js';
 import { type MachineTime, machineTimeOf, wallMaxMs } from './machine-time.js';
 import { type NatsCluster, startNatsCluster } from './nats-cluster.js';
 import { planFaults } from './plan.js';
+import { createFolderConfig, startUploader } from './uploader.js';
 
 export interface Chaos {
   readonly seed: number;
@@ -76,6 +78,7 @@ export async function startChaos(seed: number, say: (line: string) => void): Pro
     if (connection === undefined) throw new Error('there are fewer connections than were made');
     return createApiClient({ connection, cluster: cluster.name, from: `client${place + 1}` });
   });
+  await createFolderConfig(cluster.api);
   const members = new Set(Array.from({ length: controllerCount }, (_, place) => `n${place + 1}`));
   const world: World = {
     cluster,
@@ -121,13 +124,14 @@ async function playRound(world: World, faultsMs: number, thinkMsMax?: number): P
   const joining = await startCandidate(world);
 
   const clients = startClients(world.apis, `k${world.rounds}`, random.fork(), thinkMsMax);
+  const uploader = startUploader(cluster.api, random.fork());
   const stopping = new AbortController();
   const membership = sleep(faultsMs / 3).then(() => changeMembers(world, joining, leaving, stopping.signal));
   const { counts, problems: ended } = await carryOut(planFaults(random.fork(), faultsMs), world, say);
   say('all faults are mended');
   const restless = await comesToRest(world, clients, membership, leaving);
   stopping.abort();
-  const history = await clients.stop();
+  const [history] = await Promise.all([clients.stop(), uploader.stop()]);
   const disagreed = await attempt('all members agree', () =>
     machineOf(world).within(cluster.agrees(wallMaxMs), 'all members to agree', agreeTimeoutMs),
   );
@@ -140,7 +144,7 @@ async function playRound(world: World, faultsMs: number, thinkMsMax?: number): P
   world.last = changes.at(-1)?.position ?? world.last;
   const counters = [...cluster.statuses().values()].map((status) => status.counters);
   return {
-    problems: [...ended, ...restless, ...disagreed, ...judged],
+    problems: [...ended, ...restless, ...disagreed, ...judged, ...(await uploader.problemsOn(controllers))],
     faults: counts,
     operations: countOf(history),
     acknowledgedWrites: history.acknowledged.length,

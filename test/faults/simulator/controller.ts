@@ -2,9 +2,11 @@
  * A simulated controller: a disk, on which incarnations of the production `Member` run one after another. Each
  * incarnation has its own clock, transport and storage. Starts are decided by `decideStart`, as in production.
  */
+
 import { encode } from '@msgpack/msgpack';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Timeline } from '../../../messaging/wire/position.js';
+import { supportedVersions } from '../../../messaging/wire/protocol.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Clock } from '../../../node/member/clock.js';
 import type { AppliedEntry, Member } from '../../../node/member/member.js';
@@ -906,7 +908,7 @@ function isDiskTrouble(error: unknown): boolean {
 }
 
 export function memberDescription(id: NodeId) {
-  return { id, name: id, version: '0.0.0', protocol: { min: 1, max: 1 }, addresses: [], addedAt: 0 };
+  return { id, name: id, version: '0.0.0', protocol: supportedVersions, addresses: [], addedAt: 0 };
 }
 
 export function membershipContext(ids: readonly NodeId[]): Uint8Array {

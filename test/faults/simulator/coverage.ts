@@ -166,11 +166,14 @@ export const sections: readonly Section[] = [
   },
   {
     title: 'Clients and their requests',
-    prefixes: ['client: ', 'model: '],
+    prefixes: ['client: ', 'model: ', 'contents: '],
     expected: [
       ...['client: read through the leader', 'client: read through a follower', 'client: retried', 'client: gave up'],
       ...['client: no-leader', 'client: leadership-lost', 'client: overloaded', 'client: storage-full'],
       'model: retry recognised',
+      ...['stored by one leader', 'stored across a change of leader', 'freed during an upload'].map(
+        (each) => `contents: ${each}`,
+      ),
     ],
   },
   {

@@ -60,6 +60,7 @@ import type {
   Storage,
 } from '../../../node/storage/types.js';
 import { prepareAtOnce } from '../../support/hash-at-once.js';
+import { copyContents } from '../../support/memory-content-store.js';
 import { MemoryModelStore } from '../../support/memory-model-store.js';
 import type { Random } from '../../support/random.js';
 
@@ -126,7 +127,7 @@ export class SnapshotRegistry {
     this.#bytesPerEntity = bytesPerEntity;
   }
 
-  add(model: ModelStore, createdBy: NodeId, identity: Identity | null, path?: string): SnapshotFile {
+  add(model: MemoryModelStore, createdBy: NodeId, identity: Identity | null, path?: string): SnapshotFile {
     const meta = model.meta();
     if (meta === undefined)
       throw new QuorateError('invalid-request', 'a blank controller has nothing to make a snapshot of');
@@ -629,6 +630,19 @@ class SimulatedModelStore implements DurableModelStore {
   records: ModelStore['records'] = (bucket) => this.#disk.model.records(bucket);
   recordsBetween: ModelStore['recordsBetween'] = (...args) => this.#disk.model.recordsBetween(...args);
 
+  readonly contents: ModelStore['contents'] = {
+    totalBytes: () => this.#disk.model.contents.totalBytes(),
+    row: (hash) => this.#disk.model.contents.row(hash),
+    packed: (hash) => this.#disk.model.contents.packed(hash),
+    firstUnused: (from, to) => this.#disk.model.contents.firstUnused(from, to),
+    hold: (holder, id) => this.#disk.model.contents.hold(holder, id),
+    oldestHold: (holder, except) => this.#disk.model.contents.oldestHold(holder, except),
+    insert: (row, packed) => this.#do(({ contents }) => contents.insert(row, packed)),
+    use: (hash, change) => this.#do(({ contents }) => contents.use(hash, change)),
+    delete: (hash) => this.#do(({ contents }) => contents.delete(hash)),
+    putHold: (hold) => this.#do(({ contents }) => contents.putHold(hold)),
+  };
+
   putMeta: ModelStore['putMeta'] = (meta) => this.#do((store) => store.putMeta(meta));
   insert: ModelStore['insert'] = (entity, references) => this.#do((store) => store.insert(entity, references));
   replace: ModelStore['replace'] = (entity, references) => this.#do((store) => store.replace(entity, references));
@@ -927,7 +941,7 @@ export class SimulatedStorage implements Storage {
     });
   }
 
-  #replaceModel(image: ModelStore): void {
+  #replaceModel(image: MemoryModelStore): void {
     const disk = this.#disk;
     disk.model = copyModel(image);
     disk.durableModel = copyModel(image);
@@ -1097,7 +1111,7 @@ export function initialiseDisk(disk: SimulatedDisk, state: InitialState): void {
   disk.point = { index: snapshot.index, term: snapshot.term, timeline };
 }
 
-function copyModel(from: ModelStore): MemoryModelStore {
+function copyModel(from: MemoryModelStore): MemoryModelStore {
   const copy = new MemoryModelStore();
   const meta = from.meta();
   if (meta !== undefined) copy.putMeta(meta);
@@ -1109,7 +1123,7 @@ function copyModel(from: ModelStore): MemoryModelStore {
 }
 
 /** Builds a restored model from the entities of the file, and the members and operations of the current model. */
-function restoredModel(image: ModelStore, present: ModelStore, meta: ModelMeta): MemoryModelStore {
+function restoredModel(image: MemoryModelStore, present: ModelStore, meta: ModelMeta): MemoryModelStore {
   const restored = copyModel(image);
   for (const bucket of recordBuckets) {
     for (const { key } of restored.records(bucket)) restored.deleteRecord(bucket, key);
@@ -1120,7 +1134,8 @@ function restoredModel(image: ModelStore, present: ModelStore, meta: ModelMeta):
   return restored;
 }
 
-function copyEntities(from: ModelStore, to: ModelStore): void {
+function copyEntities(from: MemoryModelStore, to: ModelStore): void {
+  copyContents(from.contents, to.contents);
   for (const kind of Object.keys(from.countsByKind())) {
     const definition = findKind(kind);
     for (const entity of from.list(kind, { limit: Number.MAX_SAFE_INTEGER }))

@@ -212,6 +212,8 @@ export interface Plan {
   readonly slowDisk: number;
   /** Whether members sync in the background, as they do on slow disks, so that their turns overlap. */
   readonly backgroundSyncs?: boolean;
+  /** Whether a command uploads folders meanwhile. */
+  readonly uploads?: boolean;
   /** The share of elections that are followed immediately by several attempts to change the membership. */
   readonly eagerChanges: number;
   /**
@@ -729,6 +731,7 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
     },
     slowDisk: random.pick([0, 0, 0.05, 0.3]),
     backgroundSyncs: seed % 3 === 0,
+    uploads: seed % 2 === 0,
     lateTurns: random.pick([0, 0.1, 0.5]),
     eagerChanges: profile === 'membership' ? random.pick([0, 0.5]) : 0,
     chunkBytes: random.pick([16, 64, 1_000]),

@@ -1,5 +1,7 @@
 /** Runs one plan: injects its faults, waits for the cluster to converge, and then runs the final checks. */
+
 import { byCodeUnit, modelHash } from '../../../node/model/index.js';
+import { contentProblems } from '../../support/memory-content-store.js';
 import { isRemovedBy, type Violation } from './checker.js';
 import type { SimulatedController } from './controller.js';
 import { type Coverage, count } from './coverage.js';
@@ -246,19 +248,27 @@ function checkModels(world: World): void {
   const hashes = world.random.chance(hashedShare);
   const [first, ...others] = members.map((each) => ({
     id: each.id,
-    digest: hashes ? modelHash(each.disk.model) : quickDigest(each),
+    digest: (hashes ? modelHash(each.disk.model) : quickDigest(each)) + contentsDigest(each),
   }));
   for (const each of others) {
     if (first !== undefined && each.digest !== first.digest)
       world.violate('equal models', `${each.id} and ${first.id} stand at the same index with different models`);
   }
   for (const each of members) {
+    const [problem] = contentProblems(each.disk.model);
+    if (problem !== undefined) world.violate('contents', `${each.id}: ${problem}`);
     const own = each.incarnation?.member.status().configuration;
     const known = each.disk.model.meta()?.configuration;
     if (own?.voters.join() !== known?.voters.join() || own?.learners.join() !== known?.learners.join())
       world.violate('core and model', `${each.id}: its core and its model hold different configurations`);
   }
 }
+
+const contentsDigest = ({ disk: { model } }: SimulatedController): string =>
+  JSON.stringify([
+    [...model.contents.blocks.values()].map(({ row }) => JSON.stringify(row)).sort(byCodeUnit),
+    model.contents.holds(),
+  ]);
 
 function quickDigest({ disk: { model } }: SimulatedController): string {
   const meta = model.meta();

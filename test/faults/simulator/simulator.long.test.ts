@@ -57,6 +57,8 @@ test.serial('random schedules violate no invariant, and cover the expected fault
     'snapshot: installed',
     'log: compacted',
     'model: retry recognised',
+    'contents: stored across a change of leader',
+    'contents: freed during an upload',
     'client: read through a follower',
     'recovery: a survivor has gone on alone',
     'operation: begun',

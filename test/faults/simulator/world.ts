@@ -1,4 +1,5 @@
 /** The simulated world of one plan: time, network, controllers, clients and checkers. */
+
 import { promiseHooks } from 'node:v8';
 import type { ModelMeta, ModelStore } from '../../../node/model/index.js';
 import { initialConfiguration, type NodeId, type Term } from '../../../node/raft/index.js';
@@ -13,6 +14,7 @@ import { beginFirstLog, beginRecoveredLog, type Log } from './logs.js';
 import { clusterId, clusterName } from './names.js';
 import { Network, placesMax } from './network.js';
 import type { Plan } from './plan.js';
+import { Uploader } from './uploader.js';
 
 export const timeline = { id: 'simulated-timeline', epoch: 1 };
 
@@ -117,6 +119,7 @@ export class World {
       this.clients.push(client);
       client.begin();
     }
+    if (this.plan.uploads) new Uploader(this, seededRandom(this.plan.seed + 0xb10c));
   }
 
   get traces(): boolean {
