@@ -21,7 +21,7 @@ const programs = {
     wait: { file: 'dist/test/bench/wait.js' },
     rollout: { file: 'dist/test/bench/rollout.js' },
     configs: { file: 'dist/test/bench/configs.js' },
-    folders: { file: 'dist/test/bench/folders.js' },
+    folders: { file: 'dist/test/bench/folders/main.js' },
     reading: { file: 'dist/test/bench/reading.js' },
     start: { file: 'dist/test/bench/start.js' },
     failover: { file: 'dist/test/bench/failover.js', tool: 'etcd' },
