@@ -42,6 +42,8 @@ const env = {
   NODE_ENV: 'production',
   // Unset, because tests trust only their own certificates, and each process would parse the extra ones at start-up.
   NODE_EXTRA_CA_CERTS: undefined,
+  // A test that installs packages needs them, behind a proxy that inspects TLS.
+  QUORATE_TEST_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS,
   NODE_COMPILE_CACHE: path.join(root, '.tools', 'compiled'),
   ...(process.stdout.isTTY && process.env.NO_COLOR === undefined ? { FORCE_COLOR: '1' } : {}),
 };

@@ -25,7 +25,7 @@ export function olderBuildOf(commit: string): string {
     }
   }
   // With the NODE_ENV of the test runner, npm would not install the compiler.
-  const env = { ...process.env, NODE_ENV: undefined };
+  const env = { ...process.env, NODE_ENV: undefined, NODE_EXTRA_CA_CERTS: process.env.QUORATE_TEST_CA_CERTS };
   execFileSync('npm', ['run', '--silent', 'build'], { cwd: folder, env, stdio: 'inherit' });
   return path.join(folder, 'dist');
 }
