@@ -5,7 +5,7 @@
  */
 
 import { deployPrefix, deployVerbs } from '../../wire/deploy-verbs.js';
-import { type ApiVerb, apiVerbs } from '../../wire/schemas/api.js';
+import { type ApiVerb, apiVerbs, subjectVerbOf } from '../../wire/schemas/api.js';
 import {
   anyControllerQueue,
   lanes,
@@ -73,7 +73,8 @@ const verbsOfRegistrar: readonly ApiVerb[] = [
   'operation.plan',
 ];
 
-const allVerbs = Object.keys(apiVerbs) as readonly ApiVerb[];
+/** The verbs that have a subject of their own. */
+const allVerbs = (Object.keys(apiVerbs) as readonly ApiVerb[]).filter((verb) => subjectVerbOf(verb) === verb);
 /** These change only a temporary file of the controller, and reveal nothing that other reads do not. */
 const downloadVerbs: readonly ApiVerb[] = ['snapshot.open', 'snapshot.read'];
 export const readOnlyVerbs: readonly ApiVerb[] = allVerbs.filter(

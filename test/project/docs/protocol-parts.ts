@@ -7,7 +7,13 @@ import { identifierPattern } from '../../../messaging/wire/identifiers.js';
 import { kinds } from '../../../messaging/wire/kinds/index.js';
 import { positionSchema, timelineSchema } from '../../../messaging/wire/position.js';
 import { versionRangeSchema } from '../../../messaging/wire/protocol.js';
-import { apiRequestSchema, apiResponseSchema, apiVerbs } from '../../../messaging/wire/schemas/api.js';
+import {
+  type ApiVerb,
+  apiRequestSchema,
+  apiResponseSchema,
+  apiVerbs,
+  subjectVerbOf,
+} from '../../../messaging/wire/schemas/api.js';
 import {
   changeCountSchema,
   pastChangeSchema,
@@ -161,13 +167,20 @@ function titled(title: string, fields: string): string {
 
 const asked = { leader: '', any: ' Any member can answer.', node: ' Send it to a specific controller.' } as const;
 
+function verbText(verb: ApiVerb): string {
+  const { summary, to } = apiVerbs[verb];
+  const subject = subjectVerbOf(verb);
+  const via = subject === verb ? '' : ` Send it on the subject of \`${subject}\`, with its name in \`verb\`.`;
+  return `${summary}${asked[to]}${via}${readOnlyVerbs.some((each) => each === subject) ? ' Read-only.' : ''}`;
+}
+
 export const protocolParts: Readonly<Record<string, () => string>> = {
   verbs: () =>
     Object.entries(apiVerbs)
-      .map(([verb, { params, result, summary, to }]) =>
+      .map(([verb, { params, result }]) =>
         [
           `### ${verb}`,
-          `${summary}${asked[to]}${readOnlyVerbs.some((each) => each === verb) ? ' Read-only.' : ''}`,
+          `${verbText(verb as ApiVerb)}`,
           params === startParametersSchema
             ? 'Parameters: [Workflow parameters](#workflow-parameters), and optionally `confirmed`, a [Confirmed plan](#confirmed-plan).'
             : titled('Parameters', table(`${verb}.params`, params, 'input')),
@@ -250,11 +263,8 @@ export const briefProtocolParts: Readonly<Record<string, () => string>> = {
   ),
   apiRequestSchema: () => table('apiRequestSchema', apiRequestSchema, 'input'),
   verbs: () =>
-    Object.entries(apiVerbs)
-      .map(
-        ([verb, { summary, to }]) =>
-          `- \`${verb}\`: ${summary}${asked[to]}${readOnlyVerbs.some((each) => each === verb) ? ' Read-only.' : ''}`,
-      )
+    Object.keys(apiVerbs)
+      .map((verb) => `- \`${verb}\`: ${verbText(verb as ApiVerb)}`)
       .join('\n'),
   types: () =>
     `${Object.keys(named)

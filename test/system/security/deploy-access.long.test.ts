@@ -1,6 +1,7 @@
 /** A key with the access `deploy`, on a real server in operator mode. */
 
 import { rmSync } from 'node:fs';
+import path from 'node:path';
 import ava from 'ava';
 import type { Identity } from '../../../console/auth/deployment.js';
 import { addIdentity } from '../../../console/auth/operator/index.js';
@@ -8,6 +9,10 @@ import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { adminTags } from '../../../messaging/rules/registers/deploy-access.js';
 import { newRequestId } from '../../../messaging/wire/identifiers.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { executable, writeTree } from '../../support/trees.js';
+import { eventually } from '../../support/wait.js';
 import { fileOf } from '../rollouts/policy-fleet.js';
 import { enrol } from './operator-world.js';
 import { auth, startRegisterWorld } from './register-world.js';
@@ -80,6 +85,35 @@ test('an enrolment that a rollout refuses leaves no token', async (t) => {
   t.regex((await auth(store, 'enrol router planned --scope own')).stderr, /rollout-running/);
   t.notRegex((await auth(store, 'list')).stdout, /planned/);
   await request('rollout.end', { id, as: 'undone' });
+});
+
+test('it uploads a folder, which a read-only key reads and cannot add to', async (t) => {
+  await auth(store, 'add operator reader');
+  const reader = store.credsFile({ role: 'operator', name: 'reader' });
+  await eventually(async () => (await admin('status --json')).stdout.includes('"contents"'), { what: 'the gate' });
+  const fleet = temporaryDirectory('fleet');
+  writeTree(path.join(fleet, 'conf.d'), { 'start.sh': executable('true') });
+  writeTree(fleet, {
+    'type.yaml': '{kind: configType, name: web.v1, spec: {schema: {}}}',
+    'web.yaml': '{kind: config, name: web, spec: {type: web.v1, data: {files: !folder conf.d }}}',
+  });
+  t.like(await ci(`apply -f ${fleet}`), { code: 0 });
+  t.deepEqual(JSON.parse((await as(reader, 'model get config web --json')).stdout).entity.spec.data.files, {
+    'start.sh': 'true',
+  });
+  t.like(await as(reader, `diff -f ${fleet}`), { code: 0 });
+
+  const connection = await openConnection({
+    servers: urls,
+    name: 'test',
+    credsFile: reader,
+    inbox: subjectsOf('demo').inbox('operator', 'reader'),
+    tls: { caFile: store.authorityFile },
+  });
+  t.teardown(() => connection.close());
+  const body = JSON.stringify({ v: 15, verb: 'content.put', requestId: newRequestId(), params: { blocks: ['SwEA'] } });
+  const answer = await connection.request(subjectsOf('demo').api('leader', 'reader', 'model.get'), body);
+  t.regex(Buffer.from(answer.data).toString(), /content.put is sent on the subject of model.import/);
 });
 
 test('a refusal names the access that is needed', async (t) => {
