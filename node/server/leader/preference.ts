@@ -1,6 +1,6 @@
 /** Chooses the member that should lead, by priority and health. Pure; the core acts on the choice (`considerPreferred`). */
 
-import { extraVotersHeard } from '../../../messaging/rules/health/judge/routes.js';
+import { extraVotersHeard, lacksMajority } from '../../../messaging/rules/health/judge/routes.js';
 import { backoffMs } from '../../../messaging/util/backoff.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { NodeId } from '../../raft/index.js';
@@ -39,8 +39,8 @@ export class Probation {
 }
 
 /**
- * Returns the effective priority of each member. A member with a slow disk ranks below all others. A member that has an
- * alarm of severity error, or is on probation, gets priority 0. While an operation runs, no member is preferred, so
+ * Returns the effective priority of each member. A member with a slow disk, or without a majority, ranks below all others.
+ * A member that has an alarm of severity error, or is on probation, gets priority 0. While an operation runs, no member is preferred, so
  * that leadership stays where the operation has put it. For example, an upgrade moves leadership off the member that is
  * about to stop.
  *
@@ -54,7 +54,7 @@ export function prioritiesOf(
 ): ReadonlyMap<NodeId, number> {
   if (isOperationRunning) return new Map();
   const priorityOf = (status: NodeStatus): number => {
-    if (isSlow(status)) return -1;
+    if (isSlow(status) || lacksMajority(status)) return -1;
     if (onProbation.has(status.node) || status.alarms.some(({ severity }) => severity === 'error')) return 0;
     const extra = own === undefined ? 0 : extraVotersHeard(status, own);
     return status.priority + extra / (extra + 1);

@@ -90,6 +90,13 @@ export function extraVotersHeard(candidate: NodeStatus, leader: NodeStatus): num
   return Math.max(0, surely.length - voters.filter((id) => hears(leader, id) !== false).length);
 }
 
+/** Whether the member is known to hear too few voters to win an election. */
+export function lacksMajority(status: NodeStatus): boolean {
+  const voters = status.raft?.configuration.voters ?? [];
+  const unheard = voters.filter((id) => hears(status, id) === false);
+  return unheard.length > 0 && voters.length - unheard.length < majority(voters.length);
+}
+
 /**
  * Whether some voter can win an election: a majority must hear it, and have no newer log. A voter that only the others hear
  * may have any log.

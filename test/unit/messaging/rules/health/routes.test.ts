@@ -118,6 +118,8 @@ for (const [title, leader, other, handsOver] of [
   ['does not report', member('n1 +n2 -n3'), member('n2'), false],
   ['heard a returning member first', member('n1 +n2'), member('n2 +n1 +n3'), false],
   ['hears only a learner more', member('n1 +n2 +n3 -n4'), member('n2 +n1 +n3 +n4'), false],
+  ['is preferred, and hears a majority', member('n1 +n2 +n3'), member('n2 +n1 -n3', { priority: 1 }), true],
+  ['is preferred, but hears no majority', member('n1 +n2 +n3'), member('n2 -n1 -n3', { priority: 1 }), false],
   ['has a lower priority', member('n1 +n2 -n3', { priority: 1 }), member('n2 +n1 +n3'), false],
 ] as const)
   test(`the leader ${handsOver ? 'hands over' : 'stays'} if a voter ${title}`, (t) => {
