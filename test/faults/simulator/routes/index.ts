@@ -9,6 +9,8 @@ import { reachOf, type Situation } from './situations.js';
 
 const commandsWorkAfterMs = 20_000;
 const routersHaveWritesAfterMs = 60_000;
+/** A router that was catching up through a follower begins its search for the leader only afterwards. */
+const routersMoveWithinMs = 30_000;
 
 /** @param released opens the router client of a release */
 export async function loseRoutes(mesh: Mesh, situation: Situation, released?: typeof connectRouterWith): Promise<void> {
@@ -30,6 +32,7 @@ export async function loseRoutes(mesh: Mesh, situation: Situation, released?: ty
     await checkStatus(mesh, situation, hasQuorum);
     await time.sleep(before.atMs + routersHaveWritesAfterMs - time.now);
     checkRouters(mesh, written);
+    await checkMoves(mesh);
     if (hasQuorum && situation.lost.length > 0) checkLeader(mesh, situation, termOf(mesh) - before.term);
     if (situation.lost.length === 0) assert.equal(mesh.logins.length, before.logins, 'logins after an election');
   } else await time.sleep(routersHaveWritesAfterMs - commandsWorkAfterMs);
@@ -115,17 +118,25 @@ async function checkStatus(mesh: Mesh, situation: Situation, hasQuorum: boolean)
   }
 }
 
-function checkRouters({ routers, leader, fleet }: Mesh, written: readonly string[]): void {
-  for (const router of routers) {
+const ownConnection = ({ connections }: MeshRouter) => connections.find((each) => !each.isClosed());
+const hearsLeader = ({ fleet, leader }: Mesh, router: MeshRouter): boolean =>
+  fleet.site.bus.routes.faultBetween(ownConnection(router)?.server ?? '', leader?.server ?? '') === undefined;
+
+async function checkMoves(mesh: Mesh): Promise<void> {
+  const deaf = () => mesh.routers.find((router) => !router.isReleased && !hearsLeader(mesh, router))?.client.id;
+  if (deaf() !== undefined) await mesh.fleet.site.time.sleep(routersMoveWithinMs);
+  assert.equal(deaf(), undefined, `${deaf()} does not hear the leader`);
+}
+
+function checkRouters(mesh: Mesh, written: readonly string[]): void {
+  for (const router of mesh.routers) {
     const { client, connections, logged, isReleased } = router;
-    const own = connections.find((each) => !each.isClosed());
-    const hearsLeader = fleet.site.bus.routes.faultBetween(own?.server ?? '', leader?.server ?? '') === undefined;
-    if (isReleased && !hearsLeader) continue;
+    const own = ownConnection(router);
+    if (isReleased && !hearsLeader(mesh, router)) continue;
     assert(!lacks(router, written), `${client.id} lacks a write`);
     assert(logged.filter((code) => code === 'router.leader.silent').length <= 1, `${client.id} repeats its warning`);
-    if (leader === undefined && !logged.includes('router.controllers.silent'))
+    if (mesh.leader === undefined && !logged.includes('router.controllers.silent'))
       assert(own === connections[0] && client.phase === 'live' && !client.stale, `${client.id} has not stayed`);
-    assert(hearsLeader, `${client.id} does not hear the leader`);
   }
 }
 
