@@ -19,7 +19,7 @@ interface Word extends Range {
 type Run = readonly Word[];
 
 const words = new RegExp(
-  String.raw`${gap.source}|((?:[A-Za-z\d+/]|%2[BF]|\\{1,4}(?:/|u002[BF]))+(?:=|%3D){0,2})|([^])`,
+  String.raw`${gap.source}|((?:[A-Za-z\d+/]|%2[BF]|\\{1,4}(?:/|u002[BF])){1,262144}(?:=|%3D){0,2})|([^])`,
   'g',
 );
 const digitsOf = (word: string): string =>
@@ -148,7 +148,7 @@ const forms: readonly ((text: string) => readonly Range[])[] = [
   // JWK
   (text) =>
     /(?:\b|\\n)kty[\\"']{0,8}\s*:/.test(text)
-      ? groupsOf(text, /(?:\b|\\n)(?:[dkpq]|dp|dq|qi)[\\"']{0,8}\s*:[\s\\"']{0,32}([\w-]{22,})/dg)
+      ? groupsOf(text, /(?:\b|\\n)(?:[dkpq]|dp|dq|qi)[\\"']{0,8}\s*:[\s\\"']{0,32}([\w-]{22}[\w-]*)/dg)
       : [],
 ];
 

@@ -1,10 +1,13 @@
 /** Finds seeds, keys of age, and the base64 of complete blocks of private keys. `key-forms.ts` finds the other forms. Pure. */
 import { ageKeys } from './secret-shapes.js';
 
-/** A line break may be escaped, as in a JSON, properties or XML file or a URL, and a line may be quoted or commented out. */
-export const gap = /(?:\n[ \t]*(?:[#;]|\/\/ )|[\s"']|(?<=["']),|%0[AD]|\\{1,4}[nr\r\n]|&#(?:1[03]|x[AD]);)+/;
+/**
+ * A line break may be escaped, as in a JSON, properties or XML file or a URL, and a line may be quoted or commented out.
+ * Every repeated group has a limit, because millions of repetitions overflow the stack of the search.
+ */
+export const gap = /(?:\n[ \t]*(?:[#;]|\/\/ )|[\s"']|(?<=["']),|%0[AD]|\\{1,4}[nr\r\n]|&#(?:1[03]|x[AD]);){1,262144}/;
 const blocks =
-  /(-----BEGIN ([A-Z\d ]*PRIVATE KEY(?: BLOCK)?)-----(?:(?:\s|\\[nr])*(?:Proc-Type|DEK-Info|Version|Comment): [^\n\\]*(?:\n|\\[nr]))*)([^-]*)(?=-----END \2-----)/g;
+  /(-----BEGIN ([A-Z\d ]*PRIVATE KEY(?: BLOCK)?)-----(?:(?:\s|\\[nr]){0,4096}(?:Proc-Type|DEK-Info|Version|Comment): [^\n\\]*(?:\n|\\[nr])){0,64})([^-]*)(?=-----END \2-----)/g;
 /** Some writers of JSON escape `/` and `+`. */
 const escapedDigits = /\\{1,4}(?:\/|u002[BF])/gi;
 /** The private key of a NATS credentials file. */
@@ -19,7 +22,7 @@ function isBase64(lines: readonly string[]): boolean {
   const data = /^=[\w+/]{4}$/.test(lines.at(-1) ?? '') ? lines.slice(0, -1) : lines;
   const whole = data.join('').replace(escapedDigits, '/');
   return (
-    /^[A-Za-z\d+/]{40,}={0,2}$/.test(whole) &&
+    /^[A-Za-z\d+/]{40}[A-Za-z\d+/]*={0,2}$/.test(whole) &&
     whole.length % 4 === 0 &&
     data.slice(0, -1).every(({ length }) => length >= lineLengthMin)
   );

@@ -222,3 +222,17 @@ test('switches, paths and directives stay visible', (t) => {
   ])
     t.deepEqual(withMasks(data), data);
 });
+
+test('a file of the largest size is searched, whatever it repeats', (t) => {
+  const [begin, end] = ['-----BEGIN PRIVATE KEY-----\n', '\n-----END PRIVATE KEY-----'];
+  for (const [before, unit, after] of [
+    ['', 'MIIa', ''],
+    ['', ' ', ''],
+    [begin, 'A1b2', end],
+    [begin, '\n', end],
+    ['kty: OKP, d: ', 'a', ''],
+  ] as const) {
+    const text = `${before}${unit.repeat(2 ** 24 / unit.length)}${after}\n${pem}`;
+    t.false(withMasks(text).includes(pem), JSON.stringify([before, unit]));
+  }
+});
