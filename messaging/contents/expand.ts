@@ -1,9 +1,13 @@
 /** Turns the references in the data of a config into files, as users see them. */
+
 import { isUtf8 } from 'node:buffer';
+import { hash } from 'node:crypto';
+import { tryOr } from '../util/try-or.js';
+import { plural } from '../util/words.js';
 import { type FolderEntry, isFileEntry } from './blocks.js';
 import { followLinks } from './links.js';
 import { type Blocks, readFile, readFolder } from './read.js';
-import { mapReferences } from './references.js';
+import { asReference, mapReferences, referenceValue } from './references.js';
 
 export const isText = (bytes: Uint8Array): boolean => isUtf8(bytes) && !bytes.includes(0);
 
@@ -53,5 +57,28 @@ export function expandData(
       return entry.type === 'link' ? [[entry.path, view.link(entry.target)]] : [];
     });
     return Object.fromEntries(named);
+  });
+}
+
+interface StoredData {
+  readonly data: unknown;
+  readonly blocks: Blocks;
+}
+
+/**
+ * One side of a comparison for people. Files that the other side has in the same place are left out, and those that are
+ * no texts are only described. @throws QuorateError `contents-missing`
+ */
+export function differingFiles(own: StoredData, other: StoredData): unknown {
+  return mapReferences(own.data, (reference, path) => {
+    const theirs = asReference(path.reduce((inner, key) => Object(inner)[key], other.data));
+    if (theirs?.root === reference.root) return '';
+    const held = theirs?.type === 'folder' ? tryOr(() => readFolder(other.blocks, theirs.root), []) : [];
+    const shared = new Set(held.map((entry) => JSON.stringify(entry)));
+    return expandData(referenceValue(reference), own.blocks, {
+      ...programView,
+      entries: (entries) => entries.filter((entry) => !shared.has(JSON.stringify(entry))),
+      bytes: (bytes) => `(${plural(bytes.length, 'byte')}, SHA-256 ${hash('sha256', bytes).slice(0, 12)})\n`,
+    });
   });
 }

@@ -5,7 +5,7 @@
  */
 
 import { hash } from 'node:crypto';
-import { expandData } from '../../../messaging/contents/expand.js';
+import { differingFiles } from '../../../messaging/contents/expand.js';
 import { verifiedBlocks } from '../../../messaging/contents/read.js';
 import { hasReferences } from '../../../messaging/contents/references.js';
 import { isTextChange, lineDiff, splitAtTexts } from '../../../messaging/rules/model/line-diff.js';
@@ -148,9 +148,13 @@ function textDiffs(database: ReturnType<typeof openReadOnly>, configs: readonly 
         .get(hash),
     );
   return configs.flatMap((config) => {
-    const [before, after] = (bodies.get(config) ?? []).map((body, side) =>
-      tryOr(() => expandData(JSON.parse(body).spec.data, blocksOf(side === 0 ? 'main' : 'file')), undefined),
-    );
+    const [ours, theirs] = (bodies.get(config) ?? []).map((body, side) => ({
+      data: tryOr((): unknown => JSON.parse(body).spec.data, undefined),
+      blocks: blocksOf(side === 0 ? 'main' : 'file'),
+    }));
+    if (ours === undefined || theirs === undefined) return [];
+    const before = tryOr(() => differingFiles(ours, theirs), undefined);
+    const after = tryOr(() => differingFiles(theirs, ours), undefined);
     const changes = splitAtTexts(withMasks({ field: 'data', before, after }));
     if (changes.length === 0) return [];
     const texts = changes.map((each) =>

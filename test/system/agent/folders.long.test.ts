@@ -1,7 +1,9 @@
 /** A stored folder on its way from git to real agents, back again, and through every copy of the model. */
+import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import ava from 'ava';
+import { fileBytesMax } from '../../../messaging/contents/blocks.js';
 import { encodeBlocksAnswer } from '../../../messaging/contents/blocks-answer.js';
 import { rootsIn } from '../../../messaging/contents/references.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
@@ -82,6 +84,21 @@ test('a snapshot, an export and the saved model of a router each bring the folde
     await other.stop();
     await cluster.end();
   }
+});
+
+test('the plan of a restore shows the files that differ, also beside one of the largest size', async (t) => {
+  const cluster = await startCluster({ controllers: 1 });
+  t.teardown(() => cluster.end());
+  const { apply, quorate, at, undoLast } = await folderFleet(cluster, []);
+  const large = randomBytes(fileBytesMax).toString('latin1');
+  await outputOf(apply({ a: 'one\n', same: 'same\n', large, keyring: '\0' }));
+  await outputOf(quorate('snapshot', 'save', at('saved.snapshot')));
+  await outputOf(apply({ a: 'two\n', same: 'same\n', large, keyring: '\0\0' }));
+  const plan = await outputOf(quorate('restore', at('saved.snapshot'), '--dry-run', '--list'));
+  t.regex(plan, /files\.a\s+@@.*\s+-two\s+\+one.*files\.keyring\s+@@.*\s+-\(2 bytes.*\+\(1 byte/s);
+  t.notRegex(plan, /files\.(same|large)/);
+  await outputOf(quorate('model history --json'));
+  await outputOf(undoLast());
 });
 
 test('a router gets only the blocks of its own configs, whatever hashes it knows', async (t) => {
