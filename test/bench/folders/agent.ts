@@ -6,8 +6,12 @@ import { costOf, cpuMsWithChildren } from '../costs.js';
 import { configLine, routerLine, type Scene, textOf, typeLine } from './scene.js';
 
 const median = (values: readonly number[]) => values.toSorted((one, other) => one - other)[values.length >> 1] ?? 0;
-const diskBytes = (pid: number): number =>
-  Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
+/** The kernel cancels the writes of a file that is deleted before they reach the disk, such as the copies for a check. */
+function diskBytes(pid: number) {
+  const count = (name: string) =>
+    Number(new RegExp(`^${name}: (\\d+)`, 'm').exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
+  return { all: count('write_bytes'), lasting: count('write_bytes') - count('cancelled_write_bytes') };
+}
 
 export async function measureIdle({ cwd, write, quorate, startAgent }: Scene, files: number, seconds: number) {
   for (let file = 0; file < files; file += 1) write(`idle/conf.d/${file}.conf`, textOf(file));
@@ -37,17 +41,18 @@ export async function measureChanges(scene: Scene, files: number, counts: readon
   await sleep(5_000);
   let version = 0;
   for (const count of counts) {
-    const [cpuMs, bytes]: [number[], number[]] = [[], []];
+    const [cpuMs, all, lasting]: [number[], number[], number[]] = [[], [], []];
     while (cpuMs.length < 5) {
-      const before = { cpuMs: cpuMsWithChildren(agent.pid), bytes: diskBytes(agent.pid) };
+      const before = { cpuMs: cpuMsWithChildren(agent.pid), ...diskBytes(agent.pid) };
       writeFiles(count, ++version);
       await quorate(`apply -f ${id} --wait`);
       // The end of the probation is part of the cost.
       await sleep(3_000);
       cpuMs.push(cpuMsWithChildren(agent.pid) - before.cpuMs);
-      bytes.push(diskBytes(agent.pid) - before.bytes);
+      all.push(diskBytes(agent.pid).all - before.all);
+      lasting.push(diskBytes(agent.pid).lasting - before.lasting);
     }
-    const written = `${Math.round(median(bytes) / 1_000)} KB written to its disk`;
+    const written = `${Math.round(median(all) / 1_000)} KB written, of which ${Math.round(median(lasting) / 1_000)} KB reach its disk`;
     console.log(
       `${count} changed of ${files} files: ${median(cpuMs)} ms of CPU time for the agent and its commands, ${written}`,
     );
