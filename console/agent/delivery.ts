@@ -1,9 +1,12 @@
 /** What the data puts into a rule's folder, as versions of files. */
+
 import { join } from 'node:path';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
 import { type Blocks, readFile } from '../../messaging/contents/read.js';
+import { caseCollision } from '../contents/file-names.js';
 import { type DeliveredEntry, entriesOfField } from './field.js';
 import { type FileSet, type FileVersion, realPathOf, sha256Of } from './file-version.js';
+import { ignoresCase } from './folder.js';
 import { linkProblem } from './link-rule.js';
 import type { ApplyRule } from './rule.js';
 
@@ -23,6 +26,8 @@ export function deliveryOf({ folder, types }: ApplyRule, data: unknown, blocks: 
   const entries = entriesOfField(data, field, types, blocks);
   const problem = linkProblem(entries, { path, realPath: realPathOf(path), linksTo });
   if (problem !== undefined) throw new StepError(problem, 'render');
+  const collision = ignoresCase(path) ? caseCollision(entries.map((entry) => entry.path)) : undefined;
+  if (collision !== undefined) throw new StepError(`${collision}, which ${path} cannot tell apart`, 'render');
   return {
     files: new Map(entries.flatMap((entry) => (entry.type === 'folder' ? [] : [[join(path, entry.path), entry]]))),
     emptyFolders: entries.flatMap((entry) => (entry.type === 'folder' ? entry.path : [])),

@@ -34,7 +34,7 @@ export async function draftOf(site: SiteFiles, commands: RuleCommands, data: unk
   const present = site.read([...delivery.files.keys()]);
   // A link that somebody has put in the place of one of the agent's files is theirs.
   const own = held.filter((path) => present[path]?.link === undefined || site.hasWrittenLink(path));
-  commands.refuseObstacles(delivery, { files: new Set(own), folders: new Set(site.layout.made) });
+  commands.refuseObstacles(delivery, { files: new Set(own), folders: site.removableFolders });
   const passed = call.passed.flatMap((key) => sets[key] ?? []).reverse();
   const earlier = [
     present,

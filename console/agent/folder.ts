@@ -6,7 +6,7 @@
 import assert from 'node:assert';
 import type { Stats } from 'node:fs';
 import { constants, fchmodSync, fchownSync, fstatSync, lstatSync, openSync, readdirSync, statSync } from 'node:fs';
-import { dirname, join, sep } from 'node:path';
+import { basename, dirname, join, sep } from 'node:path';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
 import { withDescriptor } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
@@ -135,6 +135,15 @@ export function filesBelow(folder: string): readonly string[] {
     .flatMap((each) => (each.isDirectory() ? filesBelow(join(folder, each.name)) : join(folder, each.name)));
 }
 
+/** Judged by an entry of the folder, or else by the folder itself, because a check must not write a file to find out. */
+export function ignoresCase(folder: string): boolean {
+  const entries = [...tryOr(() => readdirSync(folder), []).map((name) => join(folder, name)), folder];
+  const swapped = (name: string) => (name === name.toUpperCase() ? name.toLowerCase() : name.toUpperCase());
+  const path = entries.find((each) => /^[\w.-]*[a-z][\w.-]*$/i.test(basename(each)));
+  const [own, other] = (path ? [path, join(dirname(path), swapped(basename(path)))] : []).map(entryAt);
+  return other !== undefined && other.ino === own?.ino;
+}
+
 /** The files and the subfolders of the agent, which make room. */
 export type Leaving = Readonly<Record<'files' | 'folders', ReadonlySet<string>>>;
 
@@ -167,8 +176,9 @@ export function refuseObstacles(
     if (entry?.isSymbolicLink() && type !== 'link' && !isLeaving(step)) return 'a link';
     if (taken.some((each) => each === target || (!isFolder && isBelow(target, each))))
       return 'needed by a file of a rule';
-    if (entry === undefined || isLeaving(step)) return undefined;
-    if (isFolder) return entry.isDirectory() ? undefined : 'not a folder';
+    if (entry === undefined || (isFolder && entry.isDirectory()) || isLeaving(step)) return undefined;
+    if (isFolder) return 'not a folder';
+    if (entry.isDirectory()) return 'a folder that the agent may not remove';
     return entry.isFile() || entry.isSymbolicLink() ? undefined : 'not a regular file';
   };
   for (const { path, type } of arrivals) {

@@ -14,7 +14,15 @@ import { EditKeeper } from './edit-keeper.js';
 import { FileReader } from './file-reader.js';
 import type { FileVersion } from './file-version.js';
 import { differingPaths, type FileSet, hasOtherContents, readSet, realPathOf } from './file-version.js';
-import { defaultFolderAccess, isAsMade, isBelow, type Layout, missingFolders } from './folder.js';
+import {
+  defaultFolderAccess,
+  filesBelow,
+  foldersTo,
+  isAsMade,
+  isBelow,
+  type Layout,
+  missingFolders,
+} from './folder.js';
 import { inheritedOriginals } from './handover.js';
 import { Holdings } from './holdings.js';
 import { followLinks, hasPlaces, leadsElsewhere, placesOf, type Surroundings, withPresentPaths } from './links.js';
@@ -282,7 +290,7 @@ export class SiteFiles {
     const made = [...delivered].flatMap(([root, paths]) => (root === undefined ? [] : missingFolders(root, paths)));
     const taken = this.holdings.take(next, set, {
       present,
-      made: [...made, ...this.#missingEmptyFolders(set)],
+      made: [...made, ...this.#missingEmptyFolders(set), ...this.#emptiedBy(set)],
       loaded: this.loaded,
     });
     const takenOver = Object.keys(present).filter(
@@ -339,10 +347,30 @@ export class SiteFiles {
     const [record, { folderAccess }] = [this.#record, this.#access];
     return {
       rootOf: (path) => this.holdings.rootOf(record, path),
-      made: record.made.filter((folder) => isAsMade(folder, folderAccess)),
+      made: [...record.made, ...this.#emptiedBy(set)].filter((folder) => isAsMade(folder, folderAccess)),
       emptyFolders: this.#emptyFoldersOf(set),
       folderAccess,
     };
+  }
+
+  /** The subfolders that were taken over with their files, and that this set leaves without any. They go like the agent's own. */
+  #emptiedBy(set: SavedSet | undefined): readonly string[] {
+    const folders = this.#foldersOf(this.holdings.displacedBy(this.#record, set));
+    if (folders.size === 0) return [];
+    const files = this.filesOf(set);
+    const used = this.#foldersOf(files);
+    return [...folders].filter((each) => !used.has(each) && filesBelow(each).every((path) => files[path] === null));
+  }
+
+  /** The subfolders that a change may remove, if it takes all their files away. */
+  get removableFolders(): ReadonlySet<string> {
+    const all = [...this.#record.made, ...this.#foldersOf(this.#record.originals)];
+    return new Set(all.filter((folder) => isAsMade(folder, this.#access.folderAccess)));
+  }
+
+  #foldersOf(files: FileSet): ReadonlySet<string> {
+    const { folder } = this.#scope;
+    return new Set(Object.keys(files).flatMap((path) => (folder && files[path] ? foldersTo(folder, path) : [])));
   }
 
   #withContents(set: SavedSet, isNeeded: (version: FileVersion) => boolean = () => true): SavedSet {

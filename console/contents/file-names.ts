@@ -1,11 +1,13 @@
 /** The rules for the names in a delivered folder, which `!folder` and the agent share. Pure. */
+
 import { folderFilesMax } from '../../messaging/contents/blocks.js';
 import { visibleLine } from '../../messaging/util/escapes.js';
+import { cached } from '../../messaging/util/memoize.js';
 import { formatCount } from '../../messaging/util/words.js';
 import { shortened } from '../../messaging/wire/kinds/document.js';
 
 /** The number of names in a path, including that of the file. */
-export const folderDepthMax = 8;
+export const folderDepthMax = 32;
 const nameBytesMax = 255;
 /** The hidden folder in which the agent writes the new files of a rule, and keeps the replaced ones. */
 export const spareFolderOf = (rule: string): string => `.quorate-${rule}~`;
@@ -21,19 +23,29 @@ export function namesProblem(paths: readonly string[]): string | undefined {
     return `it has ${formatCount(paths.length)} files; the limit is ${formatCount(folderFilesMax)}`;
   const files = new Set(paths);
   if (files.size < paths.length) return 'it has a name twice';
-  const spellings = new Map<string, string>();
   for (const path of paths) {
-    const names = path.split('/');
-    const problem = pathProblem(names);
+    const problem = pathProblem(path.split('/'));
     if (problem !== undefined) return `the name ${quoted(path)} ${problem}`;
-    for (const part of names.map((_name, at) => names.slice(0, at + 1).join('/'))) {
-      const folded = part.normalize('NFC').toUpperCase().toLowerCase().normalize('NFC');
-      const other = spellings.get(folded) ?? part;
-      if (other !== part) return `the names ${quoted(other)} and ${quoted(part)} differ only in case or Unicode form`;
-      if (part !== path && files.has(part)) return `${quoted(part)} is both a file and a folder`;
-      spellings.set(folded, part);
-    }
+    const both = partsOf(path).find((part) => part !== path && files.has(part));
+    if (both !== undefined) return `${quoted(both)} is both a file and a folder`;
   }
+  return collision(paths, (path) => path.normalize('NFC'), 'Unicode form');
+}
+
+/** Names the first two paths, or folders above them, that a file system which ignores case cannot tell apart. */
+export const caseCollision = (paths: Iterable<string>): string | undefined =>
+  collision(paths, (path) => path.normalize('NFC').toUpperCase().toLowerCase().normalize('NFC'), 'case');
+
+const partsOf = (path: string): readonly string[] =>
+  path.split('/').map((_name, at, names) => names.slice(0, at + 1).join('/'));
+
+function collision(paths: Iterable<string>, fold: (path: string) => string, what: string): string | undefined {
+  const spellings = new Map<string, string>();
+  for (const path of paths)
+    for (const part of partsOf(path)) {
+      const other = cached(spellings, fold(part), () => part);
+      if (other !== part) return `the names ${quoted(other)} and ${quoted(part)} differ only in ${what}`;
+    }
   return undefined;
 }
 

@@ -14,14 +14,15 @@ import { formatCount } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { dataBytesMax, isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { bytesOf } from './download.js';
-import { namesProblem } from './file-names.js';
+import { caseCollision, namesProblem } from './file-names.js';
 import { addBlock, knownBlocks } from './known.js';
 import { knownEntries } from './views.js';
 
 /** A text up to this size stays in the data. */
 export const inlineBytesMax = 8 * 1024;
-/** The number of files that an agent of 0.12.0 accepts. */
+/** The number of files, and of the names in a path, that an agent of 0.12.0 accepts. */
 const plainFilesMax = 1_000;
+const plainDepthMax = 8;
 
 const marked = (value: unknown, key: '/link' | '/base64'): string | undefined =>
   isJsonMap(value) && Object.keys(value).length === 1 && typeof value[key] === 'string' ? value[key] : undefined;
@@ -124,6 +125,10 @@ export function plainFormOf(data: unknown): PlainForm {
     lose('empty subfolders', named('folder'));
     const [link] = named('link', followed);
     if (link !== undefined) problems.push(`the link ${link} leads to no delivered file`);
+    const deep = followed.find((each) => each.path.split('/').length > plainDepthMax);
+    if (deep !== undefined) problems.push(`${deep.path} is more than ${plainDepthMax} levels deep`);
+    const collision = caseCollision(followed.map((each) => each.path));
+    if (collision !== undefined) problems.push(collision);
     if (followed.length > plainFilesMax)
       problems.push(`${path.join('.')} has more than ${formatCount(plainFilesMax)} files`);
     if (bytesOf(followed.filter(isFileEntry)) > dataBytesMax) problems.push(`${path.join('.')} is too large: ${limit}`);

@@ -33,7 +33,7 @@ export interface Input extends ClientSettings {
   readonly prune: boolean;
   readonly allowEmpty: boolean;
 }
-export type Manifests = Pick<GivenFiles, 'notes' | 'gaps' | 'wholeModel' | 'isCopy'> & {
+export type Manifests = Pick<GivenFiles, 'notes' | 'firstGap' | 'wholeModel' | 'isCopy'> & {
   readonly entities: readonly Manifest[];
 };
 
@@ -100,7 +100,7 @@ function planForReaders(
 export async function planFiles(
   { out }: CommandContext,
   held: WholeModel,
-  { entities, notes, gaps }: Manifests,
+  { entities, notes, firstGap }: Manifests,
   options: Input &
     Pick<PlanOptions, 'overwrite' | 'enrolled'> & {
       readonly isComparison?: true;
@@ -114,8 +114,8 @@ export async function planFiles(
   );
   const made = options.isComparison ? asComparison(whole) : whole;
   const deletions = made.steps.filter(({ type }) => type === 'deleted').length;
-  const [gap] = gaps;
-  if (deletions > 0 && gap !== undefined) {
+  const gap = deletions > 0 ? firstGap() : undefined;
+  if (gap !== undefined) {
     const message = `${gap.sentence}, and --prune would delete ${plural(deletions, 'entity')}; nothing was changed`;
     throw new QuorateError('invalid-config', message, gap.remedy);
   }

@@ -12,6 +12,7 @@ import {
   type EntityFile,
   filesAt,
   fromSnapshot,
+  mayHoldEntities,
   nearFilesAt,
   readEntityFile,
   withoutOlderCopies,
@@ -27,8 +28,8 @@ import { usageError } from '../terminal/context.js';
 import { clearsAt, type DataShape } from './empty-document.js';
 
 export interface GivenFiles extends EntityFile {
-  /** The places where entities may be missing by accident, so that nothing may be deleted for its absence. */
-  readonly gaps: readonly Gap[];
+  /** A place where entities may be missing by accident, so that nothing may be deleted for its absence. It may run git. */
+  readonly firstGap: () => Gap | undefined;
   /** Whether the files are copies of a model, such as an export or the saved models of routers. */
   readonly isCopy: boolean;
 }
@@ -104,24 +105,26 @@ export async function readFiles(
     documents.filter(({ savedChange }) => savedChange !== undefined),
   );
   const wholeModel = read.find((each) => each.wholeModel !== undefined)?.wholeModel;
-  const gaps = [
-    ...brokenLinks.map((sentence) => ({ sentence, remedy: 'Correct the link, or remove it.' })),
-    ...empty.map((sentence) => ({
-      sentence,
-      remedy: 'If you removed these entities on purpose, delete that file, or give --allow-empty.',
-    })),
-    ...bare
-      .filter((folder) => !allowEmpty && !sorted.isValue(folder))
-      .map((folder) => ({ sentence: `${folder} is an empty folder`, remedy: emptyFolderRemedy })),
-  ];
+  const unmeant = bare.filter((folder) => !allowEmpty && !sorted.isValue(folder));
+  const gaps = gapsOf(brokenLinks, empty, unmeant);
   return {
     documents,
     wholeModel,
     isCopy:
       wholeModel !== undefined || (documents.length > 0 && documents.every((each) => each.savedChange !== undefined)),
     notes: [...read.flatMap(({ notes }) => notes), ...values.warnings, ...gaps.map(({ sentence }) => sentence)],
-    gaps,
+    firstGap: () =>
+      gaps[0] ?? paths.flatMap((path) => values.gapsBelow(path)).find(({ path }) => mayHoldEntities(path)),
   };
+}
+
+function gapsOf(brokenLinks: readonly string[], empty: readonly string[], bare: readonly string[]): readonly Gap[] {
+  const emptyRemedy = 'If you removed these entities on purpose, delete that file, or give --allow-empty.';
+  return [
+    ...brokenLinks.map((sentence) => ({ sentence, remedy: 'Correct the link, or remove it.' })),
+    ...empty.map((sentence) => ({ sentence, remedy: emptyRemedy })),
+    ...bare.map((folder) => ({ sentence: `${folder} is an empty folder`, remedy: emptyFolderRemedy })),
+  ];
 }
 
 /** `--tag site=berlin` sets a tag, `--tag site=` sets it to an empty text, `--tag site-` removes it. */

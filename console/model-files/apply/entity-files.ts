@@ -3,7 +3,7 @@
  * snapshots. The checksum of an export is not verified here.
  */
 
-import { lstatSync, readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { reasonOf } from '../../../messaging/files/text-file.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
@@ -17,7 +17,7 @@ import { readTable } from '../formats/table.js';
 import { looksLikeTable } from '../import/read-source.js';
 import { type YamlDocument, type YamlOptions, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
 import { refusePointer, type SuspectValue } from './broken-checkout.js';
-import { isBare } from './value-folder.js';
+import { isBare, undecodedAmong } from './value-folder.js';
 
 export type PlacedDocument = EntityDocument & {
   /** `FILE:LINE` of the entity, or of a field such as `data.listen`. */
@@ -39,6 +39,9 @@ export interface EntityFile {
 }
 
 const readEndings = /\.(?:ya?ml|json|[ct]sv)$/i;
+
+/** Whether a path that is missing, or that stands for a link, could have given entities. */
+export const mayHoldEntities = (path: string): boolean => readEndings.test(path) || existsSync(path);
 
 /**
  * Returns the path itself if it is a file. For a folder, returns the files in it and its subfolders, sorted by name.
@@ -64,6 +67,8 @@ export function filesAt(
     const entries = examined(folder, () => readdirSync(folder));
     if (folder !== path && isBare(entries)) onBare(folder);
     const names = entries.filter((name) => !name.startsWith('.'));
+    const undecoded = undecodedAmong(folder, names);
+    if (undecoded !== undefined) throw refusal(`the name ${join(folder, undecoded)} is not UTF-8`, 'Rename it.');
     return names.sort().flatMap((name) => {
       const inner = join(folder, name);
       const broken = readEndings.test(name) ? undefined : brokenLinkAt(inner);

@@ -1,16 +1,31 @@
-/** Asks git which files of a checkout it tracks, and which it ignores. */
+/** Asks git which files of a checkout it tracks, which it ignores, and where the checkout lacks what it holds. */
+
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, lstatSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import { cached } from '../../../messaging/util/memoize.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 
-interface Listing {
-  readonly tracked: ReadonlySet<string>;
-  /** Files, and folders that are ignored as a whole. */
-  readonly ignored: ReadonlySet<string>;
+/** Something that git holds, and that this checkout does not show. */
+export interface CheckoutGap {
+  readonly path: string;
+  readonly sentence: string;
+  readonly remedy: string;
 }
 
-const nothing: Listing = { tracked: new Set(), ignored: new Set() };
+interface Listing {
+  /** The mode of each tracked file, as git writes it. */
+  readonly tracked: ReadonlyMap<string, string>;
+  /** Files, and folders that are ignored as a whole. */
+  readonly ignored: ReadonlySet<string>;
+  /** By the nearest folder that exists. */
+  readonly gaps: ReadonlyMap<string, readonly CheckoutGap[]>;
+  /** False if the modes on this disk mean nothing to git. */
+  readonly hasModes: boolean;
+}
+
+const nothing: Listing = { tracked: new Map(), ignored: new Set(), gaps: new Map(), hasModes: true };
 const listingBytesMax = 2 ** 28;
 
 /** All paths are real ones. Git runs once for each checkout, however many folders are read from it. */
@@ -28,6 +43,20 @@ export class GitStatus {
 
   isTracked(path: string): boolean {
     return this.#listingOf(dirname(path)).tracked.has(path);
+  }
+
+  isExecutable(path: string, modeOnDisk: number): boolean {
+    const { tracked, hasModes } = this.#listingOf(dirname(path));
+    return hasModes || !tracked.has(path) ? (modeOnDisk & 0o100) !== 0 : tracked.get(path) === '100755';
+  }
+
+  /** The gaps among the entries of this folder, with the subfolders that are missing as a whole. */
+  gapsIn(folder: string): readonly CheckoutGap[] {
+    return this.#listingOf(folder).gaps.get(folder) ?? [];
+  }
+
+  gapsBelow(folder: string): readonly CheckoutGap[] {
+    return [...this.#listingOf(folder).gaps.values()].flat().filter(({ path }) => path.startsWith(join(folder, sep)));
   }
 
   /** False within a folder that git ignores as a whole. */
@@ -64,26 +93,78 @@ export class GitStatus {
     const env = Object.fromEntries(
       Object.entries(process.env).filter(([name]) => !/^GIT_(DIR|WORK_TREE|INDEX_FILE)$/.test(name)),
     );
-    const git = (...flags: readonly string[]) =>
-      spawnSync('git', ['-c', 'core.fsmonitor=false', '-c', 'safe.directory=*', 'ls-files', '-z', ...flags], {
+    const git = (...words: readonly string[]) =>
+      spawnSync('git', ['-c', 'core.fsmonitor=false', '-c', 'safe.directory=*', ...words], {
         cwd: start,
         env,
         encoding: 'utf8',
         maxBuffer: listingBytesMax,
       });
-    const runs = [git('--cached'), git('--others', '--ignored', '--exclude-standard', '--directory')];
+    const runs = [
+      git('ls-files', '-z', '-t', '--stage'),
+      git('ls-files', '-z', '--others', '--ignored', '--exclude-standard', '--directory'),
+    ];
     const failed = runs.find(({ status }) => status !== 0);
     if (failed !== undefined) {
       const reason = failed.error?.message ?? failed.stderr.trim().split('\n')[0];
       this.#onUnknown(`git cannot say which files of ${start} it ignores, so they are delivered too: ${reason}`);
       return nothing;
     }
-    const [tracked = [], ignored = []] = runs.map(({ stdout }) =>
-      stdout
-        .split('\0')
-        .filter(Boolean)
-        .map((path) => resolve(start, path)),
-    );
-    return { tracked: new Set(tracked), ignored: new Set(ignored) };
+    const [rows = [], ignored = []] = runs.map(({ stdout }) => stdout.split('\0').filter(Boolean));
+    const { stdout } = git('config', '--type=bool', '--get-regexp', '^core\\.(filemode|symlinks|ignorecase)$');
+    const settings: Settings = Object.fromEntries(stdout.split('\n').map((line) => line.split(' ')));
+    const index = rows.map((row): IndexEntry => {
+      const path = resolve(start, row.slice(row.indexOf('\t') + 1));
+      return { path, mode: row.slice(2, 8), isSkipped: row.startsWith('S') };
+    });
+    const folders = new Map<string, string>();
+    const existing = (path: string): string =>
+      cached(folders, path, () => (existsSync(path) ? path : existing(dirname(path))));
+    return {
+      tracked: new Map(index.map(({ path, mode }) => [path, mode])),
+      ignored: new Set(ignored.map((path) => resolve(start, path))),
+      gaps: Map.groupBy(gapsOf(index, settings), ({ path }) => existing(dirname(path))),
+      hasModes: settings['core.filemode'] !== 'false',
+    };
   }
+}
+
+type Settings = Readonly<Record<string, string | undefined>>;
+
+interface IndexEntry {
+  readonly path: string;
+  readonly mode: string;
+  /** Whether a sparse checkout may leave it out. */
+  readonly isSkipped: boolean;
+}
+
+function* gapsOf(index: readonly IndexEntry[], settings: Settings): Generator<CheckoutGap> {
+  const entryAt = (path: string) => tryOr(() => lstatSync(path, { throwIfNoEntry: false }), undefined);
+  const spellings = new Map<string, string>();
+  for (const { path, mode, isSkipped } of index) {
+    if (isSkipped && entryAt(path) === undefined)
+      yield {
+        path,
+        sentence: `${path} is missing from this sparse checkout`,
+        remedy: 'Add its folder with `git sparse-checkout add`, or run `git sparse-checkout disable`.',
+      };
+    if (mode === '120000' && settings['core.symlinks'] === 'false' && entryAt(path)?.isFile())
+      yield {
+        path,
+        sentence: `${path} is a link in git, but a file in this checkout`,
+        remedy: 'Clone the repository with `git clone -c core.symlinks=true`.',
+      };
+    if (settings['core.ignorecase'] !== 'true') continue;
+    for (let part = path; part !== dirname(part); part = dirname(part)) {
+      const other = cached(spellings, part.toLowerCase(), () => part);
+      if (other === part) continue;
+      const sentence = `git has both ${other} and ${part}, which this checkout cannot tell apart`;
+      yield { path, sentence, remedy: 'Use a checkout on a file system that distinguishes case, or rename one.' };
+    }
+  }
+}
+
+/** @throws QuorateError `invalid-config` */
+export function refuseGap(gap: CheckoutGap | undefined): void {
+  if (gap !== undefined) throw new QuorateError('invalid-config', `${gap.sentence}; nothing was changed`, gap.remedy);
 }

@@ -23,7 +23,7 @@ import {
 } from '../yaml/file-tag.js';
 import { type YamlTree, yamlTree } from '../yaml/typed-yaml.js';
 import { suspicionOf } from './broken-checkout.js';
-import { GitStatus } from './git-status.js';
+import { type CheckoutGap, GitStatus, refuseGap } from './git-status.js';
 import { type FolderListing, FolderProblem, listFolder, type Surroundings, steadyFolders } from './value-folder.js';
 
 const realPath = (path: string): string => tryOr(() => realpathSync.native(path), resolve(path));
@@ -51,7 +51,7 @@ function treeWithTags(file: string): YamlTree | undefined {
 /** Finds and reads the values of one command, and remembers what it has read. */
 export class ValueFiles {
   readonly #folders: readonly string[];
-  readonly #surroundings: Surroundings;
+  readonly #surroundings: Surroundings & { readonly git: GitStatus };
   readonly #trees = new Map<string, { readonly tree: YamlTree | undefined }>();
   /** These two are keyed by real paths, because many configs may share a folder or a file. */
   readonly #listings = new Map<string, FolderListing>();
@@ -120,7 +120,7 @@ export class ValueFiles {
       const place = new Place(file, path, tag === '!file' ? 'file' : 'folder');
       const real = this.#realOf(place);
       const read = () =>
-        tag === '!file' ? storeFile(place, real) : this.#storeFolder(place, this.#listingOf(file, path, real));
+        tag === '!file' ? this.#storeFile(place, real) : this.#storeFolder(place, this.#listingOf(file, path, real));
       const { value, suspects } = cached(this.#values, tag === '!file' ? real : join(real, sep), read);
       return { value, suspects: suspects.map((each) => ({ ...each, name: join(place.name, each.key ?? '') })) };
     };
@@ -144,6 +144,14 @@ export class ValueFiles {
     return cached(this.#listings, real, () => place.attempt(() => listFolder(real, this.#surroundings)));
   }
 
+  #storeFile(place: Place, real: string): StoredValue {
+    const bytes = readBytes(place, real);
+    refuseGap(this.#surroundings.git.gapsIn(dirname(real)).find(({ path }) => path === real));
+    const isInline = bytes.length <= inlineBytesMax && isText(bytes);
+    const value = isInline ? bytes.toString() : referenceValue({ type: 'file', root: buildFile(bytes, addBlock) });
+    return { value, suspects: suspectsOf(bytes) };
+  }
+
   #storeFolder(place: Place, { entries, bare, ignored }: FolderListing): StoredValue {
     const problem = namesProblem(entries.map(({ path }) => path));
     if (problem !== undefined) throw place.undeliverable(problem);
@@ -161,6 +169,11 @@ export class ValueFiles {
       return { path, type, size: bytes.length, hash: buildFile(bytes, addBlock) };
     });
     return { value: referenceValue({ type: 'folder', root: buildFolder(stored, addBlock) }), suspects };
+  }
+
+  /** What git holds below a folder, and the checkout does not show. */
+  gapsBelow(folder: string): readonly CheckoutGap[] {
+    return this.#surroundings.git.gapsBelow(realPath(folder));
   }
 
   hasReadIn(folder: string): boolean {
@@ -237,11 +250,4 @@ const suspectBytesMax = 64 * 1024;
 function suspectsOf(bytes: Buffer, key?: string): StoredValue['suspects'] {
   const type = bytes.length <= suspectBytesMax ? suspicionOf(bytes.toString()) : undefined;
   return type === undefined ? [] : [{ type, key }];
-}
-
-function storeFile(place: Place, real: string): StoredValue {
-  const bytes = readBytes(place, real);
-  const isInline = bytes.length <= inlineBytesMax && isText(bytes);
-  const value = isInline ? bytes.toString() : referenceValue({ type: 'file', root: buildFile(bytes, addBlock) });
-  return { value, suspects: suspectsOf(bytes) };
 }

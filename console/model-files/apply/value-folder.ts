@@ -8,7 +8,7 @@ import { cached } from '../../../messaging/util/memoize.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { formatCount } from '../../../messaging/util/words.js';
 import { folderDepthMax } from '../../contents/file-names.js';
-import type { GitStatus } from './git-status.js';
+import { type GitStatus, refuseGap } from './git-status.js';
 
 /** Git's own files, and the copies behind the links of a mounted ConfigMap. They are never delivered. */
 const plumbing = /^\.(?:git|gitkeep|keep|gitignore|gitattributes|gitmodules)$|^\.\.(?:data|\d{4}_[\d_.]+)$/;
@@ -32,6 +32,10 @@ const isLeftover = (name: string, siblings: readonly string[]): boolean =>
 export const isBare = (names: readonly string[]): boolean =>
   names.every((name) => (plumbing.test(name) || isLeftover(name, names)) && !keepers.includes(name));
 
+/** The first name that is not UTF-8. Node has replaced its bytes, so it cannot be opened. */
+export const undecodedAmong = (folder: string, names: readonly string[]): string | undefined =>
+  names.find((name) => name.includes('\ufffd') && !lstatSync(join(folder, name), { throwIfNoEntry: false }));
+
 export type ListedEntry =
   | Exclude<FolderEntry, { hash: string }>
   | { readonly path: string; readonly type: 'file' | 'executable'; readonly real: string };
@@ -45,7 +49,7 @@ export interface FolderListing {
 }
 
 export interface Surroundings {
-  readonly git: Pick<GitStatus, 'isTracked' | 'isIgnored' | 'isIgnoredBelow'>;
+  readonly git: Pick<GitStatus, 'isTracked' | 'isIgnored' | 'isIgnoredBelow' | 'isExecutable' | 'gapsIn'>;
   /** Whether a real path belongs to the fleet. */
   readonly isInFleet: (real: string) => boolean;
   /** Resolves a folder, and gives the same answer each time, so that a link which is switched is not read half and half. */
@@ -121,7 +125,7 @@ class FolderWalk {
     if (found.size > fileBytesMax) throw new FolderProblem(`${path} has more than ${fileBytesMax / 2 ** 20} MiB`);
     this.#bytes += found.size;
     if (this.#bytes > folderBytesMax) throw new FolderProblem(`it has more than ${folderBytesMax / 2 ** 20} MiB`);
-    this.#push({ path, real, type: found.mode & 0o100 ? 'executable' : 'file' });
+    this.#push({ path, real, type: this.#surroundings.git.isExecutable(real, found.mode) ? 'executable' : 'file' });
   }
 
   #push(entry: ListedEntry): void {
@@ -134,7 +138,10 @@ class FolderWalk {
     if (above.includes(real)) throw new FolderProblem(`the link ${path} leads back to a folder above it`);
     if (path.split('/').length > folderDepthMax)
       throw new FolderProblem(`${path} is more than ${folderDepthMax} levels deep`);
+    refuseGap(git.gapsIn(real)[0]);
     const names = readdirSync(real).sort();
+    const undecoded = undecodedAmong(real, names);
+    if (undecoded !== undefined) throw new FolderProblem(`the name ${join(path, undecoded)} is not UTF-8`);
     if (path !== '' && names.some((name) => keepers.includes(name))) this.#kept.push(path);
     const wanted = names.filter(
       (name) => !plumbing.test(name) && (!isLeftover(name, names) || git.isTracked(join(real, name))),

@@ -1,12 +1,13 @@
 /** The agents and the commands of 0.12.0 know no stored files, and never meet a reference unawares. */
 
+import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import ava, { type ExecutionContext } from 'ava';
 import { outputOf } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { runProcess } from '../../support/process.js';
-import { executable, storeTree } from '../../support/trees.js';
+import { executable, link, storeTree, type Tree } from '../../support/trees.js';
 import { eventually } from '../../support/wait.js';
 import { folderFleet } from '../../system/agent/support/folder-fleet.js';
 import { releaseRefused } from '../hosts/packages.js';
@@ -52,6 +53,8 @@ test('an older agent is refused until `apply` stores plain data, and its upgrade
   const binary = await apply({ a: '\xff' }, ...atOnce);
   t.is(binary.code, 1);
   t.regex(oneLine(binary), /router shop can use only plain data, and a file is binary/);
+  for (const tree of [{ a: 'a', A: 'A' }, { '1/2/3/4/5/6/7/8/9': '' }] as readonly Tree[])
+    t.regex(oneLine(await apply({ b: 'b', ...tree }, ...atOnce)), /only plain data, and .*(in case|8 levels)/);
   const lossy = await apply({ a: executable('two') }, ...atOnce);
   t.is(lossy.code, 0);
   t.regex(oneLine(lossy), /without its executable bits \(a\)/);
@@ -67,16 +70,17 @@ test('an older agent is refused until `apply` stores plain data, and its upgrade
 });
 
 test('an agent that goes back to 0.12.0 keeps its files, and follows again after the next `apply`', async (t) => {
-  const { apply, start: startAgent, older, settled, treeOf, routerOf } = await start(t);
-  await outputOf(apply({ a: 'one', b: 'one' }));
+  const { apply, start: startAgent, older, settled, treeOf, routerOf, at } = await start(t);
+  await outputOf(apply({ a: 'one', b: 'one', on: link('a') }));
   await startAgent('shop');
   await settled();
   await (await startAgent('shop', older)).waitForLog('too old to fetch');
   await eventually(async () => (await routerOf('shop'))?.plainOnly, { what: 'the leader to know its version' });
-  t.deepEqual(treeOf('shop'), { a: 'one', b: 'one' });
-  await outputOf(apply({ a: 'two' }, ...atOnce));
+  t.deepEqual(treeOf('shop'), { a: 'one', b: 'one', on: link('a') });
+  execFileSync('sh', ['-c', 'cp --remove-destination "$(readlink -f "$1")" "$1"', 'sh', at('shop/conf.d/on')]);
+  await outputOf(apply({ a: 'two', on: link('a') }, ...atOnce));
   await settled();
-  t.deepEqual(treeOf('shop'), { a: 'two' });
+  t.deepEqual(treeOf('shop'), { a: 'two', on: 'two' });
 });
 
 test('a snapshot with stored files is not restored over an older agent', async (t) => {

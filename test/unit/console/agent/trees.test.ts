@@ -25,7 +25,7 @@ function site(byHand: Tree = {}, more: (here: string) => FolderRule = () => ({})
   const rule = { types: 'web.v1', files: [], reload: 'reload', timeout: 60_000, healthDelay: 0 };
   let passed = [noConfig.key];
   /** Each call is a new start of the agent. Returns the reason of a rejection. */
-  const give = async (tree: Tree | undefined): Promise<string | undefined> => {
+  const give = async (tree: Tree | undefined, isGood = false): Promise<string | undefined> => {
     const managed = new ManagedFiles(
       { ...rule, folder: { path: folder, field: 'files', ...more(here) } },
       {
@@ -41,7 +41,15 @@ function site(byHand: Tree = {}, more: (here: string) => FolderRule = () => ({})
     const data = tree && { files: storeTree(tree, packed) };
     const key = data === undefined ? noConfig.key : JSON.stringify(data);
     try {
-      await managed.apply(data, { signal: never, key, passed, reason: 'change', revision: 'r1' });
+      await managed.apply(data, {
+        signal: never,
+        key,
+        passed,
+        reason: 'change',
+        revision: 'r1',
+        good: isGood ? passed.at(-1) : undefined,
+        isUndo: async () => false,
+      });
     } catch (error) {
       return (error as Error).message;
     }
@@ -177,4 +185,44 @@ test('a file is executable for whoever may read it, unless the rule names a mode
     await give({ ...wanted, own: '#!' });
     t.is(modeOf('own'), '640');
   }
+});
+
+test('a site whose files were taken over follows drawn trees as an empty site does', async (t) => {
+  const trees = treeWith(fc.constantFrom('one', 'two', link('.')));
+  let replaced = 0;
+  const property = fc.asyncProperty(treeWith(fc.constant('by hand')), trees, async (byHand, wanted) => {
+    const { give, tree } = site(byHand, () => ({ linksTo: ['/'] }));
+    for (const each of [byHand, wanted, byHand]) {
+      t.is(await give(each, true), undefined, JSON.stringify({ byHand, wanted }));
+      t.deepEqual(tree(), each);
+    }
+    replaced += Number(
+      Object.keys(wanted).some((name) => Object.keys(byHand).some((each) => each.startsWith(`${name}/`))),
+    );
+  });
+  await fc.assert(property, { seed: testSeed(), numRuns: 80 });
+  t.log({ replaced });
+  t.true(replaced > 0);
+});
+
+test('a subfolder that was taken over stays if it has another file, or a mode of its own', async (t) => {
+  for (const more of [{ 'sub/own': 'own' }, {}] as readonly Tree[]) {
+    const { folder, give, tree } = site({ 'sub/a': 'a', ...more });
+    if (!('sub/own' in more)) fs.chmodSync(path.join(folder, 'sub'), 0o700);
+    await give({ 'sub/a': 'a' }, true);
+    t.regex((await give({ sub: 'file' }, true)) ?? '', /sub is a folder that the agent may not remove/);
+    t.is(await give({ b: 'b' }, true), undefined);
+    t.deepEqual(tree(), { b: 'b', ...('sub/own' in more ? more : { sub: emptyFolder }) });
+  }
+});
+
+test('names that differ only in case arrive, unless both spellings of an entry lead to one file', async (t) => {
+  const wanted = { 'E/a': 'upper', 'e/a': 'lower' };
+  const plain = site({ own: '', OWN: '' });
+  t.is(await plain.give(wanted), undefined);
+  t.like(plain.tree(), wanted);
+  const folding = site({ own: '' });
+  fs.linkSync(path.join(folding.folder, 'own'), path.join(folding.folder, 'OWN'));
+  t.regex((await folding.give(wanted)) ?? '', /differ only in case, which .* cannot tell apart/);
+  t.is(await folding.give({ 'e/a': 'lower' }), undefined);
 });

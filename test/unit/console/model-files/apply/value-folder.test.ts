@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { truncateSync } from 'node:fs';
+import { truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { knownBlocks } from '../../../../../console/contents/known.js';
@@ -15,13 +15,18 @@ async function read(files: Tree, { folder = 'conf.d', prepare = (_fleet: string)
   const config = `{ kind: config, name: web, spec: { type: web.v1, data: { files: !folder ${folder} } } }`;
   writeTree(fleet, { 'web.yaml': config, '../outside/a': 'secret', ...files });
   prepare(fleet);
-  const { documents, notes } = await readFiles([fleet], { kind: undefined });
+  const { documents, notes, firstGap } = await readFiles([fleet], { kind: undefined });
   const entries = readFolder(knownBlocks, rootsIn(documents[0]?.spec)[0] ?? '').map((entry) => {
     if (!isFileEntry(entry)) return [entry.path, entry.type === 'link' ? link(entry.target) : emptyFolder];
     const text = readFile(knownBlocks, entry.hash).toString('latin1');
     return [entry.path, entry.type === 'executable' ? executable(text) : text];
   });
-  return { count: documents.length, notes, files: Object.fromEntries(entries) };
+  return {
+    count: documents.length,
+    notes,
+    files: Object.fromEntries(entries),
+    ...(firstGap() && { gap: firstGap()?.sentence }),
+  };
 }
 
 const inFolder = (tree: Tree): Tree =>
@@ -37,6 +42,9 @@ test('a folder is its files by name, without leftovers, and none of them is read
     'VPN_BACKUP_1.conf': 'no copy',
     hook: executable('#!/bin/sh\n'),
     spool: emptyFolder,
+    'E/a': 'upper',
+    'e/a': 'lower',
+    [`${'a/'.repeat(31)}a`]: 'deep',
   };
   const found = await read(
     inFolder({ ...Object.fromEntries([...leftovers, 'hook_BASE_12'].map((name) => [name, '\0'])), ...delivered }),
@@ -78,6 +86,49 @@ test('git decides: what it tracks arrives, and what it ignores does not, not eve
   t.deepEqual(files, { ...tracked, new: 'new', hidden: link('b.key') });
 });
 
+/** Commits the fleet, and then runs a script in it. */
+const committed = (script: string) => ({
+  prepare(cwd: string): void {
+    const commit = 'git init -q ..; git add -A; git -c user.name=a -c user.email=a@example.com commit -qm a';
+    execFileSync('sh', ['-ec', `${commit}; ${script}`], { cwd, stdio: 'pipe' });
+  },
+});
+const held = { a: 'a', 'sub/deep/b': 'b', on: link('a'), run: executable('#!') };
+const withoutLinks = 'git config core.symlinks false; find . -type l -delete; git checkout -q .';
+
+test('a checkout that does not show what git holds of a folder is refused', async (t) => {
+  for (const [script, message, more] of [
+    ['git sparse-checkout set conf.d/other', /sub\/deep\/b is missing from this sparse checkout/, {}],
+    ['git update-index --skip-worktree conf.d/run; rm conf.d/run', /run is missing/, {}],
+    [withoutLinks, /on is a link in git, but a file/, {}],
+    ['git config core.ignorecase true', /has both .*SUB and .*sub,/, { 'SUB/c': '' }],
+  ] as const)
+    await t.throwsAsync(read(inFolder({ ...held, ...more }), committed(script)), { message }, script);
+  const file = { 'web.yaml': '{ kind: config, name: web, spec: { data: { a: !file on } } }', on: link('a'), a: 'a' };
+  await t.throwsAsync(read(file, committed(withoutLinks)), { message: /on is a link in git/ });
+});
+
+test('a checkout that shows the whole folder passes, and where its modes mean nothing, those of git count', async (t) => {
+  for (const script of [
+    'git sparse-checkout set conf.d',
+    'git update-index --skip-worktree conf.d/a',
+    'git config core.ignorecase true; git config core.symlinks false',
+    'git config core.fileMode false; chmod +x conf.d/a; chmod -x conf.d/run',
+  ])
+    t.deepEqual(
+      await read({ ...inFolder(held), 'notes/a.txt': '' }, committed(script)),
+      { count: 1, notes: [], files: held },
+      script,
+    );
+});
+
+test('a file of entities that the checkout lacks prevents pruning', async (t) => {
+  const files = { ...inFolder({ a: 'a' }), 'north/shop.yaml': '{ kind: router, name: shop }' };
+  t.regex((await read(files, committed('git sparse-checkout set conf.d'))).gap ?? '', /shop.yaml is missing/);
+  const linked = { ...inFolder({ a: 'a' }), north: link('../outside') };
+  t.regex((await read(linked, committed(withoutLinks))).gap ?? '', /north is a link in git/);
+});
+
 test('a folder that git ignores as a whole arrives whole', async (t) => {
   const { files } = await read({ 'conf.d/a.key': 'a', '.gitignore': 'conf.d/\n*.key\n' }, { prepare: checkout() });
   t.deepEqual(files, { 'a.key': 'a' });
@@ -104,11 +155,15 @@ const five = inFolder(numbered(5, () => ''));
 const refusals: Record<string, [Tree, RegExp, Parameters<typeof read>[1]?]> = {
   'a missing folder': [{}, /conf\.d cannot be read/],
   'a file': [{ 'conf.d': '' }, /is not a folder/],
-  'names in two cases': [{ 'conf.d/a/x': '', 'conf.d/A/y': '' }, /differ only in case/],
+  'a name that is not UTF-8': [
+    five,
+    /the name .*caf. is not UTF-8/,
+    { prepare: (fleet) => writeFileSync(Buffer.from(`${fleet}/conf.d/caf\xe9`, 'latin1'), '') },
+  ],
   'names in two Unicode forms': [{ 'conf.d/\u00e9': '', 'conf.d/e\u0301': '' }, /Unicode form/],
   'a loop through the fleet': [{ 'conf.d/a': link('../other'), 'other/b': link('../conf.d') }, /leads back/],
   'links that multiply': [{ ...multiplied, 'l7/a': '', 'conf.d/a': link('../l0') }, /more than/],
-  'a deep path': [{ 'conf.d/1/2/3/4/5/6/7/8/9': '' }, /more than 8 levels/],
+  'a deep path': [{ [`conf.d/${'a/'.repeat(32)}a`]: '' }, /more than 32 levels/],
   'too many files': [inFolder(numbered(folderFilesMax + 1, () => '')), /more than 5,000 files/],
   'a large file': [five, /0 has more than 16 MiB/, { prepare: grow(1, fileBytesMax + 1) }],
   'too many bytes': [five, /it has more than 64 MiB/, { prepare: grow(5, fileBytesMax) }],
