@@ -2,6 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
+import { cached } from '../util/memoize.js';
 import { tryOr } from '../util/try-or.js';
 import { plural } from '../util/words.js';
 import { type FolderEntry, isFileEntry } from './blocks.js';
@@ -43,17 +44,40 @@ export function expandData(
   view = programView,
   isRead: (path: readonly string[]) => boolean = () => true,
 ): unknown {
-  const files = new Map<string, unknown>();
-  const fileAt = (root: string): unknown => {
-    const bytes = files.has(root) ? undefined : readFile(blocks, root);
-    if (bytes !== undefined) files.set(root, isText(bytes) ? bytes.toString() : view.bytes(bytes));
-    return files.get(root);
+  const files = new Map<string, NonNullable<unknown>>();
+  return expandWith(data, blocks, view, (path, root) =>
+    isRead(path) ? cached(files, root, () => fileOf(blocks, root, view)) : '',
+  );
+}
+
+/** Expands one version of data after the other, and reads only the texts that the previous one did not have. */
+export function createExpander(blocks: Blocks): (data: unknown) => unknown {
+  let files = new Map<string, NonNullable<unknown>>();
+  return (data) => {
+    const earlier = files;
+    files = new Map();
+    return expandWith(data, blocks, programView, (_path, root) => {
+      const known = earlier.get(root);
+      return cached(files, root, () => (typeof known === 'string' ? known : fileOf(blocks, root, programView)));
+    });
   };
+}
+
+function fileOf(blocks: Blocks, root: string, view: FileView): NonNullable<unknown> {
+  const bytes = readFile(blocks, root);
+  return isText(bytes) ? bytes.toString() : (view.bytes(bytes) ?? '');
+}
+
+function expandWith(
+  data: unknown,
+  blocks: Blocks,
+  view: FileView,
+  fileAt: (path: readonly string[], root: string) => unknown,
+): unknown {
   return mapReferences(data, ({ type, root }, path) => {
-    const read = isRead(path) ? fileAt : () => '';
-    if (type === 'file') return read(root);
+    if (type === 'file') return fileAt(path, root);
     const named = view.entries(readFolder(blocks, root)).flatMap((entry) => {
-      if (isFileEntry(entry)) return [[entry.path, read(entry.hash)]];
+      if (isFileEntry(entry)) return [[entry.path, fileAt(path, entry.hash)]];
       return entry.type === 'link' ? [[entry.path, view.link(entry.target)]] : [];
     });
     return Object.fromEntries(named);

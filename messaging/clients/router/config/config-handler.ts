@@ -1,6 +1,6 @@
 /** The handler that a program passes to `onConfig`, and the calls to it, each of which has a time limit. */
 
-import { expandData } from '../../../contents/expand.js';
+import { createExpander } from '../../../contents/expand.js';
 import { type Blocks, noBlocks } from '../../../contents/read.js';
 import { formatDuration } from '../../../util/words.js';
 import { QuorateError } from '../../../wire/errors.js';
@@ -138,12 +138,12 @@ export class HandlerCalls {
   readonly times: Times = { ...defaultTimes };
   readonly #handler: RenderingHandler;
   readonly #clock: RouterClock;
-  readonly #blocks: Blocks;
+  readonly #expand: (data: unknown) => unknown;
   readonly #stopping = new AbortController();
 
   /** @throws QuorateError `invalid-config` */
   constructor(handler: RenderingHandler, clock: RouterClock, blocks = noBlocks) {
-    this.#blocks = blocks;
+    this.#expand = createExpander(blocks);
     this.#handler = handler;
     this.#clock = clock;
     if (typeof handler?.apply !== 'function') throw invalid('the handler has no function `apply`');
@@ -194,7 +194,7 @@ export class HandlerCalls {
     let call: Promise<unknown> = Promise.resolve();
     const failure = await this.#call('apply', this.times.applyTimeoutMs, (context) => {
       const copy = structuredClone(data) ?? undefined;
-      const given = this.rendering ? copy : (expandData(copy, this.#blocks) as JsonMap | undefined);
+      const given = this.rendering ? copy : (this.#expand(copy) as JsonMap | undefined);
       call = Promise.resolve(this.#handler.apply(given, { ...context, ...about }));
       return call;
     });

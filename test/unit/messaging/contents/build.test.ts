@@ -4,7 +4,7 @@ import test from 'ava';
 import * as fc from 'fast-check';
 import { blockBytesMax, isFileEntry, packBlock, unpackBlock } from '../../../../messaging/contents/blocks.js';
 import { isSameContent } from '../../../../messaging/contents/compare.js';
-import { expandData, schemaView } from '../../../../messaging/contents/expand.js';
+import { createExpander, expandData, schemaView } from '../../../../messaging/contents/expand.js';
 import { readFile, readFolder, verifiedBlocks } from '../../../../messaging/contents/read.js';
 import { rootsIn } from '../../../../messaging/contents/references.js';
 import { seededRandom } from '../../../support/random.js';
@@ -86,4 +86,20 @@ test('plain data equals a reference only if nothing would be lost', (t) => {
     [{ a: 'one' }, false],
   ] as const)
     t.is(isSameContent(plain, { files: storeTree(tree) }), isSame);
+});
+
+test('the next version of a folder is expanded without reading its unchanged texts', (t) => {
+  const packed = new Map<string, Uint8Array>();
+  const tree = Object.fromEntries(Array.from({ length: 10 }, (_, at) => [`${at}.conf`, `text ${at}`]));
+  let reads = 0;
+  const expand = createExpander(
+    verifiedBlocks((name) => {
+      reads += 1;
+      return packed.get(name);
+    }),
+  );
+  t.deepEqual(expand(storeTree(tree, packed)), tree);
+  reads = 0;
+  t.deepEqual(expand(storeTree({ ...tree, '3.conf': 'new' }, packed)), { ...tree, '3.conf': 'new' });
+  t.is(reads, 3, 'the folder, its page, and the file');
 });
