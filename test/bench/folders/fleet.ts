@@ -5,24 +5,27 @@ import path from 'node:path';
 import { formatPosition } from '../../../messaging/wire/position.js';
 import { outputOf, quorateOn } from '../../support/cli.js';
 import { fleetRouterId } from '../../support/fleet.js';
-import { configLine, routerLine, type Scene, textOf, timeoutMs, typeLine, writtenBytes } from './scene.js';
+import { configLine, routerLine, type Scene, textOf, timeoutMs, typeLine } from './scene.js';
 
 const stages = '--stages 1,25%,100% --bake 1s';
 const idsOf = (routers: number): readonly string[] => Array.from({ length: routers }, (_, at) => fleetRouterId(at));
 
 /** One changed line in a shared folder, beside the same change in a config of one line. */
 export async function measureSharedFolder(scene: Scene, files: number, routers: number): Promise<void> {
-  const { cluster, write, quorate, timed } = scene;
+  const { write, quorate, timed } = scene;
   const describe = (value: string): void =>
     write(
       'fleet/all.yaml',
       [typeLine, configLine('web', value), ...idsOf(routers).map((id) => routerLine(id, 'web'))].join('\n'),
     );
+  const apply = () => quorate(`apply -f fleet ${stages}`);
+  // The search for the longest turn keeps the leader busy, so it has runs of its own.
   const measure = async (what: string): Promise<void> => {
-    const before = writtenBytes(cluster.nats.pid);
-    const time = await timed(() => quorate(`apply -f fleet ${stages}`));
-    const each = ((writtenBytes(cluster.nats.pid) - before) / routers / 1_000).toFixed(1);
-    console.log(`${what}, ${routers} routers: ${each} KB for each; with 3 s of bake time, ${time}`);
+    const [before, atMs] = [await scene.routerBytes(), performance.now()];
+    await apply();
+    const [seconds, after] = [((performance.now() - atMs) / 1_000).toFixed(1), await scene.routerBytes()];
+    const each = (key: keyof typeof before) => `${((after[key] - before[key]) / routers / 1_000).toFixed(1)} KB ${key}`;
+    console.log(`${what}, ${routers} routers: ${each('received')} and ${each('sent')} by each; ${seconds} s`);
   };
   describe('allow');
   await quorate('apply -f fleet');
@@ -31,7 +34,7 @@ export async function measureSharedFolder(scene: Scene, files: number, routers: 
   await measure('a config of one line');
   for (let file = 0; file < files; file += 1) write(`fleet/conf.d/${file}.conf`, textOf(file));
   describe('!folder conf.d');
-  await measure(`a new folder of ${files} files`);
+  console.log(`a new folder of ${files} files: ${await timed(apply)}`);
   write('fleet/conf.d/7.conf', textOf(7).replace('allow', 'deny'));
   await measure(`one line among ${files} files`);
   await fleet.end();

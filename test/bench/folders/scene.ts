@@ -1,5 +1,5 @@
 /** A cluster of three controllers, and a working directory with a fleet's files. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { outputOf, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
@@ -22,14 +22,11 @@ export const routerLine = (id: string, config: string): string =>
 export const textOf = (file: number | string): string =>
   Array.from({ length: 25 }, (_, line) => `allow 10.${file}.${line}.0/24;`.padEnd(39, ' ')).join('\n');
 
-export const writtenBytes = (pid: number): number =>
-  Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
-
 export type Scene = Awaited<ReturnType<typeof startScene>>;
 
 export async function startScene() {
   const cwd = temporaryDirectory('folders');
-  const cluster = await startCluster({ timing: 'shipped' });
+  const cluster = await startCluster({ timing: 'shipped', natsConfig: 'http: "127.0.0.1:-1"' });
   const status = () => cluster.api.request('status.get', {}, { node: 'leader' });
   await eventually(async () => (await status()).gates.includes('contents'), { what: 'the gate `contents`' });
   const write = (name: string, text: string | Uint8Array): void => {
@@ -50,6 +47,16 @@ export async function startScene() {
       const agent = await startQuorate(['router', '--config', `${id}.json`, ...target], { cwd });
       await agent.waitForLog('and reloaded', timeoutMs);
       return agent;
+    },
+    /** The bytes that all simulated routers have received and sent. */
+    async routerBytes() {
+      const answer = await fetch(`${cluster.nats.monitorUrl}/connz?limit=100000`);
+      const { connections } = (await answer.json()) as {
+        connections: { name?: string; in_bytes: number; out_bytes: number }[];
+      };
+      const own = connections.filter(({ name }) => name?.includes('router-'));
+      const sum = (key: 'in_bytes' | 'out_bytes') => own.reduce((all, each) => all + each[key], 0);
+      return { received: sum('out_bytes'), sent: sum('in_bytes') };
     },
     async startRouters(routers: number) {
       const options = { routers, processes: 2, scope: 'own', configType: 'web.v1', hasLowPriority: true } as const;
