@@ -96,6 +96,20 @@ export function openDatabase(path: string, schema: Schema, options: OpenOptions)
   }
 }
 
+/** A transaction with this many bytes of files, or of one entry, counts as bulk data. */
+export const bulkBytesMin = 128 * 1024;
+
+/**
+ * Call this before a commit. Small writes repeat a few pages, but every page of bulk data is new, so a checkpoint of the
+ * usual size would hold the member for 100 ms.
+ */
+export function paceCheckpoints(database: Connection, isBulk: boolean): void {
+  if (bulkWriters.has(database) === isBulk) return;
+  database.pragma(`wal_autocheckpoint = ${isBulk ? checkpointPages / 5 : checkpointPages}`);
+  bulkWriters[isBulk ? 'add' : 'delete'](database);
+}
+const bulkWriters = new WeakSet<Connection>();
+
 /**
  * Preallocates the write-ahead log to its full size. Syncing a growing file also writes file system metadata, which
  * roughly doubles the time of a sync. SQLite overwrites the zeros and never mistakes them for

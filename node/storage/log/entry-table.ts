@@ -1,15 +1,17 @@
 /** The table `entries` of raft.db. Each read verifies that its entries are complete, and match their checksums. */
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { Entry, Index } from '../../raft/types.js';
-import { type Connection, toStorageError, translate } from '../database.js';
+import { bulkBytesMin, type Connection, paceCheckpoints, toStorageError, translate } from '../database.js';
 import { damagedEntry, type EntryRow, fromRow, toRow } from './entry-codec.js';
 
 export class EntryTable {
   readonly #path: string;
+  readonly #database: Connection;
   readonly #statements;
 
   constructor(database: Connection) {
     this.#path = database.name;
+    this.#database = database;
     this.#statements = prepare(database);
   }
 
@@ -59,7 +61,12 @@ export class EntryTable {
   }
 
   append(entries: readonly Entry[]): void {
-    for (const entry of entries) this.#statements.insert.run(...toRow(entry));
+    const rows = entries.map(toRow);
+    paceCheckpoints(
+      this.#database,
+      rows.some((row) => row[3].length >= bulkBytesMin),
+    );
+    for (const row of rows) this.#statements.insert.run(...row);
   }
 
   deleteFrom(index: Index): void {

@@ -37,6 +37,8 @@ export class ContentTables implements ContentStore {
   readonly #database: Connection;
   #statements: ReturnType<typeof prepare> | undefined;
   #totalBytes: number | undefined;
+  /** The bytes that were inserted since the model was last committed. */
+  gatheredBytes = 0;
 
   constructor(database: Connection) {
     this.#database = database;
@@ -58,6 +60,7 @@ export class ContentTables implements ContentStore {
 
   insert(row: BlockRow, packed: Uint8Array): void {
     this.#totalBytes = this.totalBytes() + row.bytes;
+    this.gatheredBytes += packed.length;
     this.#statements ??= prepare(this.#database.exec(tablesSql));
     this.#statements.insert.run({ ...row, bodyId: this.#statements.insertBody.run(packed).lastInsertRowid });
   }

@@ -20,7 +20,15 @@ import type {
   RecordBucket,
   RecordTypes,
 } from '../../model/store.js';
-import { type Connection, openDatabase, settingsOf, toStorageError, translate } from '../database.js';
+import {
+  bulkBytesMin,
+  type Connection,
+  openDatabase,
+  paceCheckpoints,
+  settingsOf,
+  toStorageError,
+  translate,
+} from '../database.js';
 import { sizeOf } from '../directory/files.js';
 import type { RecordRow } from '../model-swap/restored-records.js';
 import { modelSchema } from '../schema.js';
@@ -37,6 +45,7 @@ const modelOptions = { synchronous: 'NORMAL' } as const;
 
 /** Number of journal rows after which the open SQLite transaction is committed automatically. */
 const gatheredRowsMax = 2_000;
+const gatheredBytesMax = 2 ** 20;
 
 export class SqliteModelStore implements SelfDurableModelStore {
   /** Called when damage is detected, before the error is thrown. */
@@ -221,7 +230,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
     } finally {
       this.#lastEntity = undefined;
       this.#working = false;
-      if (this.#gathered >= gatheredRowsMax) this.commit();
+      if (this.#gathered >= gatheredRowsMax || this.contents.gatheredBytes >= gatheredBytesMax) this.commit();
     }
   }
 
@@ -233,6 +242,8 @@ export class SqliteModelStore implements SelfDurableModelStore {
     this.#gathered = 0;
     if (!this.#database.inTransaction) return;
     try {
+      paceCheckpoints(this.#database, this.contents.gatheredBytes >= bulkBytesMin);
+      this.contents.gatheredBytes = 0;
       if (this.#isMetaUnwritten) this.#statements.putMeta.run(JSON.stringify(this.#meta));
       this.#isMetaUnwritten = false;
       this.#statements.commit.run();
