@@ -151,6 +151,7 @@ test('a link is judged by where it leads, and the rejection names the key that w
     missing: false,
     'sub/up': false,
     'sub/up/sub/a': false,
+    'sub/up/../a': false,
     'sub/up/../outside/a': false,
     '../outside/allowed/../a': false,
     '../outside/allowed-too': false,

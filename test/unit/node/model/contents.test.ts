@@ -6,7 +6,8 @@ import * as fc from 'fast-check';
 import { encodeBlock, hashOfBlock, packBlock } from '../../../../messaging/contents/blocks.js';
 import { rootsIn } from '../../../../messaging/contents/references.js';
 import { supportedVersions } from '../../../../messaging/wire/protocol.js';
-import { putBlocks, uploadKeptMs } from '../../../../node/model/contents.js';
+import type { RolloutPlan, StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
+import { collect, putBlocks, uploadKeptMs } from '../../../../node/model/contents.js';
 import { type Command, nextToFree } from '../../../../node/model/index.js';
 import { SqliteModelStore } from '../../../../node/storage/model/model-store.js';
 import { inShort, Model, stamp } from '../../../core/model/support.js';
@@ -104,6 +105,35 @@ test('at the limit, the oldest undo loses its contents first, and an upload is r
     ['stored', false, false, true],
     ['contents-full', false, false, true],
   ]);
+});
+
+test('an unfinished rollout keeps what it will write and what its undo needs, also at the limit', (t) => {
+  const model = begun();
+  const [stable, first, second] = [folder(1), folder(2), folder(3)];
+  const rollout: StagedRollout = {
+    ...{ id: 'rollout-one', title: 'config web', input: '', bakeMs: 0, revision: 1, state: 'running' },
+    ...{ startedBy: 'olga', startedAt: 0, stages: [1, 1], stage: 0, written: 0, position: null, offline: [] },
+  };
+  const writes = [first, second].map(({ files }, at): RolloutPlan['writes'][number] => ({
+    ...{ stage: at + 1, type: 'updated', kind: 'config', id: at === 0 ? 'one' : 'two', version: at === 0 ? 2 : 1 },
+    patch: { spec: { data: { files } } },
+  }));
+  const start: Command = { type: 'rollout.put', rollout, plan: { stages: [['a'], ['b']], writes } };
+  model.apply(put(stable.blocks), refer('one', stable.files), put(first.blocks));
+  t.is(inShort(model.apply(start)), 'refused contents-missing');
+  model.apply(put(second.blocks), start);
+  model.apply({ ...refer('one', first.files), requestId: `${rollout.id}-1`, rollout: rollout.id } as Command);
+  const kept = () => {
+    while (collect(model.store, later, 0));
+    return [stable, first, second].map(({ root }) => model.store.contents.row(root) !== undefined);
+  };
+  t.deepEqual(kept(), [true, true, true]);
+  model.apply({
+    type: 'rollout.put',
+    rollout: { ...rollout, revision: rollout.revision + 1, state: 'completed' },
+    plan: null,
+  });
+  t.deepEqual(kept(), [false, true, false]);
 });
 
 test('after drawn uploads, changes and collections, the counts are right, and SQLite agrees across restarts', (t) => {
