@@ -3,11 +3,13 @@
  * block in 4, one byte that is 1 if the block has children, and the packed block. Records are only appended, so a change
  * writes only its own blocks, and a crash can damage only the end.
  */
+
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { replaceFileSync } from '../files/atomic-file.js';
 import { tryOr } from '../util/try-or.js';
+import { unpackBlock } from './blocks.js';
 
 export const packFileName = 'quorate-contents.pack';
 const headBytes = 37;
@@ -60,8 +62,10 @@ export class PackFile {
     return packed;
   };
 
-  forget(hash: string): void {
-    this.#blocks.delete(hash);
+  /** Reads every block. */
+  forgetDamaged(): void {
+    for (const hash of this.#blocks.keys())
+      if (unpackBlock(this.packed(hash) ?? new Uint8Array())?.hash !== hash) this.#blocks.delete(hash);
   }
 
   /** If the write fails, the blocks are kept in memory, and the error is thrown. */

@@ -34,12 +34,12 @@ export class LocalContents {
     return this.#pack;
   }
 
-  /** A damaged block is forgotten, so that it is fetched again. */
+  /** Damage rarely ends at one block, so all damaged ones are forgotten, and fetched again. */
   readonly blocks: Blocks = (hash) => {
     try {
       return verifiedBlocks(this.#file.packed)(hash);
     } catch (error) {
-      this.#file.forget(hash);
+      if (this.#file.hasChildren(hash) !== undefined) this.#file.forgetDamaged();
       this.#complete.clear();
       this.#onDamage();
       throw error;
