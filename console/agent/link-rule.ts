@@ -19,13 +19,15 @@ export function linkProblem(entries: readonly DeliveredEntry[], rule: LinkRule):
   const types = typesOf(
     links.length === 0 ? [] : entries.map(({ path, type }) => ({ path, type: type === 'plain' ? 'file' : type })),
   );
-  const refused = links.find(
-    (link) => innerTarget(link, types, [rule.path, rule.realPath]) === undefined && !isAllowed(link, rule),
-  );
+  const folders = [rule.path, rule.realPath];
+  // A link to an allowed link leads where that one does, as in /etc/ssl/certs.
+  const allowed = links.filter((link) => innerTarget(link, types, folders) === undefined && isAllowed(link, rule));
+  const targets = new Map([...types, ...allowed.map(({ path }) => [path, 'file'] as const)]);
+  const refused = links.find((link) => innerTarget(link, targets, folders) === undefined && !isAllowed(link, rule));
   const shown = (text: string) => visibleLine(shortened(text));
   return (
     refused &&
-    `the link ${shown(refused.path)} leads to ${shown(refused.target)}, which is not delivered; to allow that, add its target to \`linksTo\` in the rule`
+    `the link ${shown(refused.path)} leads to ${shown(refused.target)}, which is no delivered file or subfolder; to allow that, add its target to \`linksTo\` in the rule`
   );
 }
 

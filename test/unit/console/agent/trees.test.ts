@@ -140,13 +140,16 @@ for (const linksTo of [[], ['/']])
   });
 
 test('a link is judged by where it leads, and the rejection names the key that would allow it', async (t) => {
-  const tree = { 'sub/a': 'a', 'sub/up': link('..') };
+  const tree = { 'sub/a': 'a', 'sub/up': link('..'), allowed: link('../outside/allowed') };
   const targets = (here: string): Record<string, boolean> => ({
     'sub/a': true,
     './sub/../sub': true,
     [`${here}/conf.d/sub/a`]: true,
     '/dev/null': true,
     '../outside/allowed/a': true,
+    allowed: true,
+    'allowed/..': false,
+    'allowed/../a': false,
     '/dev/zero': false,
     missing: false,
     'sub/up': false,
