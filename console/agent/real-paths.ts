@@ -1,8 +1,10 @@
 /**
  * Lets `check` see new files under their real paths, in a private mount namespace. A folder that gains or loses an entry is
- * covered by a stand-in, in which each other entry is a mount of the real one. Nothing is copied, and the program sees no change.
+ * covered by a stand-in, in which each other entry is a mount of the real one. The program sees no change.
  */
+
 import { spawnSync } from 'node:child_process';
+import type { Stats } from 'node:fs';
 import {
   chmodSync,
   chownSync,
@@ -17,8 +19,9 @@ import {
 import { basename, dirname, join, sep } from 'node:path';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
 import { cached } from '../../messaging/util/memoize.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import { isSpareFolder } from '../contents/file-names.js';
-import { type FileSet, type FileVersion, permittedOwner, realPathOf } from './file-version.js';
+import { type FileSet, type FileVersion, permittedOwner, readEntry, realPathOf } from './file-version.js';
 import { entryAt, isBelow, type Layout, setgidBit } from './folder.js';
 
 type Changes = ReadonlyMap<string, FileVersion | null>;
@@ -28,6 +31,9 @@ type Namespace =
   | { readonly unshare?: undefined; readonly problem: string };
 
 const probeMaxMs = 10_000;
+/** The time of `mount -a` grows with the square of its entries, so further small files are copied. */
+const mountsBeforeCopies = 200;
+const copiedBytesMax = 64 * 1024;
 /** The first needs `CAP_SYS_ADMIN`, and the second a user namespace. */
 const commands = ['unshare --mount', 'unshare --mount --map-current-user --keep-caps'];
 
@@ -145,12 +151,18 @@ class StandIns {
       if (this.#made.has(path) && readdirSync(place).length === 0) rmdirSync(place);
     } else if (entry?.isSymbolicLink()) {
       if (version === undefined) symlinkSync(readlinkSync(path), place);
-    } else if (entry !== undefined && (version === undefined || !entry.isFile())) {
-      if (entry.isDirectory()) mkdirSync(place);
-      else writeFileSync(place, '');
-      this.mounts.push([path, place]);
-    }
+    } else if (entry !== undefined && (version === undefined || !entry.isFile())) this.#show(path, place, entry);
     return place;
+  }
+
+  /** Shows an entry that the change leaves as it is. */
+  #show(path: string, place: string, entry: Stats): void {
+    const isCopied = this.mounts.length >= mountsBeforeCopies && entry.isFile() && entry.size <= copiedBytesMax;
+    const file = isCopied ? tryOr(() => readEntry(path), null) : null;
+    if (entry.isDirectory()) mkdirSync(place);
+    else writeFileSync(place, file?.bytes ?? '');
+    if (file === null) this.mounts.push([path, place]);
+    else setAccess(place, file, file.gid);
   }
 }
 

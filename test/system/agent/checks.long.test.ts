@@ -121,3 +121,14 @@ for (const [folder, name] of [
       t.deepEqual([fs.statSync(at('temp')).uid, fs.statSync(at('cache')).uid], [4242, 4242]);
     },
   );
+
+only(hasRealPaths)('a check sees thousands of other files beside the change, without a mount for each', async (t) => {
+  const { at, apply } = siteWith({});
+  for (let file = 0; file < 3_000; file += 1) fs.writeFileSync(at(`etc/${file}`), `${file}\n`, { mode: 0o640 });
+  const check = [
+    'test $(grep -c "$HERE/etc" /proc/self/mountinfo) -lt 1000',
+    'test $(cat "$QUORATE_DIR"/* | sort -u | wc -l) = 3001',
+    'test $(find "$QUORATE_DIR" -perm 640 | wc -l) = 3000',
+  ].join('\n');
+  await t.notThrowsAsync(apply({ folder: { path: at('etc'), field: 'files' }, check }, { files: { a: 'new' } }));
+});
