@@ -7,7 +7,9 @@ import { differingPaths, type FileSet, hasOtherContents, readSet } from './file-
 import type { SavedSet } from './record.js';
 import type { SiteFiles } from './site-files.js';
 
-export type DraftCall = Pick<ApplyCall, 'revision' | 'passed' | 'good' | 'isUndo'> & { readonly signal: AbortSignal };
+export type DraftCall = Pick<ApplyCall, 'revision' | 'passed' | 'good' | 'stable' | 'isUndo'> & {
+  readonly signal: AbortSignal;
+};
 
 export interface Draft {
   /** Only the files that the data gives. */
@@ -43,13 +45,20 @@ export async function draftOf(site: SiteFiles, commands: RuleCommands, data: unk
     ...passed.map(({ files }) => files),
   ];
   const rendered = await commands.render(data, earlier, { signal, revision });
-  const { deleted, undecided } = site.holdings.takenOver(site.record, rendered, sets[call.good ?? '']);
+  const [good, stable] = [call.good, call.stable].map((key) => sets[key ?? '']);
+  const { deleted, undecided, early } = site.holdings.takenOver(site.record, rendered, good, stable);
   // Only the certainty that a change is no undo deletes a file that somebody else has written.
-  const isRemoval = undecided.length > 0 && (await call.isUndo?.()) === false;
-  const files = { ...readSet([...deleted, ...(isRemoval ? undecided : [])], () => null), ...rendered };
+  const isRemoval = undecided.length + early.length > 0 && (await call.isUndo?.()) === false;
+  const files = { ...readSet([...deleted, ...(isRemoval ? [...undecided, ...early] : [])], () => null), ...rendered };
   const wanted = site.filesOf({ revision, files });
   const running = loaded === noConfig.key ? {} : (site.loaded?.files ?? {});
-  const set = { data, revision, files, ...(emptyFolders.length > 0 && { emptyFolders: [...emptyFolders] }) };
+  const set = {
+    data,
+    revision,
+    files,
+    ...(emptyFolders.length > 0 && { emptyFolders: [...emptyFolders] }),
+    ...(isRemoval && early.length > 0 && { deletedEarly: early }),
+  };
   return {
     rendered,
     set,

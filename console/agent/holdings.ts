@@ -7,7 +7,7 @@ import { type FileSet, type FileVersion, sha256Of } from './file-version.js';
 import { isBelow } from './folder.js';
 import type { RuleRecord, SavedSet, Scope } from './record.js';
 
-type Files = Pick<SavedSet, 'revision' | 'files'> | undefined;
+type Files = Pick<SavedSet, 'revision' | 'files' | 'deletedEarly'> | undefined;
 
 const union = (...lists: readonly (readonly string[])[]): string[] => [...new Set(([] as string[]).concat(...lists))];
 const filtered = <Value>(all: Readonly<Record<string, Value>>, isKept: (path: string) => boolean) =>
@@ -89,20 +89,28 @@ export class Holdings {
 
   /**
    * Sorts the files that were taken over, and that `files` lacks. One that good data has had is `deleted`. It is `undecided` if
-   * the folder returns to what it had before that file, as it does in an undo. All others get their originals back.
+   * the folder returns to what it had before that file, as it does in an undo. One that only `stable` data on probation has
+   * had is `early`, unless the folder returns. All others get their originals back.
    */
-  takenOver(record: RuleRecord, files: FileSet, good: Files) {
+  takenOver(record: RuleRecord, files: FileSet, good: Files, stable: Files) {
     const held = new Set(record.held);
     const goodFiles = good?.revision ? good.files : {};
     const isFolders = (path: string): boolean => this.isInFolder(path) && record.dropped?.[path] === undefined;
-    const settled = Object.keys(record.originals).filter(
-      (path) => record.originals[path] && isFolders(path) && !files[path] && (!held.has(path) || path in goodFiles),
+    const left = Object.keys(record.originals).filter(
+      (path) => record.originals[path] && isFolders(path) && !files[path],
     );
-    const digest = settled.length > 0 ? this.#digestOf(files) : '';
+    const { settled = [], young = [] } = Object.groupBy(left, (path) =>
+      !held.has(path) || path in goodFiles ? 'settled' : 'young',
+    );
+    const digest = left.length > 0 ? this.#digestOf(files) : '';
+    const stableFiles = stable?.revision ? stable.files : {};
+    const early = young.filter((path) =>
+      stableFiles[path] ? record.takenFrom?.[path] !== digest : path in stableFiles,
+    );
     const { deleted = [], undecided = [] } = Object.groupBy(settled, (path) =>
       held.has(path) && goodFiles[path] && record.takenFrom?.[path] === digest ? 'undecided' : 'deleted',
     );
-    return { deleted, undecided };
+    return { deleted, undecided, early };
   }
 
   /** The record before the set is written. `made` are the folders that the write will create. */
@@ -145,6 +153,7 @@ export class Holdings {
     const held = union(
       this.deliveredBy(record, set),
       record.held.filter((path) => !this.#mayHold(record, path) && !this.#named.has(path)),
+      set?.deletedEarly?.filter((path) => record.originals[path]) ?? [],
     );
     const [own, mayReturn] = [new Set(held), new Set(Object.values(record.sets).flatMap(renderedIn))];
     const isKept = (path: string): boolean =>

@@ -28,6 +28,8 @@ const savedSetSchema = z.object({
   unchanged: z.array(z.string()).optional(),
   /** Null stands for a file that was taken over, and is deleted. */
   files: fileSetSchema,
+  /** The deleted files that the last good data has never had. They stay held, because going back to it restores them. */
+  deletedEarly: z.array(z.string()).optional(),
   /** Relative to the rule's folder. */
   emptyFolders: z.array(z.string()).optional(),
 });

@@ -34,7 +34,11 @@ export interface ConfigGuardOptions {
   readonly onChange: () => void;
 }
 
+const stableKeysMax = 16;
+
 export class ConfigGuard {
+  /** The keys of the newest data that the model has asked for outside a stage. */
+  #stable: readonly string[] = [];
   readonly #options: ConfigGuardOptions;
   readonly #random: number;
   #state: GuardState;
@@ -112,6 +116,7 @@ export class ConfigGuard {
 
   /** Sets the data that the model asks for. */
   want(content: Content, position: Position, router: Demand['router'], isStaged = false): void {
+    if (!isStaged) this.#stable = [...new Set([...this.#stable, content.key])].slice(-stableKeysMax);
     this.#enter(want(this.#state, { content, position, router, isStaged }, this.#context()));
   }
 
@@ -234,7 +239,8 @@ export class ConfigGuard {
     const [passed, good] = [passedKeys(this.#state), this.#state.record.good?.key];
     const isUndo = async () => (await this.#askAboutUndo())?.isUndo;
     const previousData = this.#options.calls.rendering ? passedContents(this.#state).at(-1)?.data : undefined;
-    const call = { reason, revision: revisionOf(key), key, passed, good, isUndo, previousData, mayHaveHarmed };
+    const stable = passed.findLast((each) => this.#stable.includes(dataKeyOf(each)));
+    const call = { reason, revision: revisionOf(key), key, passed, good, stable, isUndo, previousData, mayHaveHarmed };
     const returnsOriginals = data === null && this.#state.record.withdrawn && this.#context().hasOriginals;
     const { calls, saveModel } = this.#options;
     const [failure] = await Promise.all([

@@ -54,6 +54,8 @@ export interface ApplyCall {
   readonly passed: readonly string[];
   /** The key of the last good data. */
   readonly good?: string | undefined;
+  /** The newest of those keys whose data is known to have been more than a stage of a rollout. */
+  readonly stable?: string | undefined;
   /** Asks whether an undo has brought this data. Undefined if no controller says. */
   readonly isUndo?: () => Promise<boolean | undefined>;
   /** The data of the newest of those keys. */

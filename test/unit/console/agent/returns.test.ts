@@ -1,8 +1,10 @@
 /** After each step of a drawn script, every file and mode of a site is as a simple model says. */
+
 import assert from 'node:assert';
 import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import * as fc from 'fast-check';
 import { drawn } from '../../../support/texts.js';
@@ -44,6 +46,8 @@ class Script {
   edit: { readonly name: string; readonly text: string } | undefined;
   readonly #edits: string[] = [];
   readonly #modes = new Map<string, string>();
+  /** The files of the folder before the data had this one. */
+  readonly #takenFrom = new Map<string, Tree>();
   #count = 0;
   /** No later health check has cleared the program, so the agent reloads it once to see whether it runs. */
   #wasIllWithoutData = false;
@@ -58,10 +62,14 @@ class Script {
     }
   }
 
-  /** A hand-written file that good data has had does not return when it leaves the data. */
+  /** A hand-written file does not return when it leaves the data, unless that reverts its takeover before it is good. */
   next(files: Tree, main = 'fine'): State {
     this.#count += 1;
-    const isDisplaced = (name: string) => name in filesOf(this.good) && name in filesOf(this.state.data);
+    const had = filesOf(this.state.data);
+    for (const name of Object.keys(files))
+      if (!(`conf.d/${name}` in had)) this.#takenFrom.set(`conf.d/${name}`, this.state.data?.files ?? {});
+    const isDisplaced = (name: string) =>
+      name in had && (name in filesOf(this.good) || !isDeepStrictEqual(this.#takenFrom.get(name), files));
     const data = { main: `${main} ${this.#count}`, files };
     const stays = ([name]: [string, string]) => name in filesOf(data) || !isDisplaced(name);
     const byHand = Object.entries(this.state.byHand).filter(stays);
@@ -415,4 +423,34 @@ test('a file that moves into the folder of its rule gets its original back, unle
     await site.give({ files: {} });
     t.deepEqual(listingOf(site.at('etc')), expected);
   }
+});
+
+async function withFreshTakeover(isStaged = false) {
+  const site = new GuardedSite((at) => ({ files: [], folder: { path: at('etc'), field: 'files' } }));
+  site.put('etc/a', 'by hand', 0o600);
+  await site.give({ files: { b: 'one' } });
+  await site.pass(probationMs);
+  await site.give({ files: { a: 'one', b: 'one' } }, { isStaged });
+  return { site, original: () => listingOf(site.at('etc'))['a'] };
+}
+
+for (const [title, isStaged, files, original] of [
+  ['is deleted by a new change', false, { c: 'one', b: 'one' }, undefined],
+  ['returns with a revert', false, { b: 'one' }, '600 by hand'],
+  ['returns if only a stage has had it', true, { c: 'one', b: 'one' }, '600 by hand'],
+] as const)
+  test(`within the probation of its takeover, a file ${title}`, async (t) => {
+    const taken = await withFreshTakeover(isStaged);
+    await taken.site.give({ files });
+    t.is(taken.original(), original);
+    await taken.site.give({ files: { ...files, d: 'one' } });
+    await taken.site.pass(probationMs);
+    t.is(taken.original(), original);
+  });
+
+test('a file that was deleted within that probation returns with the last good data', async (t) => {
+  const { site, original } = await withFreshTakeover();
+  await site.give({ files: { c: 'one', b: 'one' } });
+  await site.give({ files: { b: 'one' } }, { isUndo: true });
+  t.is(original(), '600 by hand');
 });
