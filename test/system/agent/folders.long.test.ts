@@ -1,6 +1,7 @@
 /** A stored folder on its way from git to real agents, back again, and through every copy of the model. */
+
 import { randomBytes } from 'node:crypto';
-import { rmSync } from 'node:fs';
+import { copyFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import ava from 'ava';
 import { fileBytesMax } from '../../../messaging/contents/blocks.js';
@@ -8,11 +9,12 @@ import { encodeBlocksAnswer } from '../../../messaging/contents/blocks-answer.js
 import { rootsIn } from '../../../messaging/contents/references.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
-import { outputOf } from '../../support/cli.js';
+import { outputOf, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
+import { runQuorate } from '../../support/process.js';
 import { seededRandom } from '../../support/random.js';
 import { once } from '../../support/shared-setup.js';
-import { emptyFolder, executable, link, randomText, storeTree, type Tree } from '../../support/trees.js';
+import { emptyFolder, executable, link, randomText, storeTree, type Tree, writeTree } from '../../support/trees.js';
 import { eventually, patiently } from '../../support/wait.js';
 import { folderFleet } from './support/folder-fleet.js';
 
@@ -77,13 +79,42 @@ test('a snapshot, an export and the saved model of a router each bring the folde
   for (const words of ways) {
     const cluster = await startCluster({ controllers: 1 });
     const other = await folderFleet(cluster, ids);
-    await outputOf(other.quorate(...words));
+    await outputOf(quorateOn(cluster, { call: runQuorate, timeoutMs: 120_000 })(...words));
     await other.start('shop-1');
     await other.settled();
     t.true(isDeepStrictEqual(other.treeOf('shop-1'), tree), words.join(' '));
     await other.stop();
     await cluster.end();
   }
+});
+
+test("an import from a router's model without its pack names the config whose files are lost", async (t) => {
+  const { at } = await started();
+  const cluster = await startCluster({ controllers: 1 });
+  t.teardown(() => cluster.end());
+  const other = await folderFleet(cluster, []);
+  // This process knows the files from its `apply`.
+  const inOwnProcess = quorateOn(cluster, { call: runQuorate });
+  copyFileSync(at('shop-1/data/model.json'), other.at('model.json'));
+  const { stdout, stderr } = await inOwnProcess('import', other.at('model.json'), '--dry-run');
+  t.regex((stdout + stderr).replaceAll(/\s+/g, ' '), /none of the given routers has its files.* from git web /);
+});
+
+test('a plan lists a shared folder once, and the metric counts it once', async (t) => {
+  const cluster = await startCluster({ controllers: 1, nodeArguments: ['--http', '127.0.0.1:0'] });
+  t.teardown(() => cluster.end());
+  const { at, quorate } = await folderFleet(cluster, []);
+  const config = (name: string) => `- { kind: config, name: ${name}, spec: { type: a, data: { files: !folder d } } }`;
+  const entities = ['- { kind: configType, name: a, spec: { schema: {} } }', ...['one', 'two', 'three'].map(config)];
+  writeTree(at('fleet'), { 'all.yaml': entities.join('\n'), 'd/only.conf': 'a line\n'.repeat(1_000) });
+  const plan = await outputOf(quorate('diff', '-f', at('fleet')).then((result) => ({ ...result, code: 0 })));
+  t.deepEqual([plan.match(/only\.conf/g)?.length, plan.match(/as in /g)?.length], [1, 2]);
+  await outputOf(quorate('apply', '-f', at('fleet')));
+  const { http } = await cluster.api.request('status.get', {}, { node: 'n1' });
+  const bytes = async () =>
+    Number(/^quorate_contents_bytes\S* (\d+)/m.exec(await (await fetch(`http://${http}/metrics`)).text())?.[1]);
+  await eventually(async () => (await bytes()) > 7_000, { what: 'the metric' });
+  t.true((await bytes()) < 8_000);
 });
 
 test('the plan of a restore shows the files that differ, also beside one of the largest size', async (t) => {

@@ -1,8 +1,9 @@
 /** Several routers do not load untried data together when they are enabled. Real controllers and router clients. */
+
 import test, { type ExecutionContext } from 'ava';
 import * as fc from 'fast-check';
 import { connectRouter } from '../../../messaging/index.js';
-import { productDefaults, quorateOn } from '../../support/cli.js';
+import { outputOf, productDefaults, quorateOn } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { drawn } from '../../support/texts.js';
@@ -132,7 +133,8 @@ test('sites with their own configs need one canary, also under a new leader', as
   t.regex((await apply(2, [])).stderr, refusal, 'data of an earlier change');
 
   await cluster.restart(await cluster.leader());
-  t.like(await apply(2, others), { code: 0 });
+  await cluster.leader();
+  await outputOf(apply(2, others));
   await eventually(async () => (await apply(2, [], ' --dry-run')).code === 0, {
     what: 'the canary',
     timeoutMs: 90_000,

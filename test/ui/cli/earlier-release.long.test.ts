@@ -54,6 +54,7 @@ for (const [what, options] of [
 
     await cluster.restart('n1', {});
     if (what === 'leader') await cluster.leader();
+    await eventually(async () => (await quorate('model list service')).code === 0, { what: 'n1 to answer' });
     await outputOf(quorate('model create service --name new'));
   });
 

@@ -39,3 +39,9 @@ test('a selector chooses by tags, role attributes and fields, as kubectl does', 
     ['berlin', '5', ''],
   );
 });
+
+test('a selector has at most 100 terms, and the values of one term do not count', (t) => {
+  const list = (count: number) => Array.from({ length: count }, (_, at) => `a${at}`).join();
+  t.notThrows(() => [parseSelector(list(100)), parseSelector(`site in (${list(200)})`)]);
+  t.throws(() => parseSelector(list(101)), { message: /101 terms; the limit is 100/ });
+});
