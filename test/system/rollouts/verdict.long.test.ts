@@ -72,7 +72,10 @@ step('an agent without a rule fails every run, until it has one', async (t) => {
   t.regex(told(await quorate('model update config dns --set data.text=two')), noRule);
   const unused = Array.from({ length: 9 }, (_, at) => configOf(`large-${at}`, 'x'.repeat(60_000), 'web'));
   const large = fileOf(configOf('dns', 'large'), ...unused);
-  t.regex(told(await quorate('apply', '-f', large, ...stages)), /^exit 1\n.*rollout is complete, but there is no rule for dns/s);
+  t.regex(
+    told(await quorate('apply', '-f', large, ...stages)),
+    /^exit 1\n.*rollout is complete, but there is no rule for dns/s,
+  );
   t.regex(told(await apply('dns', 'three', ...stages)), /^exit 1\n.*rollout is complete, but there is no rule/s);
   t.regex(told(await quorate('rollout status --watch')), noRule);
   t.regex(told(await apply('web', 'two')), /^exit 0\n.*2 applied.*config dns is not current on b/s);
