@@ -97,7 +97,7 @@ test('writes, lists, history, undo, joins, snapshots, restores and routers work 
   await eventually(async () => (await diff()).code === 0, { what: 'the remedy to work', timeoutMs: 60_000 });
 });
 
-test('with the default limit, lists of past changes hold 512 KiB', async (t) => {
+test('with the default limit, lists of past changes hold as much as a leaf node accepts', async (t) => {
   const cluster = await startCluster({ controllers: 1 });
   t.teardown(() => cluster.end());
   const { api } = cluster;
@@ -115,7 +115,7 @@ test('with the default limit, lists of past changes hold 512 KiB', async (t) => 
       { kind: 'config', id, patch: { spec: spec('y') } },
       id === 'a' ? { requestId: 'four-configs' } : { requestId: `four-configs-${id}`, partOf: 'four-configs' },
     );
-  t.is((await api.request('model.plan-undo', { change: 'four-configs' })).steps.length, 4);
+  t.is((await api.request('model.plan-undo', { change: 'four-configs' })).steps.length, 2);
   for (const letter of 'pqrs')
     await api.request('model.update', { kind: 'config', id: 'a', patch: { spec: spec(letter) } });
   t.is((await api.request('model.history', { kind: 'config', ref: 'a' })).changes.length, 4);
