@@ -46,7 +46,7 @@ if (isSupported(process.versions.node)) {
   await (await program()).main(args);
 } else {
   console.error(
-    `quorate needs Node 22.20 or later, or 24 or later, but this is Node ${process.versions.node}: start it with a newer one. If this Node installed quorate, npm has left out SQLite, so install quorate again with the newer one.`,
+    `quorate needs Node 26 or later, but this is Node ${process.versions.node}: start it with a newer one. If this Node installed quorate, npm has left out SQLite, so install quorate again with the newer one.`,
   );
   process.exitCode = 2;
 }

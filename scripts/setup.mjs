@@ -32,7 +32,7 @@ function parse(args) {
 
 const [major] = process.versions.node.split('.').map(Number);
 if (major < 20)
-  fail(`Node ${process.versions.node} is too old to set up; install Node 20 or later (https://nodejs.org).`, 2);
+  fail(`Node ${process.versions.node} is too old to set up; install Node 26 or later (https://nodejs.org).`, 2);
 
 const options = parse(process.argv.slice(2));
 const steps = [

@@ -62,7 +62,7 @@ if (process.env.npm_lifecycle_event !== undefined)
   setInterval(() => process.ppid !== parent && interrupt(), 500).unref();
 
 async function runAva(args) {
-  const program = path.join(root, 'node_modules/ava/entrypoints/cli.mjs');
+  const program = path.join(root, 'node_modules/ava/entrypoints/cli.js');
   ava = spawn(node.file, [program, ...args], { cwd: root, stdio: ['ignore', 'pipe', 'inherit'], env });
   let output = '';
   ava.stdout.setEncoding('utf8').on('data', (text) => {

@@ -29,7 +29,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: sudo env PATH="$PATH" .ci/run
 
@@ -48,7 +48,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: sudo env PATH="$PATH" npm run suite ${{ matrix.suite }}
 
@@ -63,7 +63,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - run: npm run archive archives
       - uses: actions/upload-artifact@v4
         with:
@@ -71,24 +71,20 @@ jobs:
           path: archives
           if-no-files-found: error
 
-  # The gate runs the quick tier with one Node and one seed, so the others are tried at night.
+  # The gate runs the quick tier with one Node and one seed, so the oldest Node and other seeds are tried at night.
   quick:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [node-oldest, node-24.0, node-newest]
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
-      - run: npm run setup -- --with ${{ matrix.node }}
+          node-version: 26
+      - run: npm run setup -- --with node-oldest
       - run: npm test
         env:
-          QUORATE_TEST_NODE: .tools/bin/${{ matrix.node }}
+          QUORATE_TEST_NODE: .tools/bin/node-oldest
           QUORATE_TEST_SEED: ${{ github.run_number }}

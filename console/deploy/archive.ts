@@ -82,18 +82,21 @@ export interface Platform {
   readonly machine: string;
   /** Such as `glibc 2.36`, or `musl`. */
   readonly library: string;
+  readonly lacksLibatomic: boolean;
   readonly lacks: readonly string[];
   readonly isFolderTaken: boolean;
 }
 
 export const platformScript = `echo "quorate-machine $(uname -m)"
 echo "quorate-library $(getconf GNU_LIBC_VERSION 2>/dev/null || ldd --version 2>&1 | grep -o ^musl)"
+case $(PATH=$PATH:/sbin ldconfig -p 2>/dev/null) in *libatomic.so.1*) ;; *libc.so.6*) echo quorate-no-libatomic ;; esac
 for each in tar gzip sha256sum flock timeout mktemp; do command -v $each >/dev/null || echo "quorate-unpacks-with $each"; done
 [ -z "$(ls -A ${archiveFolder} 2>/dev/null)" ] && [ ! -L ${archiveFolder} ] && ! mountpoint -q ${archiveFolder} || echo quorate-folder-taken`;
 
 export const platformIn = (output: string): Platform => ({
   machine: /^quorate-machine (.*)/m.exec(output)?.[1] ?? '',
   library: /^quorate-library (.*)/m.exec(output)?.[1] ?? '',
+  lacksLibatomic: /^quorate-no-libatomic$/m.test(output),
   lacks: output.match(/(?<=^quorate-unpacks-with ).+/gm) ?? [],
   isFolderTaken: /^quorate-folder-taken$/m.test(output),
 });
@@ -105,7 +108,7 @@ const glibcMinorMin = 34;
 /** Judges whether the archive can be put on a host. Null if nothing is in the way. This function is pure. */
 export function platformFinding(
   address: string,
-  { machine, library, lacks, isFolderTaken }: Platform,
+  { machine, library, lacksLibatomic, lacks, isFolderTaken }: Platform,
   { version, archive }: PackageKind,
 ): Finding | null {
   const architecture = architectures[machine];
@@ -123,6 +126,12 @@ export function platformFinding(
       check,
       `the archive needs glibc 2.${glibcMinorMin} or later, but ${address} has ${library}`,
       library === 'musl' ? withNpm : 'Upgrade its system.',
+    );
+  if (lacksLibatomic)
+    return fail(
+      check,
+      `the Node of the archive needs libatomic, which ${address} does not have`,
+      'Run `apt-get install libatomic1` or `dnf install libatomic` there.',
     );
   if (lacks.length > 0) return lackFinding(address, lacks);
   if (isFolderTaken)

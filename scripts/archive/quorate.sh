@@ -31,4 +31,8 @@ case $library in
 glibc*) refuse "this archive needs glibc 2.34 or later, but this machine has $library, so upgrade its system." ;;
 *) refuse "this archive needs glibc 2.34 or later, but this machine has $library, so install the npm package." ;;
 esac
-refuse "$node does not run ($({ "$node" --version || :; } 2>&1 | head -n 1)): unpack the archive again, on a disk that allows programs."
+cause=$({ "$node" --version || :; } 2>&1 | head -n 1)
+case $cause in
+*libatomic*) refuse "this archive needs libatomic, so run 'apt-get install libatomic1' or 'dnf install libatomic'." ;;
+esac
+refuse "$node does not run ($cause): unpack the archive again, on a disk that allows programs."

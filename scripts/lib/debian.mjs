@@ -55,9 +55,9 @@ function dependenciesOf(name, wanted, lists, found = new Set()) {
   return found;
 }
 
-function download({ name, dependencies }, folder) {
+function download({ name, dependencies, others = [] }, folder) {
   const fetch = (lists) => {
-    const names = dependencies === undefined ? [name] : [name, ...dependenciesOf(name, dependencies, lists)];
+    const names = [name, ...others, ...(dependencies === undefined ? [] : dependenciesOf(name, dependencies, lists))];
     return run('apt-get', [...sandbox, ...lists, '-q', 'download', ...names], { cwd: folder });
   };
   if (fetch([]).ok) return undefined;

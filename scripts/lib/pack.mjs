@@ -97,7 +97,7 @@ const bundle = (entryPoints, ...plugins) =>
     bundle: true,
     platform: 'node',
     format: 'esm',
-    target: 'node22',
+    target: 'node26',
     define: { 'process.env.NODE_ENV': '"production"' },
     // `require` does not exist in an ES module.
     banner: {

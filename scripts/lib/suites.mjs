@@ -1,7 +1,6 @@
 // Divides the long tier into suites by subject, and names the files that the gate runs. Paths are relative to `test/`.
 
 const below = (folder, names) => names.map((name) => `${folder}/${name}`);
-const otherNodes = ['node-oldest', 'node-24.0', 'node-newest'];
 const otherServers = ['nats-server-2.9', 'nats-server-newest'];
 
 /** A suite has the long tests of its `folders`. Set-up fetches its `tools` first. */
@@ -45,7 +44,7 @@ export const suites = {
   pods: { folders: ['project/pods'], tools: ['kubectl'] },
   package: {
     folders: ['project/docs', 'project/package', 'project/setup', 'support'],
-    tools: ['nginx', 'jq', 'qemu-aarch64', 'arm64-libraries', ...otherNodes, ...otherServers],
+    tools: ['nginx', 'jq', 'qemu-aarch64', 'arm64-libraries', 'node-oldest', ...otherServers],
   },
   releases: {
     folders: ['project/released'],
@@ -82,5 +81,5 @@ export const gate = {
     'system/rollouts/stages.long.test.ts',
   ],
   options: ['--match=!the data of the intermediate release*'],
-  tools: ['nginx', 'jq', 'node-oldest', 'node-newest', ...otherServers],
+  tools: ['nginx', 'jq', 'node-oldest', ...otherServers],
 };

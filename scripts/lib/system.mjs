@@ -11,12 +11,10 @@ export const thisSystem = () =>
   systemOf(process.platform, existsSync('/etc/os-release') ? readFileSync('/etc/os-release', 'utf8') : '');
 
 /** Returns undefined if the machine's Node can stand in for the checkout's own, and otherwise what to install. */
-export function refusalOfNode(nodeVersion, { id, version }) {
-  const [major, minor] = nodeVersion.split('.').map(Number);
-  if (major >= 24 || (major === 22 && minor >= 20)) return undefined;
-  const alpine = `${version >= 3.23 ? '' : 'upgrade to Alpine 3.23 or later, and '}run \`apk add --upgrade nodejs npm\`, or use the image node:24-alpine`;
-  const remedy = id === 'alpine' ? alpine : 'install Node 24 (https://nodejs.org)';
-  return `the checkout's own Node does not run on this system, and Quorate needs Node 22.20 or later, or 24 or later, instead of ${nodeVersion}: ${remedy}.`;
+export function refusalOfNode(nodeVersion, { id }) {
+  if (Number.parseInt(nodeVersion, 10) >= 26) return undefined;
+  const remedy = id === 'alpine' ? 'use the image node:26-alpine' : 'install Node 26 (https://nodejs.org)';
+  return `the checkout's own Node does not run on this system, and Quorate needs Node 26 or later instead of ${nodeVersion}: ${remedy}.`;
 }
 
 /** A package manager comes first only on systems that are known to have the package. */

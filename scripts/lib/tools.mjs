@@ -253,11 +253,11 @@ export const tools = [
   },
   {
     name: 'arm64-libraries',
-    package: { name: 'libstdc++6-arm64-cross', dependencies: /-arm64-cross$/ },
+    package: { name: 'libstdc++6-arm64-cross', dependencies: /-arm64-cross$/, others: ['libatomic1-arm64-cross'] },
     copy: { from: 'usr/aarch64-linux-gnu', folders: ['lib'] },
     onRequest: true,
     without: 'the archive for arm64 is not run',
-    remedies: ['they come from the Debian package libstdc++6-arm64-cross'],
+    remedies: ['they come from the Debian packages libstdc++6-arm64-cross and libatomic1-arm64-cross'],
   },
   {
     name: 'jq',

@@ -7,8 +7,6 @@ export type ToolName =
   | 'nats-server-2.9'
   | 'nats-server-newest'
   | 'node-oldest'
-  | 'node-24.0'
-  | 'node-newest'
   | 'tmux'
   | 'etcd'
   | 'promtool'

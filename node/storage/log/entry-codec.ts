@@ -18,9 +18,7 @@ export function checksumOf(index: Index, term: number, type: number, data: Uint8
   header.writeDoubleLE(index, 0);
   header.writeDoubleLE(term, 8);
   header.writeUInt8(type, 16);
-  const ofHeader = crc32(header);
-  // For an empty buffer without memory behind it, `crc32` of Node 22 and of early Node 24 returns 0 instead of the seed.
-  return data.length === 0 ? ofHeader : crc32(data, ofHeader);
+  return crc32(data, crc32(header));
 }
 
 export function toRow(entry: Entry): EntryRow {

@@ -29,7 +29,7 @@ for (const tool of ['rust-coreutils', 'busybox'] as const)
       });
     const { code, stdout, stderr } = await runProcess(
       process.execPath,
-      ['node_modules/ava/entrypoints/cli.mjs', ...files],
+      ['node_modules/ava/entrypoints/cli.js', ...files],
       {
         cwd: checkoutRoot,
         env: { ...process.env, PATH: `${folder}:${process.env['PATH']}` },

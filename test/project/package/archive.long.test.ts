@@ -1,4 +1,6 @@
 /** The archives, unpacked into a folder with an awkward name, and run through a link with no Node on the PATH. */
+import { spawnSync } from 'node:child_process';
+import { platformIn, platformScript } from '../../../console/deploy/archive.js';
 import { existsSync, globSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -90,6 +92,21 @@ test.serial('the wrong architecture and the wrong C library each get one sentenc
     t.is(code, 2);
     t.regex(stderr, new RegExp(`^error: .*${expected}.*\\n$`));
   }
+});
+
+const canHideFiles = spawnSync('unshare', ['--mount', 'true']).status === 0;
+
+(canHideFiles ? test.serial : test.serial.skip)('a host without libatomic is told what to install', async (t) => {
+  const { prefix, node } = await unpacked(process.arch);
+  const [, library = ''] = /libatomic\S* => (\S+)/.exec(await succeed('ldd', [node])) ?? [];
+  const cache = path.join(temporaryDirectory('cache'), 'ld.so.cache');
+  const hide = `mount --bind /dev/null ${library} && ldconfig -X -C ${cache} 2>/dev/null && mount --bind ${cache} /etc/ld.so.cache`;
+  const without = (script: string) => runProcess('unshare', ['--mount', 'sh', '-c', `${hide}\n${script}`, prefix]);
+  const { code, stderr } = await without('"$0/bin/quorate" --version');
+  t.is(code, 2);
+  t.regex(stderr, /^error: .*apt-get install libatomic1.*\n$/);
+  t.true(platformIn((await without(platformScript)).stdout).lacksLibatomic);
+  t.false(platformIn(await succeed('sh', ['-c', platformScript])).lacksLibatomic);
 });
 
 test.serial('the commands of the guide replace an archive, but only with one that runs', async (t) => {

@@ -7,7 +7,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { npmOf, pack, succeed } from './installed.js';
 
 const packMaxMs = 900_000;
-/** Node 22 comes with npm 10, which runs fewer scripts for a git URL than npm 11 does. */
+/** npm 10 runs fewer scripts for a git URL than npm 11 does. */
 const oldestNpm = 'npm@10.9.3';
 
 const read = (file: string): string => readFileSync(path.join(checkoutRoot, file), 'utf8');

@@ -16,5 +16,5 @@ export function testExampleRouter(installed: string): Promise<FinishedProcess> {
   symlinkSync(ava, path.join(project, 'node_modules', 'ava'));
   const env = { NATS_SERVER: toolPath('nats-server'), NO_COLOR: '1', FORCE_COLOR: undefined };
   const options = { name: 'ava', cwd: project, env, timeoutMs: 180_000 };
-  return runProcess(process.execPath, [path.join(ava, 'entrypoints', 'cli.mjs'), 'router.test.js'], options);
+  return runProcess(process.execPath, [path.join(ava, 'entrypoints', 'cli.js'), 'router.test.js'], options);
 }

@@ -8,7 +8,7 @@ import { quorateMain, runProcess, startProcess } from '../../support/process.js'
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
-const nodes = [findTool('node-oldest'), findTool('node-24.0'), process.execPath, findTool('node-newest')];
+const nodes = [findTool('node-oldest'), process.execPath];
 const voters = ['n1', 'n2', 'n3'];
 const ids = [...voters, 'r1'];
 const declare = nodes.includes(undefined) ? test.skip : test;

@@ -10,19 +10,18 @@ import { runCluster, runMigration } from './life-cycle.js';
 
 const { node, 'nats-server': natsServer } = supportedVersions;
 
-test('the table has the first Node of each promised range, and the Node of the checkout', (t) => {
+test('the table has the first Node of the promised range, and the Node of the checkout', (t) => {
   const { engines, devDependencies } = JSON.parse(readFileSync(path.join(checkoutRoot, 'package.json'), 'utf8'));
   const short = (version: string) => version.replace(/(\.0)+$/, '');
-  t.is(engines.node, `^${short(node.oldest)} || >=${short(node['24.0'])}`);
+  t.is(engines.node, `>=${short(node.oldest)}`);
   t.is(devDependencies.node, node.default);
   t.is(JSON.parse(readFileSync(path.join(checkoutRoot, 'scripts/archive/node.json'), 'utf8')).version, node.default);
 });
 
-for (const [end, serverTool] of [
-  ['oldest', 'nats-server-2.9'],
-  ['newest', 'nats-server-newest'],
+for (const [end, nodeVersion, nodeProgram, serverTool] of [
+  ['oldest', node.oldest, findTool('node-oldest'), 'nats-server-2.9'],
+  ['newest', node.default, process.execPath, 'nats-server-newest'],
 ] as const) {
-  const nodeProgram = findTool(`node-${end}`);
   const program = findTool(serverTool);
   const pinned = `nats-server ${natsServer[end].version}`;
   // Without the pinned server, the journey still tests this Node.
@@ -30,7 +29,7 @@ for (const [end, serverTool] of [
   const server = program === undefined ? 'the default nats-server' : pinned;
   const declare = nodeProgram === undefined || findTool('tmux') === undefined ? test.serial.skip : test.serial;
 
-  declare(`the installed package runs the main workflows on Node ${node[end]} and ${server}`, async (t) => {
+  declare(`the installed package runs the main workflows on Node ${nodeVersion} and ${server}`, async (t) => {
     t.timeout(900_000);
     const installed = await installPackage('registry', nodeProgram);
     const nats = await startNatsServer({ program });

@@ -30,12 +30,9 @@ const systems = {
 };
 
 for (const [system, node, remedy] of [
-  ['Alpine 3.23', '24.11.1', undefined],
-  ['Alpine 3.20', '22.20.0', undefined],
-  ['Alpine 3.23', '22.19.0', /: run `apk add --upgrade nodejs npm`/],
-  ['Alpine 3.23', '23.11.0', /: run `apk add --upgrade nodejs npm`/],
-  ['Alpine 3.20', '20.15.1', /: upgrade to Alpine 3\.23 or later, and run `apk add/],
-  ['an unknown Linux', '20.20.2', /instead of 20\.20\.2: install Node 24/],
+  ['Alpine 3.23', '26.0.0', undefined],
+  ['Alpine 3.23', '24.11.1', /: use the image node:26-alpine/],
+  ['an unknown Linux', '25.9.0', /instead of 25\.9\.0: install Node 26/],
 ] as const)
   test(`on ${system}, Node ${node} ${remedy === undefined ? 'can' : 'cannot'} replace the checkout's own`, (t) => {
     const refusal = refusalOfNode(node, systems[system]);

@@ -29,7 +29,7 @@ test('a host is upgraded with its own kind of file, and only in a folder of its 
 });
 
 test('an archive is put only on a host that can run it', (t) => {
-  const debian = { machine: 'x86_64', library: 'glibc 2.34', lacks: [], isFolderTaken: false };
+  const debian = { machine: 'x86_64', library: 'glibc 2.34', lacksLibatomic: false, lacks: [], isFolderTaken: false };
   for (const [other, expected] of [
     [{}, undefined],
     [{ library: '' }, 'warn'],
@@ -37,6 +37,7 @@ test('an archive is put only on a host that can run it', (t) => {
     [{ machine: 'armv7l' }, 'fail'],
     [{ library: 'glibc 2.31' }, 'fail'],
     [{ library: 'musl' }, 'fail'],
+    [{ lacksLibatomic: true }, 'fail'],
     [{ lacks: ['tar'] }, 'fail'],
     [{ isFolderTaken: true }, 'fail'],
   ] as const)
