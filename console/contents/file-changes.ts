@@ -1,4 +1,5 @@
 /** Turns a change of references into a change of the files that differ, so that showing it costs only the difference. */
+
 import { isFileEntry } from '../../messaging/contents/blocks.js';
 import { isSameContent, referenceTo } from '../../messaging/contents/compare.js';
 import { isText } from '../../messaging/contents/expand.js';
@@ -8,6 +9,7 @@ import type { FieldChange } from '../../messaging/rules/model/line-diff.js';
 import { boundedCache } from '../../messaging/util/caches.js';
 import { cached } from '../../messaging/util/memoize.js';
 import { dataBytesMax, isJsonMap } from '../../messaging/wire/kinds/document.js';
+import { byCodeUnit } from '../../messaging/wire/model/entity-hash.js';
 import { addBlock, isComplete, knownBlocks } from './known.js';
 import { knownEntries, sizeText, summaryOf } from './views.js';
 
@@ -76,7 +78,7 @@ function folderSides(before: string | undefined, after: string | undefined, hasA
   const showsAlone =
     isSmall && (hasAllTexts || (before !== undefined && after !== undefined && alone.length <= textsMax));
   const rows: (readonly [string, ...Sides])[] = [];
-  for (const path of [...new Set([...was, ...is].map((entry) => entry.path))].sort()) {
+  for (const path of [...new Set([...was, ...is].map((entry) => entry.path))].sort(byCodeUnit)) {
     const [one, other] = [old?.get(path), now?.get(path)];
     const shown = (entry: Entry | undefined) => entry && entryText(entry, showsAlone || Boolean(one && other));
     if (identityOf(one) !== identityOf(other)) rows.push([path, ...distinct([shown(one), shown(other)])]);

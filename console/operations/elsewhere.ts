@@ -6,6 +6,7 @@ import { behindLostRoute, membersAt } from '../../messaging/rules/health/word/ro
 import { fail, warn } from '../../messaging/rules/operations/finding.js';
 import { listed } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import { byCodeUnit } from '../../messaging/wire/model/entity-hash.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import type { SessionClient } from '../leader-search/search.js';
@@ -51,7 +52,7 @@ export function judgeElsewhere({ here, there, serversViewed }: Views): Elsewhere
   );
   const running = [
     ...new Set([...members.map(({ node }) => node), ...membersAt(lostRoutesAmong(here)).filter(isAbsent)]),
-  ].sort();
+  ].sort(byCodeUnit);
   const writes = leader === undefined ? '' : `, where ${leader.node} leads and would keep accepting writes`;
   if (running.length > 0)
     return {

@@ -165,8 +165,7 @@ export async function checkUndo(
 }
 
 export type StagedEdit =
-  | (Edit & Pick<IntendedWrite, 'unquoted'>)
-  | { readonly undo: UndoTarget; readonly plan: CheckedUndo };
+  (Edit & Pick<IntendedWrite, 'unquoted'>) | { readonly undo: UndoTarget; readonly plan: CheckedUndo };
 
 /** A change with its stages, ready to be rolled out. */
 export interface PreparedEdit extends Pick<StagedWrite, 'steps' | 'planned' | 'input' | 'bakeMs' | 'tolerate'> {

@@ -44,8 +44,7 @@ function startsWith(data: Uint8Array, mark: Uint8Array): boolean {
 }
 
 export type RestoreVerdict =
-  | { readonly ok: true }
-  | { readonly ok: false; readonly code: string; readonly message: string };
+  { readonly ok: true } | { readonly ok: false; readonly code: string; readonly message: string };
 
 /**
  * Decides whether a restore entry may be applied at the current position. A restore happens only once, and only while

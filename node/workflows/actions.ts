@@ -38,8 +38,7 @@ export interface RoutersArrived {
 }
 
 export type BackupAnswer =
-  | { readonly state: 'behind'; readonly index: number }
-  | { readonly state: 'writing' | 'written' };
+  { readonly state: 'behind'; readonly index: number } | { readonly state: 'writing' | 'written' };
 
 export interface Actions extends FactGatherer {
   /** Milliseconds since 1970. */

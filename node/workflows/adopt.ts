@@ -3,6 +3,7 @@
  * cluster records their cluster ids as its predecessors, and begins a timeline with a higher epoch than theirs. The
  * cluster's own model does not change.
  */
+import { byCodeUnit } from '../../messaging/wire/model/entity-hash.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import { adoption, cluster } from './checks/index.js';
 import type { ParametersOf, Step, Workflow } from './definition.js';
@@ -52,7 +53,7 @@ export const adopt: Workflow<ParametersOf<'adopt'>> = {
       ...routers.flatMap(({ predecessors }) => predecessors ?? []),
     ]);
     const epoch = routers.reduce((highest, each) => Math.max(highest, each.epoch), 0);
-    return { ...given, clusterIds: [...clusterIds].slice(0, clusterIdsMax).sort(), epoch };
+    return { ...given, clusterIds: [...clusterIds].slice(0, clusterIdsMax).sort(byCodeUnit), epoch };
   },
   setByLeader: ['clusterIds', 'epoch'],
   impact: (_parameters, facts) => impactNow(facts),

@@ -24,7 +24,7 @@ export function scenario(
   return (title, step) => {
     const end = steps.push(step);
     declare(title, async (t) => {
-      while (begun < end) await steps[begun++]?.(t);
+      while (begun < end) await Promise.resolve(steps[begun++]?.(t));
     });
   };
 }

@@ -2,7 +2,9 @@
  * Writes the model as a table for spreadsheets, with one column for each field and tag. Text values are preserved when
  * a spreadsheet saves the table again.
  */
+
 import { ownValue } from '../../../messaging/rules/model/patch.js';
+import { byCodeUnit } from '../../../messaging/wire/model/entity-hash.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { textCell, writeRow } from './csv.js';
 import { toJson } from './serialize.js';
@@ -21,7 +23,7 @@ export function tableOf(entities: readonly Entity[]): Table {
     for (const field of Object.keys(spec)) fields.add(field);
     for (const key of Object.keys(tags)) tagKeys.add(key);
   }
-  const sorted = [...tagKeys].sort();
+  const sorted = [...tagKeys].sort(byCodeUnit);
   return {
     header: `\ufeff${writeRow(['kind', 'id', 'name', ...[...fields].map(titleOfField), ...sorted.map((key) => `tags.${key}`)])}`,
     row: ({ kind, id, name, spec, tags }) =>

@@ -72,8 +72,7 @@ interface Changing<Verb extends ApiVerb> extends Asking<Verb> {
 export type RequestVerb = Request['verb'];
 
 export type Outcome<Value> =
-  | { readonly ok: true; readonly value: Value }
-  | { readonly ok: false; readonly error: WireError };
+  { readonly ok: true; readonly value: Value } | { readonly ok: false; readonly error: WireError };
 
 export type Answer = {
   readonly [Verb in RequestVerb]: {

@@ -44,8 +44,7 @@ export function pauseAfter({ code }: WireError): number {
 
 /** Only a `complete` list proves that something does not exist. A `partial` one lacks an answer that is no longer awaited. */
 export type Completeness =
-  | { readonly state: 'complete' | 'pending' }
-  | { readonly state: 'partial'; readonly cause: string };
+  { readonly state: 'complete' | 'pending' } | { readonly state: 'partial'; readonly cause: string };
 
 export function completenessOf({ readAt, error }: Poll): Completeness {
   if (error !== null) return { state: 'partial', cause: error.message };

@@ -16,10 +16,12 @@
  *
  * A missing entity that others refer to has a vertex too, so entities can be added in any order.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { configIdsOf, typeOfConfig } from '../kinds/config.js';
 import { attributesOf, type PolicySide, policySides, selectionOf } from '../kinds/selection.js';
 import type { Entity } from '../schemas/model.js';
+import { byCodeUnit } from './entity-hash.js';
 import { parentsOf, type Step, type Vertex, Vertices } from './vertices.js';
 
 interface Reference {
@@ -203,7 +205,8 @@ export class ModelGraph {
 
 const membersOf = (role: Vertex): Pick<Set<Vertex>, 'size' | 'has' | 'keys'> =>
   isRouterRole(role) ? role.parents : role.children;
-const namesOf = (attributes: readonly string[]): string[] => [...new Set(attributes)].sort().map((each) => `#${each}`);
+const namesOf = (attributes: readonly string[]): string[] =>
+  [...new Set(attributes)].sort(byCodeUnit).map((each) => `#${each}`);
 
 /** Whether the entity can have children in any graph. */
 export function hasLinks(entity: Entity): boolean {

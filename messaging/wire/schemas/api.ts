@@ -908,8 +908,7 @@ export const apiBatchSchema = z.object({
 });
 
 export type ApiBatchAnswer =
-  | { readonly ok: true; readonly result: unknown }
-  | { readonly ok: false; readonly error: WireError };
+  { readonly ok: true; readonly result: unknown } | { readonly ok: false; readonly error: WireError };
 
 /** The `result` of a batch. */
 export interface ApiBatchResult {

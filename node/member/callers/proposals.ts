@@ -21,8 +21,7 @@ export interface AppliedEntry {
  * Outcome of a proposal. A command that the model rejected still has `ok: true`; the rejection is in `entry.outcome`.
  */
 export type ProposalOutcome =
-  | { readonly ok: true; readonly entry: AppliedEntry }
-  | { readonly ok: false; readonly error: QuorateError };
+  { readonly ok: true; readonly entry: AppliedEntry } | { readonly ok: false; readonly error: QuorateError };
 export type ProposalCallback = (outcome: ProposalOutcome) => void;
 
 interface Waiting {

@@ -43,8 +43,7 @@ export interface JobResult {
 }
 
 export type JobOutcome =
-  | { readonly ok: true; readonly result: JobResult[Job['job']] }
-  | { readonly ok: false; readonly error: WireError };
+  { readonly ok: true; readonly result: JobResult[Job['job']] } | { readonly ok: false; readonly error: WireError };
 
 /**
  * How long an idle thread is kept for reuse. A restore runs several jobs in a row, and starting a thread takes longer

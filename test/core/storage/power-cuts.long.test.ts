@@ -153,7 +153,7 @@ withLoops('a power cut keeps an upload whole, across a change of leader, a compa
       await mounted(`${image}-cut`, async (after) => {
         const found = [open(after, 'n1'), open(after, 'n2')];
         t.deepEqual(found.map(contentsIn), members.map(contentsIn));
-        for (const each of found) await each.close();
+        await Promise.all(found.map((each) => each.close()));
       });
     }
     t.deepEqual(contentsIn(follower).hold?.roots, rootsIn(files));

@@ -1,9 +1,9 @@
 /** The archives, unpacked into a folder with an awkward name, and run through a link with no Node on the PATH. */
 import { spawnSync } from 'node:child_process';
-import { platformIn, platformScript } from '../../../console/deploy/archive.js';
 import { existsSync, globSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { platformIn, platformScript } from '../../../console/deploy/archive.js';
 import { checkoutRoot, findTool } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';

@@ -73,7 +73,7 @@ function* partOf(graph: ModelGraph, router: string, withConfigs: boolean): Work<
   let key = String(withConfigs);
   let changedAt = 0;
   for (const groups of [[...large], [...wide]]) {
-    key += `/${groups.map(({ serial }) => serial).sort()}`;
+    key += `/${groups.map(({ serial }) => serial).sort((a, b) => a - b)}`;
     for (const group of groups) changedAt = Math.max(changedAt, group.changedAt);
     const known = cache.get(key);
     const shared = known !== undefined && known.revision >= changedAt ? known : yield* collect(groups);

@@ -173,7 +173,7 @@ export class RolloutTrial {
       const isEnded = this.excuses.has('restored') && (code === 'rollout-failed' || code === 'not-found');
       if (!isEnded && !isRetryable(error)) violate('command fails', `${code}: ${message}`);
     };
-    time.within(owner, () =>
+    void time.within(owner, () =>
       work({ ...client, request }, new AbortController().signal)
         .catch(failed)
         .finally(kill),

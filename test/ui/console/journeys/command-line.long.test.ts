@@ -24,9 +24,9 @@ withTmux('one console imports, pushes keys, plans a lost host again, and restore
   await adoptPlan(store, firstPlan(['127.0.0.1']), Date.now());
   // The context that a plan writes has the default port, so the console uses one with the port of this test.
   const files = { credsFile: store.credsFile({ role: 'operator', name: 'admin' }), 'tls.caFile': store.authorityFile };
-  const useServers = (nats: readonly string[]) =>
+  const setServers = (nats: readonly string[]) =>
     storeContext(contextsPath(env), 'site', { cluster: 'demo', nats, ...files });
-  useServers(world.urls);
+  setServers(world.urls);
   writeFileSync(join(cwd, 'My List.csv'), 'kind,name\nservice,web\n');
   const terminal = await startTerminal([process.execPath, quorateMain, 'console'], { cwd, env });
   t.teardown(() => terminal.kill());
@@ -60,9 +60,9 @@ withTmux('one console imports, pushes keys, plans a lost host again, and restore
 
   await command(terminal, 'remove ctrl1');
   await see(/^(?![\s\S]*Commits\/s)[\s\S]*check/iu);
-  useServers([...world.urls, ...world.urls.map((url) => url.replace('127.0.0.1', '127.0.0.2'))]);
+  setServers([...world.urls, ...world.urls.map((url) => url.replace('127.0.0.1', '127.0.0.2'))]);
   await see(/Commits\/s.*planned again/su);
-  useServers(world.urls);
+  setServers(world.urls);
   await see(`now uses ${world.urls.join()}.`);
 
   await admin(`snapshot save ${join(cwd, 'last.snapshot')}`);
@@ -75,7 +75,7 @@ withTmux('one console imports, pushes keys, plans a lost host again, and restore
   await returnTo('Interrupted: deploy remove');
   await command(terminal, 'deploy plan --hosts 127.0.0.2 --yes --i-understand demo');
   await returnTo('Finished: deploy plan');
-  useServers(serversOf(store.read()));
+  setServers(serversOf(store.read()));
   await see('now uses tls://127.0.0.2');
   await world.start('127.0.0.2');
   await startQuorate([
